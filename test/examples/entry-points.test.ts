@@ -5,28 +5,24 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
 import { ROOT } from '../project/tree.ts'
+import { entryPointExamples } from '../support/entry-points.ts'
 
 const PAGE = 'docs/reference/entry-points.md'
-const SECTION = /^## `(putnext[/\w]*)`\n[\s\S]*?^```js\n([\s\S]*?)^```\n\n^```text\n([\s\S]*?)^```/gm
-
-const sections = [...readFileSync(`${ROOT}/${PAGE}`, 'utf8').matchAll(SECTION)]
+const sections = entryPointExamples(`${ROOT}/${PAGE}`)
 
 describe(PAGE, () => {
   it('has every entry point', () => {
     const { exports } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as { exports: object }
     const code = Object.entries(exports).filter(([, target]) => target !== null && typeof target === 'object')
     const names = code.map(([path]) => path.replace('.', 'putnext'))
-    expect(sections.map(([, name]) => name).sort()).toEqual(names.sort())
+    expect(sections.map(({ name }) => name).sort()).toEqual(names.sort())
   })
 
-  it.each(sections.map(([, name = '', program = '', output = '']) => ({ name, program, output })))(
-    '$name',
-    async ({ name, program, output }) => {
-      if (name === 'putnext/ipc' && tryShim() === null) return
-      expect(program).toContain(`from '${name}'`)
-      // In the package's folder, where its own name leads to what it exports.
-      const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: ROOT })
-      expect((await run).stdout).toBe(output)
-    },
-  )
+  it.each(sections)('$name', async ({ name, program, output }) => {
+    if (name === 'putnext/ipc' && tryShim() === null) return
+    expect(program).toContain(`from '${name}'`)
+    // In the package's folder, where its own name leads to what it exports.
+    const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: ROOT })
+    expect((await run).stdout).toBe(output)
+  })
 })

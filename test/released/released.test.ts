@@ -1,12 +1,15 @@
 /** Programs, files and results of every release, unchanged, on today's build. surface.mjs says how a release is added. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
+import { filesUnder } from '../../scripts/project/source-text.mjs'
 import { titled } from '../../src/host/testing/requirements.ts'
+import { entryPointExamples } from '../support/entry-points.ts'
 import { freePort } from '../support/free-port.ts'
 import { describeSurface, missingFrom } from './surface.mjs'
 
@@ -16,14 +19,13 @@ const MAIN = join(ROOT, 'dist/cli/main.js')
 const RELEASES = readdirSync(HERE).filter(name => /^\d/.test(name))
 const reason = existsSync(MAIN) ? '' : 'dist is not built'
 const LIMIT_MS = 300_000
-/** One of its own for each run that goes on at the same time. */
 
 const run = async (...args: string[]): Promise<string> => {
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, maxBuffer: 2 ** 26 })
   return stdout
 }
 
-/** A line that each program prints when it has done its work. */
+/** The programs that need nothing beside them, and a line that each prints when it has done its work. */
 const SAID: Readonly<Record<string, RegExp>> = {
   'echo-messages.mjs': /^1000000 bytes echoed, 0 copied$/m,
   'libraries.mjs': /^http2: over one connection$/m,
@@ -31,10 +33,14 @@ const SAID: Readonly<Record<string, RegExp>> = {
   'web.mjs': /^200: 2000000 bytes, the same$/m,
 }
 
-it('a release has been recorded', () => expect(RELEASES).toContain('0.1.0'))
+const hasModules = (path: string): boolean => /\bmodules:/.test(readFileSync(path, 'utf8'))
+
+it('both releases are recorded', () => expect(RELEASES).toEqual(['0.1.0', '0.2.0']))
 
 describe.skipIf(reason !== '').each(RELEASES)(titled('release %s', reason), release => {
   const at = (...parts: string[]): string => join(HERE, release, ...parts)
+  const yamlFiles = (folder: string): string[] =>
+    filesUnder(at('examples'), folder, /\.yaml$/).map(path => at('examples', path))
   const built = join(ROOT, 'build/tests/released', release)
   afterAll(() => rmSync(built, { recursive: true, force: true }))
 
@@ -47,7 +53,7 @@ describe.skipIf(reason !== '').each(RELEASES)(titled('release %s', reason), rele
     LIMIT_MS,
   )
 
-  it.each(readdirSync(at('examples/programs')))(
+  it.each(Object.keys(SAID))(
     'the program %s works',
     async name => {
       expect(await run(at('examples/programs', name))).toMatch(SAID[name]!)
@@ -55,22 +61,44 @@ describe.skipIf(reason !== '').each(RELEASES)(titled('release %s', reason), rele
     LIMIT_MS,
   )
 
-  it.each(readdirSync(at('examples/nodes')))(
-    'the node file %s is read',
-    async name => {
-      const program = `import('putnext/node').then(({ readNodeConfig }) => console.log(readNodeConfig(process.argv[1]).name))`
-      expect(await run('-e', program, at('examples/nodes', name))).toBe(`${name.replace('.yaml', '')}\n`)
-    },
-    LIMIT_MS,
-  )
+  it.each([
+    ['nodes', 'putnext/node', 'readNodeConfig'],
+    ['labs', 'putnext/lab', 'readLab'],
+  ])('the files of %s are read', async (folder, entry, read) => {
+    const files = yamlFiles(folder).filter(path => !hasModules(path))
+    const program = `import('${entry}').then(({ ${read} }) => console.log(process.argv.slice(1).filter(path => ${read}(path).name).length))`
+    expect(await run('-e', program, ...files)).toBe(`${files.length}\n`)
+  })
 
-  it.each(readdirSync(at('examples/labs')))(
-    'the lab file %s is accepted',
-    async name => {
-      expect(await run(MAIN, 'lab', 'up', '--dry-run', at('examples/labs', name))).not.toBe('')
-    },
-    LIMIT_MS,
-  )
+  it('lab files pass all checks of "lab up", with their modules', async () => {
+    for (const path of [at('examples/labs/pair.yaml'), ...yamlFiles('labs').filter(hasModules)])
+      expect(await run(MAIN, 'lab', 'up', '--dry-run', path)).not.toBe('')
+  })
+
+  if (existsSync(at('entry-points.md'))) {
+    // Those that the manual still has run in test/examples.
+    const today = entryPointExamples(join(ROOT, 'docs/reference/entry-points.md')).map(one =>
+      JSON.stringify(one),
+    )
+    it('the examples of the entry points print the same', async () => {
+      const examples = entryPointExamples(at('entry-points.md'))
+      expect(examples.length).toBeGreaterThan(20)
+      for (const { program, output } of examples.filter(one => !today.includes(JSON.stringify(one))))
+        expect(await run('--input-type=module', '-e', program)).toBe(output)
+    })
+  }
+
+  if (existsSync(at('data')))
+    it('stores, backups, elections, quorum devices, kept changes and histories open whole', async () => {
+      const cwd = mkdtempSync(join(tmpdir(), 'putnext-released-'))
+      try {
+        await promisify(execFile)('tar', ['xzf', at('data/written.tar.gz'), '--no-same-owner'], { cwd })
+        const { stdout } = await promisify(execFile)(process.execPath, [at('data/read.mjs')], { cwd })
+        expect(stdout).toBe(readFileSync(at('data/read.txt'), 'utf8'))
+      } finally {
+        rmSync(cwd, { recursive: true, force: true })
+      }
+    })
 
   it.each(readdirSync(at('results')))(
     'the saved result %s can be compared',

@@ -2,6 +2,9 @@
 // beside its programs, and every later build has to have all of it: see released.test.ts.
 //
 //   node test/released/surface.mjs [CLONE] > test/released/VERSION/surface.json
+//
+// Beside it go copies of docs/examples, docs/benchmarks (as results) and docs/reference/entry-points.md, and what data/write.mjs
+// of the last release writes, with any new format added.
 
 import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
