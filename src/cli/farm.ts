@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../base/counted.ts'
+import { addressesOfHost } from '../base/hosts.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import type { FarmRequest } from '../node/control-requests.ts'
 import type { BackendView, FarmView } from '../service/balancer/balanced-farm.ts'
@@ -55,7 +56,7 @@ export const farm: CommandRun = async invocation => {
 async function placeOf(client: ControlClient, backend: string): Promise<string> {
   const [, name = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(backend) ?? []
   const { hosts = {} } = await client.status()
-  const known = Object.hasOwn(hosts, name) ? hosts[name]! : []
+  const known = addressesOfHost(hosts, name)
   if (known.length === 0) return backend
   const { farms } = await client.farm()
   const serving = farms.flatMap(({ backends }) => backends.map(({ address }) => address))

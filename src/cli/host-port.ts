@@ -1,7 +1,9 @@
 /** Hosts and ports as people write them. */
+
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { StackError } from '../base/errors.ts'
+import { addressesOfHost } from '../base/hosts.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import { nearest } from '../node/did-you-mean.ts'
 import { UsageError } from './exit-codes.ts'
@@ -37,7 +39,7 @@ export async function addressFrom(
   const bare = unbracketed(name)
   if (isIP(bare.replace(/%.*$/, '')) !== 0) return bare
   const { hosts, dns } = await client.status()
-  const known = hosts !== undefined && Object.hasOwn(hosts, name) ? hosts[name]! : []
+  const known = addressesOfHost(hosts ?? {}, name)
   const [own] = known.filter(address => family === 0 || isIP(address) === family)
   if (own !== undefined) return own
   // A node of an earlier version has none that it asks itself.

@@ -1,5 +1,7 @@
 /** `putnext name register`: keeps the entry of a service that knows nothing of us, and looks after its health. */
+
 import { execFile } from 'node:child_process'
+import { addressesOfHost } from '../base/hosts.ts'
 import { isAlive } from '../host/socket-file.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import type { CommandRun } from './command.ts'
@@ -38,7 +40,7 @@ export const nameRegister: CommandRun = async invocation => {
     })
     const { name } = made.instance
     out.record({ service, name, health }, `${service}/${name} is registered, and ${health}`)
-    if (Object.hasOwn((await client.status()).hosts ?? {}, service))
+    if (addressesOfHost((await client.status()).hosts ?? {}, service).length > 0)
       out.note(`${service} is also a host, which hides the service in DNS: give the service another name`)
     const end = AbortSignal.any([signal, made.signal, gone])
     while (!end.aborted) {

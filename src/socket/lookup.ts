@@ -1,5 +1,6 @@
 /** Names to addresses, without asking anybody: what a socket does unless its program brings a better one. */
 import { isIP, type LookupFunction } from 'node:net'
+import { addressesOfHost, isLocalhost } from '../base/hosts.ts'
 import type { Hosts, SocketHost } from './host.ts'
 
 /** Addresses are their own; of names, only this host's is known. */
@@ -10,8 +11,7 @@ export function findAddress(
 ): void {
   const version = isIP(name)
   if (version !== 0) return process.nextTick(callback, null, name, version)
-  if (name === 'localhost')
-    return process.nextTick(callback, null, family === 4 ? '127.0.0.1' : '::1', family)
+  if (isLocalhost(name)) return process.nextTick(callback, null, family === 4 ? '127.0.0.1' : '::1', family)
   return process.nextTick(callback, notFound(name), '', 0)
 }
 
@@ -31,7 +31,7 @@ export function lookupOf(host: SocketHost): LookupFunction {
   if (host.findName === undefined) return table
   return (name, options, callback) =>
     table(name, options, (error, found, version) => {
-      if (error === null || name === 'localhost') return callback(error, found, version)
+      if (error === null || isLocalhost(name)) return callback(error, found, version)
       const family = options.family === 4 || options.family === 6 ? options.family : 0
       void host.findName!(name, family).then(addresses => {
         if (addresses === null) process.nextTick(callback, notAnswered(name), '', 0)
@@ -56,7 +56,7 @@ export interface FoundAddress {
 export const lookupIn =
   (hosts: Hosts = {}): typeof findAddresses =>
   (name, options, callback) => {
-    const found = Object.hasOwn(hosts, name) ? hosts[name]! : []
+    const found = addressesOfHost(hosts, name)
     const known = found.map(address => ({ address, family: isIP(address) }))
     answer(name, known.length > 0 ? known : ownAddresses(name), options, callback)
   }
@@ -81,7 +81,7 @@ export function findAddresses(
 function ownAddresses(name: string): readonly FoundAddress[] {
   const version = isIP(name)
   if (version !== 0) return [{ address: name, family: version }]
-  return name === 'localhost' ? LOOPBACKS : []
+  return isLocalhost(name) ? LOOPBACKS : []
 }
 
 function answer(

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
+import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
 import type { Name, Names, News } from './messages.ts'
 import { bindingOf, type LookupRequest, type Resolver, type ServerWords } from './node-handles.ts'
@@ -78,7 +79,8 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
   })
 
   const known = (name: string, family: number): readonly string[] => {
-    const found = Object.hasOwn(names.hosts, name) ? names.hosts[name]! : hostsIn(HOSTS_FILE, name)
+    const own = addressesOfHost(names.hosts, name)
+    const found = own.length > 0 ? own : hostsIn(HOSTS_FILE, name)
     return found.filter(address => family === 0 || isIP(address) === family)
   }
   for (const method of Object.getOwnPropertyNames(own).filter(each => /^query|^getHost/.test(each))) {
@@ -123,20 +125,21 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
     if (names.dns.servers.length === 0) return EAI_NONAME
     const resolver = newResolver()
     const families = family === 0 ? ([4, 6] as const) : [family as 4 | 6]
+    let failure = EAI_NONAME
     for (const whole of candidates(name, names.dns.search)) {
       const answers = await Promise.all(families.map(each => ask(resolver, whole, each)))
       const found = answers.flatMap(answer => (typeof answer === 'string' ? [] : answer))
       if (found.length > 0) return found
-      if (answers.some(answer => typeof answer === 'string' && !UNKNOWN.includes(answer))) return EAI_AGAIN
+      if (answers.some(answer => typeof answer === 'string' && !UNKNOWN.includes(answer))) failure = EAI_AGAIN
     }
-    return EAI_NONAME
+    return failure
   }
 
   const { getaddrinfo } = cares
   cares.getaddrinfo = (request: LookupRequest, name, family, hints, order) => {
     refresh()
     const lower = name.toLowerCase()
-    const isOwn = Object.hasOwn(names.hosts, lower)
+    const isOwn = addressesOfHost(names.hosts, lower).length > 0
     const isForUs = isOwn || (names.dns.servers.length > 0 && lower !== 'localhost')
     if (isIP(name) !== 0 || !isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
     const there = known(lower, family)

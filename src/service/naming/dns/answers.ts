@@ -3,7 +3,8 @@
  * A change of the zone throws all of them away.
  */
 import { type CopyContext, copyBytes } from '../../../streams/mblk/copy.ts'
-import { FLAG, HEADER_BYTES, OPT_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
+import { FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
+import { appendOpt } from './edns.ts'
 import { readName } from './names-text.ts'
 import { LOWER, Question, u16 } from './question.ts'
 import { DnsWriter } from './writer.ts'
@@ -125,23 +126,7 @@ export class DnsAnswers {
     const asked = question.end - question.nameAt
     if (length >= HEADER_BYTES + asked)
       copyBytes(this.copies, 'edge', into, to + HEADER_BYTES, query, question.nameAt, asked)
-    if (!question.hasEdns) return length
-    const opt = to + length
-    into[opt] = 0
-    into[opt + 1] = 0
-    into[opt + 2] = TYPE.OPT
-    into[opt + 3] = UDP_BYTES >> 8
-    into[opt + 4] = UDP_BYTES & 255
-    into[opt + 5] = extended
-    into[opt + 6] = 0
-    into[opt + 7] = question.isSecure ? 0x80 : 0
-    into[opt + 8] = 0
-    into[opt + 9] = 0
-    into[opt + 10] = 0
-    const additional = u16(into, to + 10) + 1
-    into[to + 10] = additional >> 8
-    into[to + 11] = additional
-    return length + OPT_BYTES
+    return question.hasEdns ? appendOpt(into, to, length, question.isSecure, extended) : length
   }
 
   private header(query: Uint8Array, at: number, into: Uint8Array, to: number, rcode: number): void {

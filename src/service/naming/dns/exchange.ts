@@ -1,4 +1,4 @@
-/** Asks one DNS server one thing, over UDP, and over TCP if the answer is too long for that. */
+/** Asks DNS servers one question: over UDP, and over TCP if the answer is too long for that. */
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { destination, UdpEndpoint } from '../../../socket/endpoint.ts'
@@ -8,19 +8,64 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
 import { FLAG, HEADER_BYTES, RCODE } from './constants.ts'
+import { withOpt, withoutOpt } from './edns.ts'
 import { LOWER, skipName, u16 } from './question.ts'
+
+/** Copies of a query that one server gets over UDP. */
+const SENDS = 2
 
 export interface ServerAddress {
   readonly address: string
   readonly port: number
 }
 
+/** A question for other servers. */
+export interface Inquiry {
+  /** Header and question, without records. */
+  readonly query: Uint8Array
+  /** Signatures are wanted (RFC 3225). */
+  readonly isSecure: boolean
+  /** Longest wait for one server, in ms. Over UDP the query is repeated after half of it. */
+  readonly timeoutMs: number
+}
+
 /**
- * Sends a query from a port of its own, so that nobody can guess where an answer has to go (RFC 5452).
- * @param query - its number is replaced by a random one
- * @returns the answer to this question; null if there is none in time, or nobody is there
+ * Asks one server after the other until one has an answer, in two rounds. The second round is without EDNS, since some
+ * servers and firewalls drop or fail such queries; signatures need it, though.
+ * @returns the answer without its OPT record; the last error if all fail; null if no server replies
  */
-export async function exchange(
+export async function askServers(
+  host: SocketHost,
+  servers: readonly ServerAddress[],
+  { query, isSecure, timeoutMs }: Inquiry,
+): Promise<Uint8Array | null> {
+  const extended = withOpt(query, isSecure)
+  let last: Uint8Array | null = null
+  for (const asked of [extended, isSecure ? extended : query]) {
+    for (const server of servers) {
+      let reply = await exchange(host, server, asked, timeoutMs)
+      if (asked === extended && lacksEdns(reply)) reply = await exchange(host, server, query, timeoutMs)
+      const answer = reply === null ? null : withoutOpt(reply)
+      if (answer === null) continue
+      last = answer
+      const rcode = answer[3]! & 15
+      if (rcode === RCODE.NOERROR || rcode === RCODE.NXDOMAIN) return answer
+    }
+  }
+  return last
+}
+
+/** RFC 6891 §7; some older servers say NOTIMP instead. */
+function lacksEdns(reply: Uint8Array | null): boolean {
+  const rcode = (reply?.[3] ?? 0) & 15
+  return rcode === RCODE.FORMERR || rcode === RCODE.NOTIMP
+}
+
+/**
+ * Sends a query from a port of its own and with a random number, so that answers are hard to forge (RFC 5452).
+ * @returns the whole answer; null if there is none in time. A truncated one is never used (RFC 2181 §9)
+ */
+async function exchange(
   host: SocketHost,
   server: ServerAddress,
   query: Uint8Array,
@@ -32,25 +77,7 @@ export async function exchange(
   asked[1] = id
   const answer = await overUdp(host, server, asked, timeoutMs)
   const isCut = answer !== null && (u16(answer, 2) & FLAG.TC) !== 0
-  return isCut ? ((await overTcp(host, server, asked, timeoutMs)) ?? answer) : answer
-}
-
-/** Asks one server after the other, until one knows. @returns what the last one said if none does; null if none answers */
-export async function askServers(
-  host: SocketHost,
-  servers: readonly ServerAddress[],
-  query: Uint8Array,
-  timeoutMs: number,
-): Promise<Uint8Array | null> {
-  let last: Uint8Array | null = null
-  for (const server of servers) {
-    const answer = await exchange(host, server, query, timeoutMs)
-    if (answer === null || skipName(answer, HEADER_BYTES, answer.length) < 0) continue
-    last = answer
-    const rcode = answer[3]! & 15
-    if (rcode === RCODE.NOERROR || rcode === RCODE.NXDOMAIN) return answer
-  }
-  return last
+  return isCut ? overTcp(host, server, asked, timeoutMs) : answer
 }
 
 /** Whether it answers this question: a forged one has to know the number, the port and the capitals. */
@@ -79,8 +106,20 @@ function overUdp(
       endpoint?.close()
       resolve(answer)
     }
-    const timer = new Timer(() => done(null))
-    runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs)))
+    let sendsLeft = SENDS
+    // From the same port again, so that a slow answer to the first one still counts.
+    const send = (): void => {
+      if (sendsLeft-- === 0 || endpoint!.stream.isClosed) return done(null)
+      runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs / SENDS)))
+      if (!endpoint!.sendOwned(asked, destination(address, port), () => {})) done(null)
+    }
+    const timer = new Timer(() => {
+      try {
+        send()
+      } catch {
+        done(null)
+      }
+    })
     try {
       endpoint = UdpEndpoint.open(runtime, { connect: { address, port } }, 'dns-client')
       endpoint.onError = ({ hard }) => hard && done(null)
@@ -91,7 +130,7 @@ function overUdp(
         freemsg(mp)
         if (isAnswer(answer, asked)) done(answer)
       }
-      if (!endpoint.sendOwned(asked, destination(address, port), () => {})) done(null)
+      send()
     } catch {
       done(null)
     }

@@ -2,8 +2,9 @@
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
-import { askServers, type ServerAddress } from './exchange.ts'
-import { LOWER, skipName } from './question.ts'
+import { withOpt } from './edns.ts'
+import { askServers, type Inquiry, type ServerAddress } from './exchange.ts'
+import { LOWER, Question } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
 export type { ServerAddress } from './exchange.ts'
@@ -23,9 +24,10 @@ interface Kept {
 export class Forwarder {
   private readonly host: SocketHost
   private readonly servers: readonly ServerAddress[]
-  /** By question and what it wants of EDNS; the oldest first. */
+  /** Answers without OPT records, by flags and question; the oldest first. */
   private readonly kept = new Map<string, Kept>()
   private readonly asked = new Map<string, Promise<Uint8Array | null>>()
+  private readonly question = new Question()
   private isClosed = false
 
   constructor(host: SocketHost, servers: readonly ServerAddress[]) {
@@ -35,23 +37,26 @@ export class Forwarder {
 
   /**
    * @param query - checked
-   * @param limit - bytes of an answer; a longer one is cut, so that its asker comes over TCP
-   * @returns null if nobody answers
+   * @param limit - bytes of an answer; a longer one is truncated, so that the client asks again over TCP
+   * @returns null if no server answers
    */
   async ask(query: Uint8Array, limit: number): Promise<Uint8Array | null> {
-    const end = skipName(query, HEADER_BYTES, query.length) + 4
-    // Without the number, and without capitals.
-    const key = Buffer.from(query.subarray(2).map(byte => LOWER[byte]!)).toString('latin1')
-    const found = this.find(key) ?? (await this.askOnce(key, query))
+    this.question.read(query, 0, query.length)
+    const { end, hasEdns, isSecure, ownBytes } = this.question
+    const bare = bareQuery(query, end)
+    const key = `${isSecure} ${Buffer.from(bare).toString('latin1')}`
+    const found =
+      this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure, timeoutMs: TIMEOUT_MS }))
     if (found === null) return null
-    const isLong = found.length > limit
+    const isLong = found.length + ownBytes > limit
     const answer = isLong ? found.slice(0, end) : found.slice()
     answer.set(query.subarray(0, 2))
     answer.set(query.subarray(HEADER_BYTES, end), HEADER_BYTES)
-    if (!isLong) return answer
-    answer[2] = answer[2]! | (FLAG.TC >> 8)
-    answer.fill(0, 6, HEADER_BYTES)
-    return answer
+    if (isLong) {
+      answer[2] = answer[2]! | (FLAG.TC >> 8)
+      answer.fill(0, 6, HEADER_BYTES)
+    }
+    return hasEdns ? withOpt(answer, isSecure) : answer
   }
 
   private find(key: string): Uint8Array | null {
@@ -63,12 +68,12 @@ export class Forwarder {
     return null
   }
 
-  /** Who asks the same meanwhile gets the same answer. */
-  private askOnce(key: string, query: Uint8Array): Promise<Uint8Array | null> {
+  /** Clients with the same question share one inquiry. */
+  private askOnce(key: string, inquiry: Inquiry): Promise<Uint8Array | null> {
     const known = this.asked.get(key)
     if (known !== undefined) return known
     if (this.asked.size >= ASKED_MAX || this.isClosed) return Promise.resolve(null)
-    const asked = askServers(this.host, this.servers, query, TIMEOUT_MS).then(answer => {
+    const asked = askServers(this.host, this.servers, inquiry).then(answer => {
       this.asked.delete(key)
       if (answer !== null) this.keep(key, answer)
       return answer
@@ -90,4 +95,11 @@ export class Forwarder {
     this.isClosed = true
     this.kept.clear()
   }
+}
+
+/** Flags and question alone: the number, capitals and options of EDNS, such as cookies, differ between clients. */
+function bareQuery(query: Uint8Array, questionEnd: number): Uint8Array {
+  const bare = query.slice(0, questionEnd).fill(0, 0, 2).fill(0, 6, HEADER_BYTES)
+  for (let i = HEADER_BYTES; i < questionEnd - 4; i++) bare[i] = LOWER[bare[i]!]!
+  return bare
 }

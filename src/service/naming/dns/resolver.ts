@@ -1,8 +1,9 @@
 /** Finds the addresses of names for the sockets of a node: in its table of hosts, and then by asking its DNS servers. */
 import { formatAddress, fromV4Word, fromWords } from '../../../base/address.ts'
+import { addressesOfHost, isLocalhost } from '../../../base/hosts.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { SocketHost } from '../../../socket/host.ts'
-import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
+import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
 import { askServers } from './exchange.ts'
 import { isDnsName, readName } from './names-text.ts'
 import { skipName, u16 } from './question.ts'
@@ -16,13 +17,9 @@ export interface Known {
 }
 
 const TIMEOUT_MS = 2_000
-/** Each server is asked so often. */
-const ROUNDS = 2
 const NAMES_MAX = 1_000
 /** Questions that are under way at the same time. */
 const ASKED_MAX = 256
-/** From a name to what it stands for, and so on. */
-const ALIASES_MAX = 8
 
 type Addresses = readonly string[]
 interface Kept {
@@ -65,9 +62,8 @@ export class Resolver {
   }
 
   private inTable(name: string): Addresses {
-    const { hosts = {} } = this.host
-    if (Object.hasOwn(hosts, name)) return hosts[name]!
-    return name === 'localhost' ? LOOPBACKS : []
+    const found = addressesOfHost(this.host.hosts ?? {}, name)
+    return found.length === 0 && isLocalhost(name) ? LOOPBACKS : found
   }
 
   private ask(name: string, type: number, servers: readonly string[]): Promise<Addresses | null> {
@@ -89,8 +85,8 @@ export class Resolver {
     servers: readonly string[],
   ): Promise<Addresses | null> {
     const places = servers.map(address => ({ address, port: DNS_PORT }))
-    const all = Array.from({ length: ROUNDS }, () => places).flat()
-    const answer = await askServers(this.host, all, queryFor(name, type), TIMEOUT_MS)
+    const inquiry = { query: queryFor(name, type), isSecure: false, timeoutMs: TIMEOUT_MS }
+    const answer = await askServers(this.host, places, inquiry)
     const rcode = answer === null ? RCODE.SERVFAIL : answer[3]! & 15
     if (answer === null || (rcode !== RCODE.NOERROR && rcode !== RCODE.NXDOMAIN)) return null
     const found = addressesIn(answer, name, type)
@@ -112,21 +108,15 @@ const LOOPBACKS = ['127.0.0.1', '::1']
 /** A name with a dot is tried as it is first, any other one last. */
 function candidates(name: string, search: readonly string[]): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)]
-  const longer = search.map(domain => `${name}.${domain}`)
+  const longer = search.map(domain => `${name}.${domain.toLowerCase()}`)
   return name.includes('.') ? [name, ...longer] : [...longer, name]
 }
 
 function queryFor(name: string, type: number): Uint8Array {
   const writer = new DnsWriter()
   writer.question(name, type)
-  writer.u8(0)
-  writer.u16(TYPE.OPT)
-  writer.u16(UDP_BYTES)
-  writer.u32(0)
-  writer.u16(0)
   writer.setU16(2, FLAG.RD)
   writer.setU16(4, 1)
-  writer.setU16(10, 1)
   return writer.take()
 }
 
@@ -151,7 +141,8 @@ export function addressesIn(answer: Uint8Array, name: string, type: number): str
     }
   }
   let last = name
-  for (let i = 0; i < ALIASES_MAX && aliases.has(last); i++) last = aliases.get(last)!
+  // A chain that is longer than the number of aliases is a loop.
+  for (let left = aliases.size; left > 0 && aliases.has(last); left--) last = aliases.get(last)!
   return addresses.get(last) ?? []
 }
 

@@ -8,8 +8,10 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { pullupmsg } from '../../../streams/mblk/pullup.ts'
 import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../../transport/unitdata.ts'
 import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
-import { MESSAGE_BYTES_MAX, RCODE, UDP_BYTES } from './constants.ts'
+import { HEADER_BYTES, MESSAGE_BYTES_MAX, RCODE, UDP_BYTES } from './constants.ts'
 import { Forwarder, type ServerAddress } from './forwarder.ts'
+import { readName } from './names-text.ts'
+import { u16 } from './question.ts'
 import { DnsStreams } from './streams.ts'
 import type { Zone } from './zone.ts'
 
@@ -25,6 +27,7 @@ const COUNTERS = ['answered', 'forwarded', 'forward-failed', 'dropped', 'refused
 export class DnsServer {
   readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
   private readonly host: SocketHost
+  private readonly zone: Zone
   private readonly answers: DnsAnswers
   private readonly endpoint: UdpEndpoint
   private readonly streams: DnsStreams
@@ -34,6 +37,7 @@ export class DnsServer {
   constructor(host: SocketHost, { zone, port, forward }: DnsServerOptions) {
     const { runtime } = host
     this.host = host
+    this.zone = zone
     this.forwarder = forward.length === 0 ? null : new Forwarder(host, forward)
     this.answers = new DnsAnswers(zone, runtime.arena, this.forwarder !== null)
     this.endpoint = UdpEndpoint.open(runtime, { bind: { port } }, 'dns')
@@ -101,11 +105,19 @@ export class DnsServer {
   private async elsewhere(query: Uint8Array, limit: number): Promise<Uint8Array> {
     this.counters.forwarded++
     const answer = await this.forwarder!.ask(query, limit)
-    if (answer !== null) return answer
+    if (answer !== null) return this.keepingOwnNames(answer)
     this.counters['forward-failed']++
     const failed = new Uint8Array(UDP_BYTES)
     this.answers.question.read(query, 0, query.length)
     return failed.subarray(0, this.answers.refuse(query, 0, failed, 0, RCODE.SERVFAIL))
+  }
+
+  /** Other servers do not know the hosts of this one, so their NXDOMAIN must not deny a name above these (RFC 8020). */
+  private keepingOwnNames(answer: Uint8Array): Uint8Array {
+    if ((answer[3]! & 15) !== RCODE.NXDOMAIN || u16(answer, 6) !== 0) return answer
+    const name = readName(answer, HEADER_BYTES, 0, answer.length)?.name
+    if (name !== undefined && this.zone.hasNamesBelow(name)) answer[3] = (answer[3]! & ~15) | RCODE.NOERROR
+    return answer
   }
 
   /** @returns null: nobody may answer that */

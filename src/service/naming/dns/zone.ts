@@ -1,5 +1,6 @@
 /** What the DNS server of a node knows: the services in its domain, and the hosts of the node. */
 import { parseAddress } from '../../../base/address.ts'
+import { canonicalName } from '../../../base/hosts.ts'
 import type { Hosts } from '../../../socket/host.ts'
 import type { Instance } from '../instance.ts'
 import { RCODE, TYPE } from './constants.ts'
@@ -31,6 +32,8 @@ export interface Found {
 }
 
 const NONE: readonly never[] = []
+/** RFC 6763 §9. */
+const BROWSING = '_services._dns-sd._udp'
 const HINFO_TTL = 3_600
 /** Of a zone: others are told of changes by nobody, so these matter to nobody. */
 const SOA_TIMES = [3_600, 600, 86_400] as const
@@ -66,6 +69,8 @@ export class Zone {
   private owners: Map<string, string[]> | null = null
   /** In lower case. */
   private hosts = new Map<string, readonly string[]>()
+  /** Names that have names of this zone below them; null until they are needed. */
+  private parents: Set<string> | null = null
   private hostsRead: Hosts | null = null
   private wasValid = true
 
@@ -88,9 +93,12 @@ export class Zone {
     this.owners = null
     this.wasValid = this.isValid
     this.hostsRead = this.options.hosts()
-    this.hosts = new Map(
-      Object.entries(this.hostsRead).map(([name, addresses]) => [name.toLowerCase(), addresses]),
-    )
+    this.parents = null
+    this.hosts = new Map()
+    for (const [written, addresses] of Object.entries(this.hostsRead)) {
+      const name = canonicalName(written)
+      this.hosts.set(name, [...(this.hosts.get(name) ?? NONE), ...addresses])
+    }
   }
 
   /** @param name - in lower case @returns null if others may know it */
@@ -98,14 +106,36 @@ export class Zone {
     const { domain } = this.options
     const addresses = this.hostAddresses(name)
     if (addresses !== null) return this.some(name, type, this.addressRecords(name, addresses))
-    if (name.endsWith('.arpa')) return this.reverse(name, type)
     if (name === domain) return this.some(name, type, [this.soa, this.ns])
-    if (!this.has(name)) return null
+    if (!this.has(name)) return name.endsWith('.arpa') ? this.reverse(name, type) : null
     const labels = name.slice(0, -domain.length - 1).split('.')
     if (labels.length === 1 && labels[0] === 'ns')
       return this.some(name, type, this.addressRecords(name, this.options.addresses()))
     if (!this.isValid) return { rcode: RCODE.SERVFAIL, answers: NONE, additional: NONE }
-    return this.service(name, labels, type) ?? { rcode: RCODE.NXDOMAIN, answers: NONE, additional: NONE }
+    const found = this.service(name, labels, type)
+    if (found !== null) return found
+    return {
+      rcode: this.hasNamesBelow(name) ? RCODE.NOERROR : RCODE.NXDOMAIN,
+      answers: NONE,
+      additional: NONE,
+    }
+  }
+
+  /** Such a name exists, even without records: NXDOMAIN would deny all names below it, too (RFC 8020 §3.1). */
+  hasNamesBelow(name: string): boolean {
+    this.parents ??= this.findParents()
+    return this.parents.has(name)
+  }
+
+  private findParents(): Set<string> {
+    const { domain } = this.options
+    this.owners ??= this.findOwners()
+    const hosts = [...this.hosts.keys()].flatMap(host => [host, `${host}.${domain}`])
+    const parents = new Set<string>()
+    for (const name of [...hosts, ...this.owners.keys(), `${BROWSING}.${domain}`])
+      for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1))
+        parents.add(name.slice(dot + 1))
+    return parents
   }
 
   /** Whether a name is in the domain of services. */
@@ -179,7 +209,7 @@ export class Zone {
   private service(name: string, labels: readonly string[], type: number): Found | null {
     const { services = new Map<string, readonly Instance[]>() } = this.options.names ?? {}
     const last = labels.at(-1)!
-    if (labels.join('.') === '_services._dns-sd._udp') return this.kinds(name, type, services)
+    if (labels.join('.') === BROWSING) return this.kinds(name, type, services)
     if (last === '_tcp' || last === '_udp') return this.byProtocol(name, labels, type, services)
     const found = services.get(last)
     if (found === undefined || labels.length > 2) return null
