@@ -95,6 +95,22 @@ export interface ShimTun {
   tunPersist(fd: number, on: 0 | 1): number
 }
 
+type FileArguments = [
+  operation: number,
+  ids: Uint32Array,
+  numbers: BigInt64Array,
+  name: string,
+  data: string,
+  pieces: readonly Uint8Array[],
+]
+
+/** Calls to the file system with a user's identity; see `file-calls.ts`. */
+export interface ShimFiles {
+  fileCall(...call: FileArguments): number | string
+  /** The only call that is not synchronous: after it returned 0, `done` gets the result. */
+  fileCallLater(...call: [...FileArguments, done: (result: number | string) => void]): number
+}
+
 /** Packet sockets; see `packet.ts`. */
 export interface ShimPacket {
   /** @param namespace - path, or '' for the current one @returns a socket that receives nothing yet */
@@ -143,7 +159,7 @@ export interface ShimIpc {
   memoryMap(fd: number, bytes: number): ArrayBuffer | number
 }
 
-export interface Shim extends ShimPorts, ShimMemory, ShimTun, ShimPacket, ShimNamespaces, ShimIpc {
+export interface Shim extends ShimPorts, ShimFiles, ShimMemory, ShimTun, ShimPacket, ShimNamespaces, ShimIpc {
   /** Microseconds of CLOCK_BOOTTIME: monotonic, and it goes on while the machine sleeps. */
   now(): number
   /** Asks the kernel to send `signal` to this process when its parent ends (prctl(2), PR_SET_PDEATHSIG). */

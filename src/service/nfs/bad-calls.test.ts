@@ -89,6 +89,7 @@ describe('nfs/server: calls that cannot be done', () => {
       [create!, remove!],
       [mkdir!, rmdir!],
       [symlink!, remove!],
+      [mknod!, remove!],
       [link!, remove!],
       [renames['rename to']!, renames['rename from']!],
     ] as const) {
@@ -96,7 +97,6 @@ describe('nfs/server: calls that cannot be done', () => {
       expect(names()).toContain(name)
       expect((await away()).status).toBe(S.NFS3_OK)
     }
-    expect((await mknod!()).status).toBe(S.NFS3ERR_NOTSUPP)
     expect(names()).toEqual(['d', 'fresh'])
   })
 

@@ -1,33 +1,36 @@
 /**
- * Attributes of a file from before a change. A client takes them as a promise that nobody else changed the file in between, so they are told only if
- * no other call did.
+ * Attributes of a file from before a change. A client takes them as a promise that no other client changed the file in
+ * between, so they are reported only if no other call did.
  */
 import type { BigIntStats } from 'node:fs'
 
-interface Changed {
+/** Shared by the calls that use one file at the same time. */
+export interface FileUse {
+  calls: number
+  /** Changes that are under way, and all that have begun. */
   changing: number
   changes: number
 }
 
 export class Change {
-  private readonly of: Changed
+  private readonly use: FileUse
   private readonly before: BigIntStats
   private readonly mark: number
   private readonly isAlone: boolean
   private isOver = false
 
-  constructor(of: Changed, before: BigIntStats) {
-    this.of = of
+  constructor(use: FileUse, before: BigIntStats) {
+    this.use = use
     this.before = before
-    this.isAlone = of.changing++ === 0
-    this.mark = ++of.changes
+    this.isAlone = use.changing++ === 0
+    this.mark = ++use.changes
   }
 
-  /** @returns null if somebody else changed it meanwhile */
+  /** @returns null if another call changed the file meanwhile */
   end(): BigIntStats | null {
-    const { of, isAlone, isOver } = this
-    if (!isOver) of.changing--
+    const { use, isAlone, isOver } = this
+    if (!isOver) use.changing--
     this.isOver = true
-    return isAlone && !isOver && of.changes === this.mark ? this.before : null
+    return isAlone && !isOver && use.changes === this.mark ? this.before : null
   }
 }

@@ -1,15 +1,12 @@
 /** Procedures that change files and names: SETATTR, REMOVE, RMDIR, RENAME (RFC 1813 §3.3.2, §3.3.12 to §3.3.14), on stable storage before they answer. */
-import type { BigIntStats } from 'node:fs'
-import { lstat, rename, rmdir, truncate, unlink } from 'node:fs/promises'
+import { fileCalls, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { timeOf } from './attributes.ts'
-import { mayUnlink } from './caller.ts'
 import { type FailedStatus, NfsFailure } from './failure.ts'
-import { below, itself, sync } from './host-files.ts'
-import { keyOfStats } from './inode.ts'
+import { syncPlace } from './host-files.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import { needRightsFor, setAttributes } from './set-attributes.ts'
+import { setAttributes } from './set-attributes.ts'
 import { NO_WCC, type Site, type Target } from './site.ts'
 
 const OK = Nfsstat3.NFS3_OK
@@ -26,84 +23,51 @@ export class Changing {
       object,
       context,
       async target => {
-        const stats = target.stats()
+        await target.locate()
         if (guard.check) {
-          const { seconds, nseconds } = timeOf(stats.ctimeNs)
+          const { seconds, nseconds } = timeOf(target.stats().ctimeNs)
           const { objCtime } = guard
           if (objCtime.seconds !== seconds || objCtime.nseconds !== nseconds)
             throw new NfsFailure(Nfsstat3.NFS3ERR_NOT_SYNC)
         }
-        needRightsFor(newAttributes, target.caller, stats)
         target.needChangeable()
         target.begin()
-        await this.apply(target, stats, newAttributes)
+        await setAttributes(target, newAttributes)
+        await syncPlace(target.fd)
         return { status: OK, resok: { objWcc: target.wcc } }
       },
       (status, target) => ({ status, resfail: { objWcc: target?.wcc ?? NO_WCC } }),
     )
   }
 
-  private async apply(
-    { exported, inode, place }: Target,
-    stats: BigIntStats,
-    wanted: nfs.Sattr3,
-  ): Promise<void> {
-    // Of a symbolic link only the owner could change, which nobody asks for.
-    if (stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_NOTSUPP)
-    if (wanted.size.setIt) {
-      if (stats.isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_ISDIR)
-      if (!stats.isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-      await truncate(itself(place), wanted.size.size)
-    }
-    await setAttributes(place, wanted)
-    // A socket or a device has no bytes to open it for; its attributes are on the disk soon.
-    if (stats.isFile() || stats.isDirectory()) await sync(await exported.tree.reader(inode))
-  }
-
   remove({ object }: nfs.REMOVE3args, context: RpcContext): Promise<nfs.REMOVE3res> {
-    return this.takeAway(object, context, Nfsstat3.NFS3ERR_ISDIR, async (path, stats) => {
-      if (stats.isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_ISDIR)
-      await unlink(path)
-    })
+    return this.unlink(object, context, Nfsstat3.NFS3ERR_ISDIR, false)
   }
 
   rmdir({ object }: nfs.RMDIR3args, context: RpcContext): Promise<nfs.RMDIR3res> {
     // RFC 1813 §3.3.13 tells the two apart.
     const onDots = object.name === '.' ? Nfsstat3.NFS3ERR_INVAL : Nfsstat3.NFS3ERR_EXIST
-    return this.takeAway(object, context, onDots, path => rmdir(path))
+    return this.unlink(object, context, onDots, true)
   }
 
-  private takeAway(
+  private unlink(
     { dir, name }: nfs.Diropargs3,
     context: RpcContext,
     onDots: FailedStatus,
-    act: (path: Buffer, stats: BigIntStats) => Promise<void>,
+    isDirectory: boolean,
   ): Promise<nfs.REMOVE3res> {
     return this.site.answer<nfs.REMOVE3res>(
       dir,
       context,
       async target => {
-        const stats = await this.needTakeable(target, name, onDots)
+        target.needName(name, onDots, true)
         target.begin()
-        await act(below(target.place, name), stats)
-        const { tree } = target.exported
-        forgetIfGone(target, stats)
-        await sync(await tree.reader(target.inode))
+        await fileCalls.unlink(target.caller, target.fd, name, isDirectory).later()
+        await syncPlace(target.fd)
         return { status: OK, resok: { dirWcc: target.wcc } }
       },
       (status, target) => ({ status, resfail: { dirWcc: target?.wcc ?? NO_WCC } }),
     )
-  }
-
-  /** @returns what the name stands for @throws NfsFailure if the caller may not take it away */
-  private async needTakeable(target: Target, name: string, onDots?: FailedStatus): Promise<BigIntStats> {
-    target.needName(name, onDots)
-    const stats = await lstat(below(target.place, name), { bigint: true })
-    if (!mayUnlink(target.caller, target.stats(), stats)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
-    const { exported, inode } = target
-    const own = exported.tree.remember(inode, name, stats)
-    target.needChangeable(own, stats.isDirectory())
-    return stats
   }
 
   rename({ from, to }: nfs.RENAME3args, context: RpcContext): Promise<nfs.RENAME3res> {
@@ -129,26 +93,16 @@ export class Changing {
 
   private async move(source: Target, from: string, target: Target, to: string): Promise<void> {
     if (source.exported !== target.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
-    const { tree } = source.exported
-    const moved = await this.needTakeable(source, from, Nfsstat3.NFS3ERR_INVAL)
-    target.needName(to, Nfsstat3.NFS3ERR_INVAL)
-    const replaced = await lstat(below(target.place, to), { bigint: true }).catch(() => null)
-    if (replaced !== null) await this.needTakeable(target, to)
-    // Somebody may have locked it while others were looked at.
-    source.needChangeable(tree.remember(source.inode, from, moved), moved.isDirectory())
+    const isWithin = source.id === target.id
+    source.needName(from, Nfsstat3.NFS3ERR_INVAL, true)
+    target.needName(to, Nfsstat3.NFS3ERR_INVAL, true)
     source.begin()
-    if (target.inode !== source.inode) target.begin()
-    await rename(below(source.place, from), below(target.place, to))
-    if (replaced !== null && replaced.ino !== moved.ino) forgetIfGone(target, replaced)
-    tree.remember(target.inode, to, moved)
-    await sync(await tree.reader(target.inode))
-    if (target.inode !== source.inode) await sync(await tree.reader(source.inode))
+    if (!isWithin) target.begin()
+    await fileCalls.rename(source.caller, source.fd, from, target.fd, to).later()
+    // The tree remembers the new name, which saves a search. Another call may have removed it already.
+    const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
+    moved?.release()
+    await syncPlace(target.fd)
+    if (!isWithin) await syncPlace(source.fd)
   }
-}
-
-/** @param stats - from before its name went */
-function forgetIfGone({ exported }: Target, stats: BigIntStats): void {
-  const { tree } = exported
-  const known = tree.seen(keyOfStats(stats))
-  if (known !== null && (stats.isDirectory() || stats.nlink === 1n)) tree.forget(known)
 }

@@ -1,23 +1,13 @@
 /**
  * A copy of a directory with all that is in it. Where the file system can, a copy shares its blocks with the file. Holes stay holes. Files that have not
  * changed since an earlier copy are hard links to that one. Sockets, pipes and devices are left out.
+ * Each file is opened once, from its open directory: a client that replaces a name by a symbolic link cannot redirect the copy.
  */
-import { type BigIntStats, constants } from 'node:fs'
-import {
-  chmod,
-  copyFile,
-  lchown,
-  link,
-  lstat,
-  mkdir,
-  open,
-  readdir,
-  readlink,
-  symlink,
-  unlink,
-  utimes,
-} from 'node:fs/promises'
+import { type BigIntStats, constants, openSync } from 'node:fs'
+import { copyFile, link, lstat, mkdir, open, readdir, symlink, unlink } from 'node:fs/promises'
+import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 import { copySparse } from './copy-sparse.ts'
+import { itself, PLACE, statsOf, syncPlace, withFile } from './host-files.ts'
 
 /** A file that changes while it is copied is copied again, so often. */
 const TRIES = 3
@@ -25,7 +15,8 @@ const TRIES = 3
 const TICK_NS = 50_000_000n
 /** Of `blocks` in what the system says of a file. */
 const BLOCK_UNIT = 512n
-const SEPARATOR = Buffer.from('/')
+const ACL = 'system.posix_acl_access'
+const SECOND_NS = 1_000_000_000n
 const IS_SUPERUSER = process.getuid?.() === 0
 
 export interface CopyOptions {
@@ -41,12 +32,8 @@ export interface CopyOptions {
 export async function copyTree(from: string, to: string, options: CopyOptions): Promise<void> {
   const { earlier, without, check } = options
   const copier = new Copier(earlier === null ? null : BigInt(Math.floor(earlier.beganMs)) * 1_000_000n, check)
-  await copier.directory(
-    Buffer.from(from),
-    Buffer.from(to),
-    earlier === null ? null : Buffer.from(earlier.path),
-    without,
-  )
+  const before = earlier === null ? null : Buffer.from(earlier.path)
+  await withFile(openSync(from, O_PATH), fd => copier.directory(fd, Buffer.from(to), before, without))
 }
 
 /** To stable storage: a file, or the names of a directory. */
@@ -62,8 +49,6 @@ export async function syncPath(path: string | Buffer): Promise<void> {
 class Copier {
   private readonly earlierNs: bigint | null
   private readonly check: () => void
-  /** Why something could not be read any more. */
-  private gone: unknown = null
 
   constructor(earlierNs: bigint | null, check: () => void) {
     this.earlierNs = earlierNs
@@ -71,45 +56,35 @@ class Copier {
   }
 
   async directory(
-    from: Buffer,
+    from: number,
     to: Buffer,
     earlier: Buffer | null,
     without: CopyOptions['without'],
   ): Promise<void> {
-    const stats = await this.source(lstat(from, { bigint: true }))
-    const names = await this.source(readdir(from, { encoding: 'buffer' }))
+    const stats = statsOf(from)
+    const names = await readdir(itself(from), { encoding: 'latin1' })
+    // The earlier copy may have a symbolic link at this name.
+    const before =
+      earlier !== null && (await lstat(earlier).catch(() => null))?.isDirectory() ? earlier : null
     await mkdir(to, 0o700)
     for (const name of names) {
       this.check()
-      if (without(name.toString())) continue
-      const below = (directory: Buffer): Buffer => Buffer.concat([directory, SEPARATOR, name])
-      try {
-        await this.entry(below(from), below(to), earlier === null ? null : below(earlier))
-      } catch (error) {
-        // Somebody removed it just now.
-        if (error !== this.gone) throw error
-      }
+      if (without(name)) continue
+      const below = (directory: Buffer): Buffer =>
+        Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')])
+      // A file that was removed just now is left out.
+      const fd = await fileCalls.open(OWN_IDENTITY, from, name, PLACE).later().catch(nullIf('ENOENT'))
+      if (fd !== null) await withFile(fd, () => this.entry(fd, below(to), before && below(before)))
     }
-    await dress(to, stats)
-    await syncPath(to)
+    await copyAttributes(from, to, stats)
   }
 
-  /** Takes note if it fails because its file is gone: what is missing in the copy is an error. */
-  private async source<T>(reading: Promise<T>): Promise<T> {
-    try {
-      return await reading
-    } catch (error) {
-      if (isMissing(error)) this.gone = error
-      throw error
-    }
-  }
-
-  private async entry(from: Buffer, to: Buffer, earlier: Buffer | null): Promise<void> {
-    const stats = await this.source(lstat(from, { bigint: true }))
+  private async entry(from: number, to: Buffer, earlier: Buffer | null): Promise<void> {
+    const stats = statsOf(from)
     if (stats.isDirectory()) return this.directory(from, to, earlier, () => false)
     if (stats.isSymbolicLink()) {
-      await symlink(await this.source(readlink(from, { encoding: 'buffer' })), to)
-      if (IS_SUPERUSER) await lchown(to, Number(stats.uid), Number(stats.gid))
+      await symlink(Buffer.from(await fileCalls.readlink(from).later(), 'latin1'), to)
+      await copyAttributes(from, to, stats)
     } else if (stats.isFile() && !(await this.shares(stats, to, earlier))) await this.file(from, to, stats)
   }
 
@@ -127,32 +102,23 @@ class Copier {
     )
   }
 
-  private async file(from: Buffer, to: Buffer, first: BigIntStats): Promise<void> {
+  private async file(from: number, to: Buffer, first: BigIntStats): Promise<void> {
     let stats = first
     for (let left = TRIES; left > 0; left--) {
-      await this.content(from, to, stats)
-      const now = await unlessMissing(lstat(from, { bigint: true }))
-      if (now === null) break
+      await this.content(Buffer.from(itself(from)), to, stats)
+      const now = statsOf(from)
       const isStill = now.ctimeNs === stats.ctimeNs
       stats = now
       if (isStill) break
       if (left > 1) await unlink(to)
     }
-    await dress(to, stats)
-    await syncPath(to)
+    await copyAttributes(from, to, stats)
   }
 
   private async content(from: Buffer, to: Buffer, { size, blocks }: BigIntStats): Promise<void> {
     const hasHoles = blocks * BLOCK_UNIT < size
-    try {
-      if (!hasHoles) await copyFile(from, to, constants.COPYFILE_FICLONE)
-      else if (!(await isCloned(from, to))) await copySparse(from, to, this.check)
-    } catch (error) {
-      // The call does not say which of the two is missing.
-      const folder = to.subarray(0, to.lastIndexOf(SEPARATOR))
-      if (isMissing(error) && (await unlessMissing(lstat(folder))) !== null) this.gone = error
-      throw error
-    }
+    if (!hasHoles) await copyFile(from, to, constants.COPYFILE_FICLONE)
+    else if (!(await isCloned(from, to))) await copySparse(from, to, this.check)
   }
 }
 
@@ -163,25 +129,31 @@ function isCloned(from: Buffer, to: Buffer): Promise<boolean> {
   )
 }
 
-const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
-
-async function unlessMissing<T>(reading: Promise<T>): Promise<T | null> {
-  try {
-    return await reading
-  } catch (error) {
-    if (isMissing(error)) return null
-    throw error
-  }
+/** Gives a copy the owner, permissions and times of its original, and writes it to stable storage. */
+function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<void> {
+  const noList = nullIf('ENODATA', 'ENOTSUP')
+  return withFile(openSync(to, PLACE), async fd => {
+    // In a user namespace, the owner of a file may have no number.
+    if (IS_SUPERUSER)
+      await fileCalls
+        .chown(OWN_IDENTITY, fd, Number(stats.uid), Number(stats.gid))
+        .later()
+        .catch(nullIf('EINVAL'))
+    if (!stats.isSymbolicLink()) {
+      // Without its access control list, the mode would give the whole group what the list gives to one user.
+      const list = await fileCalls.getAttribute(from, ACL).later().catch(noList)
+      await fileCalls
+        .setAttribute(fd, ACL, list ?? '')
+        .later()
+        .catch(noList)
+      await fileCalls.chmod(OWN_IDENTITY, fd, Number(stats.mode) & 0o7777).later()
+    }
+    await fileCalls.setTimes(OWN_IDENTITY, fd, timeOf(stats.atimeNs), timeOf(stats.mtimeNs)).later()
+    await syncPlace(fd)
+  })
 }
 
-async function dress(path: Buffer, { uid, gid, mode, atimeNs, mtimeNs }: BigIntStats): Promise<void> {
-  if (IS_SUPERUSER) await lchown(path, Number(uid), Number(gid))
-  await chmod(path, Number(mode) & 0o7777)
-  await utimes(path, secondsOf(atimeNs), secondsOf(mtimeNs))
-}
-
-/** Node hands on whole microseconds, and cuts off the rest: so it gets a little more. It takes a negative number for "now", but not as text. */
-function secondsOf(ns: bigint): string {
-  const little = ns < 0n ? -0.000_000_4 : 0.000_000_4
-  return (Number(ns / 1_000n) / 1_000_000 + little).toFixed(7)
+function timeOf(ns: bigint): FileTime {
+  const rest = ((ns % SECOND_NS) + SECOND_NS) % SECOND_NS
+  return [Number((ns - rest) / SECOND_NS), Number(rest)]
 }

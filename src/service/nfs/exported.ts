@@ -2,11 +2,13 @@
 import type { BigIntStats } from 'node:fs'
 import { formatPrefix, type IpAddress, type Prefix, parsePrefix, prefixContains } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { type Caller, callerOf, type Squash } from './caller.ts'
+import { type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
+import { loadShim } from '../../host/shim.ts'
+import type { RpcPrincipal } from '../../rpc/principal.ts'
+import { callerOf, canActAsOthers, type Squash } from './caller.ts'
 import { KEY_FILE, keyIn } from './export-key.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
-import { statsOf } from './host-files.ts'
-import type { Inode } from './inode.ts'
+import type { OpenFile } from './open-file.ts'
 import { Spot } from './spot.ts'
 import { Tree } from './tree.ts'
 
@@ -39,10 +41,12 @@ export class Exported {
   readonly tree: Tree
   readonly reads = new Spot()
   readonly writes = new Spot()
+  readonly handles: HandleMaker
+  /** False if the process may not take other users' identities: then every call is made as its own user. */
+  readonly actsAsCallers: boolean
   private readonly squash: Squash
   private readonly hosts: readonly Prefix[] | null
-  private readonly handles: HandleMaker
-  private readonly device: bigint
+  private readonly hasSnapshots: boolean
 
   private constructor(name: string, options: ExportOptions, tree: Tree, key: Uint8Array) {
     this.name = name
@@ -52,17 +56,21 @@ export class Exported {
     this.squash = options.squash ?? 'root'
     this.hosts = options.hosts?.map(prefixOf) ?? null
     this.tree = tree
-    this.handles = new HandleMaker(key)
-    this.device = statsOf(tree.place(tree.root)).dev
+    this.handles = new HandleMaker(this.id, key, tree.root.key)
+    this.actsAsCallers = canActAsOthers(tree.root.fd)
+    this.hasSnapshots = options.snapshots !== undefined
   }
 
   /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` what is wrong with its directory */
   static async open(name: string, options: ExportOptions): Promise<Exported> {
     const { directory } = options
     if (process.platform !== 'linux') throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux')
+    loadShim()
+    const isHidden = (each: string): boolean =>
+      each.startsWith(KEY_FILE) || (each === SNAPSHOTS && options.snapshots !== undefined)
     let tree: Tree
     try {
-      tree = await Tree.open(directory, [SNAPSHOTS, KEY_FILE])
+      tree = new Tree(directory, isHidden)
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
       const hint = 'create it, or correct "directory" of the export'
@@ -81,52 +89,43 @@ export class Exported {
     return this.hosts === null ? [] : this.hosts.map(formatPrefix)
   }
 
-  caller(principal: Parameters<typeof callerOf>[0]): Caller {
-    return callerOf(principal, this.squash)
+  caller(principal: RpcPrincipal): Identity {
+    return this.actsAsCallers ? callerOf(principal, this.squash) : OWN_IDENTITY
   }
 
   /** Whether a name in a directory is the server's own: for clients it does not exist. */
-  isReserved(directory: Inode, name: string): boolean {
-    const { root } = this.tree
-    if (directory === root) return name.startsWith(KEY_FILE)
-    return directory.parent === root && directory.name === SNAPSHOTS && name.startsWith(DRAFT)
+  isReserved({ key, path }: OpenFile, name: string): boolean {
+    if (key === this.tree.root.key) return name.startsWith(KEY_FILE)
+    return path?.length === 1 && this.isFrozen(path) && name.startsWith(DRAFT)
   }
 
-  /** Whether a listing has a name. Snapshots are found by name alone: who copies or searches the whole export does not mean them. */
-  isListed(directory: Inode, name: string): boolean {
-    return !this.isReserved(directory, name) && (directory !== this.tree.root || name !== SNAPSHOTS)
+  /** Whether listings have a name. They leave out the snapshots, so that a copy of the export does not get them all. */
+  isListed(directory: OpenFile, name: string): boolean {
+    return (
+      !this.isReserved(directory, name) && !(directory.key === this.tree.root.key && this.isFrozen([name]))
+    )
   }
 
-  /** Whether it is a snapshot, or in one. */
-  isFrozen(inode: Inode): boolean {
-    const { root } = this.tree
-    let at = inode
-    while (at.parent !== null && at.parent !== root) at = at.parent
-    return at.parent === root && at.name === SNAPSHOTS
+  /** Whether a file is in the directory of snapshots. @param wasFrozen - what counts if its path is not known */
+  isFrozen(path: readonly string[] | null, wasFrozen = false): boolean {
+    return this.hasSnapshots && (path === null ? wasFrozen : path[0] === SNAPSHOTS)
   }
 
-  handleOf(inode: Inode): Uint8Array {
-    inode.handle ??= this.handles.make({
-      exportId: this.id,
-      inode: inode.inode,
-      birth: inode.birth,
-      hints: inode.path.map(nameHint),
-    })
-    return inode.handle
-  }
-
-  readHandle(handle: Uint8Array): ReturnType<HandleMaker['read']> {
-    return this.handles.read(handle)
+  handleOf(file: OpenFile, isFrozen: boolean): Uint8Array {
+    const kernel = this.tree.kernelHandleOf(file)
+    const make = (): Uint8Array =>
+      this.handles.make({ key: file.key, isFrozen, kernel, hints: file.path?.map(nameHint) ?? null })
+    return kernel === null ? this.tree.handleOf(file, make) : make()
   }
 
   /** Devices have other numbers on other machines, so the export's own file system is named after the export. */
   fsidOf({ dev }: BigIntStats): bigint {
     const own = BigInt.asUintN(32, BigInt(this.id))
-    return dev === this.device ? own : (BigInt.asUintN(32, dev) << 32n) | own
+    return dev === this.tree.root.stats.dev ? own : (BigInt.asUintN(32, dev) << 32n) | own
   }
 
   close(): void {
-    this.tree.closeAll()
+    this.tree.close()
   }
 }
 

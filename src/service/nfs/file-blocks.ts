@@ -1,11 +1,12 @@
 /** Bytes of files, straight into blocks of the arena and out of those in which they came. */
+import { readv, readvSync } from 'node:fs'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
+import { fileCalls, type Identity } from '../../host/file-calls.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { NfsFailure } from './failure.ts'
-import { readInto, writeFrom } from './host-files.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import type { Spot } from './spot.ts'
 
@@ -42,6 +43,16 @@ export async function readBlocks(
     throw error
   }
   return { mp: trimmed(head, length), length }
+}
+
+function readInto(spot: Spot, fd: number, pieces: Uint8Array[], offset: number): Promise<number> {
+  return spot.call(
+    () => readvSync(fd, pieces, offset),
+    () =>
+      new Promise((resolve, reject) =>
+        readv(fd, pieces, offset, (error, bytes) => (error === null ? resolve(bytes) : reject(error))),
+      ),
+  )
 }
 
 /** @returns empty blocks for up to `count` bytes, with `wptr` where those end; null if there is none to spare */
@@ -98,12 +109,14 @@ function trimmed(mp: Mblk, length: number): Mblk | null {
 }
 
 /**
+ * @param user - whose quota counts, and for whom the kernel clears set-ID bits
  * @param pieces - of the bytes, where they lie
  * @returns how many were written: fewer than there are if the disk is full then
  * @throws as write(2), if none was
  */
 export async function writePieces(
   spot: Spot,
+  user: Identity,
   fd: number,
   pieces: Uint8Array[],
   offset: number,
@@ -113,7 +126,7 @@ export async function writePieces(
   while (rest.length > 0) {
     let bytes: number
     try {
-      bytes = await writeFrom(spot, fd, rest, offset + written)
+      bytes = await spot.make(fileCalls.write(user, fd, rest, offset + written))
     } catch (error) {
       if (written > 0) return written
       throw error

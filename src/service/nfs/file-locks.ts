@@ -13,12 +13,11 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Exported } from './exported.ts'
 import { NfsFailure } from './failure.ts'
 import { addressOf } from './former-clients.ts'
-import type { Inode } from './inode.ts'
 import { storedCallersXdr, storedLockXdr } from './locks-codecs.ts'
 import { CALLERS, type FileLock } from './locks-types.ts'
 import { toWireName } from './protocol/names.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import type { Changing } from './site.ts'
+import type { Changing, FilePath } from './site.ts'
 
 export const LOCKS = 'nfs-lock/'
 export const LOCK_CALLERS = 'nfs-callers/'
@@ -70,19 +69,24 @@ export class FileLocks implements Mirrored {
     this.mirror.end()
   }
 
+  get isUsed(): boolean {
+    return this.locks.size > 0
+  }
+
   /**
+   * @param names - null if they are not known: then every lock of the export counts
    * @param isWhole - whether what is below it has to be free, too
    * @throws NfsFailure NFS3ERR_JUKEBOX if somebody else has locked it: clients try again later
    */
-  admit(exported: Exported, inode: Inode, isWhole: boolean, context: RpcContext): void {
+  admit(exported: Exported, names: FilePath, isWhole: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return
     let path = toWireName(exported.name)
     this.admitPath(path, context)
-    for (const name of inode.path) {
+    for (const name of names ?? []) {
       path += `/${name}`
       this.admitPath(path, context)
     }
-    if (!isWhole) return
+    if (!isWhole && names !== null) return
     for (const locked of this.locks.keys()) if (locked.startsWith(`${path}/`)) this.admitPath(locked, context)
   }
 
@@ -140,8 +144,8 @@ export class FileLocks implements Mirrored {
 
   /** Those of others that may concern a path: a change of a directory may move or remove what is below it. */
   private changesOf(path: string, lock: FileLock): Changing[] {
-    return [...this.changing].filter(({ exported, inode, context }) => {
-      const own = `${[toWireName(exported.name), ...inode.path].join('/')}/`
+    return [...this.changing].filter(({ exported, path: names, context }) => {
+      const own = `${[toWireName(exported.name), ...(names ?? [])].join('/')}/`
       return (own.startsWith(`${path}/`) || `${path}/`.startsWith(own)) && !isFrom(lock, context)
     })
   }

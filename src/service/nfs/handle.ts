@@ -1,29 +1,42 @@
 /**
- * File handles, of at most 64 bytes. The server remembers nothing of them: a handle says which file of which export it is for, and where to look
- * for it. A keyed hash shows that this server made it, so nobody reaches a file by a handle that he made up.
+ * File handles, of at most 64 bytes. A handle names a file of an export, and says how to reach it: by the kernel's own
+ * handle, or else by hints for a search. A keyed hash shows that this server made it, so clients cannot make one up.
  *
- *     int32  version, ancestors     where a search begins: a byte of the hash of each name on the way, the first 32
+ *     byte   format                 2. Format 1 is still read: it has hints, and another kind of key
+ *     byte   length of the locator
+ *     byte   type of the kernel's handle; 0 for hints
+ *     byte   1 if the file is in a snapshot
  *     int32  export
- *     int64  inode, int32 birth     together they name a file for good: inode numbers are used again
- *     byte   names[], up to a word
+ *     byte   key[12]                see `file-key`
+ *     byte   locator[], padded to a word
  *     int64  hash
  */
+import { createHash } from 'node:crypto'
 import { SipHash } from '../../base/siphash.ts'
+import type { KernelHandle } from '../../host/file-calls.ts'
+import { KEY_BYTES } from './file-key.ts'
 
-const VERSION = 1
-const HEAD_WORDS = 5
-const HASH_WORDS = 2
-/** Names that a handle has room for. */
+const FORMAT = 2
+const FORMER_FORMAT = 1
+const KEY_AT = 8
+const HEAD_BYTES = KEY_AT + KEY_BYTES
+const HASH_BYTES = 8
+const LOCATOR_BYTES_MAX = 64 - HEAD_BYTES - HASH_BYTES
+/** Names that a handle has hints for. */
 export const HINTS_MAX = 32
 
-/** What a handle says. */
 export interface HandleParts {
-  readonly exportId: number
-  readonly inode: bigint
-  readonly birth: number
-  /** {@link nameHint} of each name from the root of the export to the file; the first ones of many. */
-  readonly hints: readonly number[]
+  readonly key: string
+  /** Whether the handle has format 1. */
+  readonly isFormer: boolean
+  readonly isFrozen: boolean
+  readonly kernel: KernelHandle | null
+  /** {@link nameHint} of each name from the root of the export to the file; null with a handle of the kernel. */
+  readonly hints: readonly number[] | null
 }
+
+export const fitsInHandle = ({ type, bytes }: KernelHandle): boolean =>
+  type > 0 && type < 256 && bytes.length <= LOCATOR_BYTES_MAX
 
 /** One byte of a name. */
 export function nameHint(name: string): number {
@@ -39,65 +52,69 @@ export function exportIdOf(name: string): number {
   return hash | 0
 }
 
-/** The export that a handle is for, which nothing vouches for yet; null if it is no handle of ours. */
+/** The export that a handle claims to be for; null if it has no format of ours. */
 export function exportIdIn(handle: Uint8Array): number | null {
-  if (handle.length < 4 * (HEAD_WORDS + HASH_WORDS) || handle.length % 4 !== 0) return null
-  const view = new DataView(handle.buffer, handle.byteOffset, handle.byteLength)
-  return view.getUint8(0) === VERSION ? view.getInt32(4) : null
+  if (handle[0] !== FORMAT && handle[0] !== FORMER_FORMAT) return null
+  return handle.length === sizeOf(handle[1] ?? 0) ? bufferOf(handle).readInt32BE(4) : null
 }
 
 /** Makes and checks the handles of one export. */
 export class HandleMaker {
+  private readonly exportId: number
   private readonly hash: SipHash
+  private readonly formerHash: SipHash
 
-  /** @param key - 16 bytes that nobody else knows */
-  constructor(key: Uint8Array) {
-    const words = new Int32Array(4)
-    const view = new DataView(key.buffer, key.byteOffset, key.byteLength)
-    for (let i = 0; i < 4; i++) words[i] = view.getInt32(4 * i)
-    this.hash = new SipHash(words)
+  /**
+   * @param secret - 16 bytes
+   * @param rootKey - of the export's directory. A copy of that has the same secret, but must not accept the same handles.
+   */
+  constructor(exportId: number, secret: Uint8Array, rootKey: string) {
+    this.exportId = exportId
+    this.hash = new SipHash(wordsOf(createHash('sha256').update(secret).update(rootKey).digest(), 16))
+    this.formerHash = new SipHash(wordsOf(bufferOf(secret), 16))
   }
 
-  make({ exportId, inode, birth, hints }: HandleParts): Uint8Array {
-    const kept = hints.slice(0, HINTS_MAX)
-    const words = HEAD_WORDS + Math.ceil(kept.length / 4)
-    const bytes = new Uint8Array(4 * (words + HASH_WORDS))
-    const view = new DataView(bytes.buffer)
-    view.setUint8(0, VERSION)
-    view.setUint8(1, kept.length)
-    view.setInt32(4, exportId)
-    view.setBigUint64(8, inode)
-    view.setInt32(16, birth)
-    bytes.set(kept, 4 * HEAD_WORDS)
-    this.sign(view, words)
-    return bytes
+  make({ key, isFrozen, kernel, hints }: Omit<HandleParts, 'isFormer'>): Uint8Array {
+    const locator =
+      kernel === null ? Buffer.from(hints?.slice(0, HINTS_MAX) ?? []) : Buffer.from(kernel.bytes, 'latin1')
+    const handle = new Uint8Array(sizeOf(locator.length))
+    const bytes = bufferOf(handle)
+    bytes.set([FORMAT, locator.length, kernel?.type ?? 0, Number(isFrozen)])
+    bytes.writeInt32BE(this.exportId, 4)
+    bytes.write(key, KEY_AT, 'latin1')
+    bytes.set(locator, HEAD_BYTES)
+    const words = wordsOf(bytes, bytes.length - HASH_BYTES)
+    bytes.writeInt32BE(this.hash.hash(words, words.length), bytes.length - 8)
+    bytes.writeInt32BE(this.hash.high, bytes.length - 4)
+    return handle
   }
 
-  /** @returns null if this server did not make it */
+  /** @returns null if no server of this directory made it */
   read(handle: Uint8Array): HandleParts | null {
-    const exportId = exportIdIn(handle)
-    if (exportId === null) return null
-    const words = handle.length / 4 - HASH_WORDS
-    const view = new DataView(handle.buffer, handle.byteOffset, handle.byteLength)
-    const count = view.getUint8(1)
-    if (HEAD_WORDS + Math.ceil(count / 4) !== words) return null
-    const own = new DataView(handle.slice().buffer)
-    this.sign(own, words)
-    const at = 4 * words
-    if (own.getInt32(at) !== view.getInt32(at) || own.getInt32(at + 4) !== view.getInt32(at + 4)) return null
-    const from = 4 * HEAD_WORDS
+    if (exportIdIn(handle) !== this.exportId) return null
+    const bytes = bufferOf(handle)
+    const [format, length = 0, type = 0, frozen] = handle
+    const isFormer = format === FORMER_FORMAT
+    const hash = isFormer ? this.formerHash : this.hash
+    const end = bytes.length - HASH_BYTES
+    const low = hash.hash(wordsOf(bytes, end), end / 4)
+    if (((low ^ bytes.readInt32BE(end)) | (hash.high ^ bytes.readInt32BE(end + 4))) !== 0) return null
+    const locator = bytes.subarray(HEAD_BYTES, HEAD_BYTES + length)
     return {
-      exportId,
-      inode: view.getBigUint64(8),
-      birth: view.getInt32(16),
-      hints: [...handle.subarray(from, from + count)],
+      key: bytes.toString('latin1', KEY_AT, HEAD_BYTES),
+      isFormer,
+      isFrozen: frozen === 1,
+      kernel: type === 0 ? null : { type, bytes: locator.toString('latin1') },
+      hints: type === 0 ? [...locator] : null,
     }
   }
+}
 
-  private sign(view: DataView, count: number): void {
-    const words = new Int32Array(count)
-    for (let i = 0; i < count; i++) words[i] = view.getInt32(4 * i)
-    view.setInt32(4 * count, this.hash.hash(words, count))
-    view.setInt32(4 * count + 4, this.hash.high)
-  }
+const sizeOf = (locatorBytes: number): number => HEAD_BYTES + ((locatorBytes + 3) & ~3) + HASH_BYTES
+const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+
+function wordsOf(bytes: Buffer, length: number): Int32Array {
+  const words = new Int32Array(length / 4)
+  for (let i = 0; i < words.length; i++) words[i] = bytes.readInt32BE(4 * i)
+  return words
 }

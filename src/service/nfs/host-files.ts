@@ -1,77 +1,56 @@
-/**
- * Calls to the host's file system that begin at an open directory, as openat(2) and its kin. Node has none of them, but Linux shows what is open as
- * `/proc/self/fd/N`. So no name is looked up twice, and a symbolic link that appears on the way leads nowhere.
- */
-import {
-  type BigIntStats,
-  closeSync,
-  constants,
-  fdatasync,
-  fstatSync,
-  fsync,
-  open,
-  readv,
-  readvSync,
-  writev,
-  writevSync,
-} from 'node:fs'
-import type { Spot } from './spot.ts'
+/** Calls about open files. Descriptors are numbers here, since most come from the shim. */
+import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync } from 'node:fs'
+import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 
-/** Opens a place and not its bytes; the same number on all processors that Node runs on. */
-const O_PATH = 0o10_000_000
-const { O_NOFOLLOW, O_DIRECTORY, O_RDONLY, O_RDWR } = constants
+/** Flags that open a file of any type without side effects; of a symbolic link, the link itself. */
+export const PLACE = O_PATH | constants.O_NOFOLLOW
+/** Fails at once if a local program has a lease of the file (fcntl(2)), instead of blocking the node. */
+export const READING = constants.O_RDONLY | constants.O_NONBLOCK
+export const WRITING = constants.O_WRONLY | constants.O_NONBLOCK
+const OWNER_READS_AND_WRITES = 0o600
 
-type Done<T> = (error: Error | null, result?: T) => void
+/** A path to an open file, whatever it is called by now. */
+export const itself = (fd: number): string => `/proc/self/fd/${fd}`
 
-/** Descriptors are numbers here, since a `FileHandle` closes itself as soon as nobody holds it. */
-function result<T>(call: (done: Done<T>) => void): Promise<T> {
-  return new Promise((resolve, reject) =>
-    call((error, value) => (error === null ? resolve(value as T) : reject(error))),
-  )
+/** Does not wait for a disk: an open file has its attributes in memory. */
+export const statsOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true })
+
+/** Opens a file again with the server's own rights. A server without root can still open its own files, whatever their mode. */
+export function reopen(fd: number, flags: number): number {
+  const open: FileCall = fileCalls.open(OWN_IDENTITY, fd, '', flags)
+  try {
+    return open.now()
+  } catch (error) {
+    const { uid, mode } = fstatSync(fd)
+    if (!hasCode(error, 'EACCES') || uid !== process.geteuid!()) throw error
+    fileCalls.chmod(OWN_IDENTITY, fd, mode | OWNER_READS_AND_WRITES).now()
+    try {
+      return open.now()
+    } finally {
+      fileCalls.chmod(OWN_IDENTITY, fd, mode).now()
+    }
+  }
 }
 
-const openFile = (path: string | Buffer, flags: number): Promise<number> =>
-  result(done => open(path, flags, done))
-
-/** @param name - bytes, one character each */
-export function below(directory: number, name: string): Buffer {
-  return Buffer.from(`/proc/self/fd/${directory}/${name}`, 'latin1')
+/** Closes a descriptor after its use. */
+export async function withFile<T>(fd: number, use: (fd: number) => Promise<T>): Promise<T> {
+  try {
+    return await use(fd)
+  } finally {
+    closeSync(fd)
+  }
 }
 
-/** The file itself, whatever it is called by now. */
-export function itself(fd: number): string {
-  return `/proc/self/fd/${fd}`
+const finished = (call: typeof fsync | typeof fdatasync, fd: number): Promise<void> =>
+  new Promise((resolve, reject) => call(fd, error => (error === null ? resolve() : reject(error))))
+
+/** Writes a file to stable storage, with all attributes. */
+export const sync = (fd: number): Promise<void> => finished(fsync, fd)
+/** The same for its bytes, and what it takes to read them. */
+export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
+
+/** The same for a descriptor of `O_PATH`. Links, sockets and devices cannot be opened for it: the kernel writes them soon. */
+export async function syncPlace(fd: number): Promise<void> {
+  const stats = fstatSync(fd)
+  if (stats.isFile() || stats.isDirectory()) await withFile(reopen(fd, READING), sync)
 }
-
-export const openRoot = (path: string): Promise<number> => openFile(path, O_PATH | O_DIRECTORY)
-export const openPlace = (directory: number, name: string): Promise<number> =>
-  openFile(below(directory, name), O_PATH | O_NOFOLLOW)
-/** For its bytes or, of a directory, its names. */
-export const openToRead = (place: number): Promise<number> => openFile(itself(place), O_RDONLY)
-export const openToWrite = (place: number): Promise<number> => openFile(itself(place), O_RDWR)
-
-/** Does not wait for a disk: what is open has its attributes in memory. */
-export function statsOf(fd: number): BigIntStats {
-  return fstatSync(fd, { bigint: true })
-}
-
-export function close(fd: number): void {
-  if (fd >= 0) closeSync(fd)
-}
-
-/** To stable storage, with all attributes. */
-export const sync = (fd: number): Promise<void> => result(done => fsync(fd, done))
-/** The same of the bytes, and of what it takes to read them. */
-export const syncData = (fd: number): Promise<void> => result(done => fdatasync(fd, done))
-
-/** @returns bytes read; fewer than there is room for at the end of the file */
-export const readInto = (spot: Spot, fd: number, pieces: Uint8Array[], offset: number): Promise<number> =>
-  spot.call(
-    () => readvSync(fd, pieces, offset),
-    () => result(done => readv(fd, pieces, offset, done)),
-  )
-export const writeFrom = (spot: Spot, fd: number, pieces: Uint8Array[], offset: number): Promise<number> =>
-  spot.call(
-    () => writevSync(fd, pieces, offset),
-    () => result(done => writev(fd, pieces, offset, done)),
-  )

@@ -2,13 +2,15 @@
  * READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). Names are told in the order of their hashes, and a cookie is the hash of the name that was told
  * last. So a client that goes on after names came or went, or after a restart, gets each of the others exactly once.
  */
-import type { BigIntStats } from 'node:fs'
-import { lstat, readdir } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { nullIf, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { NO_ATTRIBUTES } from './attributes.ts'
-import { MAY_READ } from './caller.ts'
+import { mayAccess } from './caller.ts'
 import { NfsFailure } from './failure.ts'
-import { below, itself, statsOf } from './host-files.ts'
+import { itself } from './host-files.ts'
+import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import type { Site, Target } from './site.ts'
@@ -16,7 +18,7 @@ import type { Site, Target } from './site.ts'
 const OK = Nfsstat3.NFS3_OK
 /** Directories whose names are kept in order, for who asks for the next part. */
 const LISTINGS_MAX = 16
-/** Files that are looked at together. */
+/** Files that are opened in one turn of the event loop. */
 const TOGETHER = 32
 const VERIFIER = new Uint8Array(8)
 const SELF = 1
@@ -26,7 +28,6 @@ const FIRST = 3
 const AROUND_BYTES = 104 + 8 + 8
 const ENTRY_BYTES = 24
 const PLUS_BYTES = 88 + 8 + 64
-const REPLY_BYTES_MAX = 1024 * 1024
 
 /** One name and its cookie. */
 interface Named {
@@ -38,10 +39,6 @@ interface Listing {
   /** When the directory changed last. */
   readonly stamp: string
   readonly names: readonly Named[]
-}
-
-interface Found extends Named {
-  readonly stats: BigIntStats
 }
 
 export class Listings {
@@ -57,10 +54,7 @@ export class Listings {
       dir,
       context,
       async target => {
-        const { found, eof } = await this.part(target, cookie, (_names, bytes) => bytes <= count, 0)
-        const entries = found.map(({ name, cookie: own, stats }) => ({
-          ...{ fileid: stats.ino, name, cookie: BigInt(own) },
-        }))
+        const { entries, eof } = await this.part(target, cookie, (_names, bytes) => bytes <= count, 0)
         const dirAttributes = target.attributes()
         return { status: OK, resok: { dirAttributes, cookieverf: VERIFIER, reply: { entries, eof } } }
       },
@@ -77,25 +71,12 @@ export class Listings {
         // RFC 1813 §3.3.17: `dircount` bounds the names and cookies alone. Some clients give 0.
         const fits = (names: number, bytes: number): boolean =>
           bytes <= maxcount && (names <= dircount || dircount === 0)
-        const { found, eof } = await this.part(target, cookie, fits, PLUS_BYTES)
-        const entries = found.map(one => this.withHandle(target, one))
+        const { entries, eof } = await this.part(target, cookie, fits, PLUS_BYTES)
         const dirAttributes = target.attributes()
         return { status: OK, resok: { dirAttributes, cookieverf: VERIFIER, reply: { entries, eof } } }
       },
       (status, target) => ({ status, resfail: { dirAttributes: target?.attributes() ?? NO_ATTRIBUTES } }),
     )
-  }
-
-  private withHandle(target: Target, { name, cookie, stats }: Found): nfs.Entryplus3 {
-    const { exported, inode } = target
-    const { tree } = exported
-    const isOwn = cookie < FIRST
-    const own = cookie === SELF ? inode : (inode.parent ?? tree.root)
-    return {
-      ...{ fileid: stats.ino, name, cookie: BigInt(cookie) },
-      nameAttributes: target.attributes(stats),
-      nameHandle: target.handle(isOwn ? own : tree.remember(inode, name, stats)),
-    }
   }
 
   /**
@@ -108,9 +89,13 @@ export class Listings {
     cookie: bigint,
     fits: (names: number, bytes: number) => boolean,
     more: number,
-  ): Promise<{ readonly found: readonly Found[]; readonly eof: boolean }> {
+  ): Promise<{ readonly entries: nfs.Entryplus3[]; readonly eof: boolean }> {
     if (!target.stats().isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_NOTDIR)
-    target.need(MAY_READ)
+    const { caller, fd, context } = target
+    if (!mayAccess(caller, fd, constants.R_OK)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
+    // Handles and attributes are only for callers who could look the names up.
+    const isPlus = more > 0 && mayAccess(caller, fd, constants.X_OK)
+    const bytesMax = transferBytesOf(context)
     const { names } = await this.listing(target)
     const from = firstBehind(names, cookie)
     let end = from
@@ -120,38 +105,38 @@ export class Listings {
       const own = ENTRY_BYTES + ((names[end]!.name.length + 3) & ~3)
       nameBytes += own
       bytes += own + more
-      if (bytes > REPLY_BYTES_MAX || !fits(nameBytes, bytes)) break
+      if (bytes > bytesMax || !fits(nameBytes, bytes)) break
     }
     if (end === from && from < names.length) throw new NfsFailure(Nfsstat3.NFS3ERR_TOOSMALL)
-    const found: Found[] = []
+    const entries: nfs.Entryplus3[] = []
     for (let at = from; at < end; at += TOGETHER) {
       const some = names.slice(at, Math.min(end, at + TOGETHER))
-      for (const one of await Promise.all(some.map(named => look(target, named))))
-        if (one !== null) found.push(one)
+      if (at > from) await new Promise(setImmediate)
+      for (const one of await Promise.all(some.map(named => entryOf(target, named, isPlus))))
+        if (one !== null) entries.push(one)
     }
-    return { found, eof: end === names.length }
+    return { entries, eof: end === names.length }
   }
 
   private async listing(target: Target): Promise<Listing> {
-    const { exported, inode, place } = target
     const { mtimeNs, ctimeNs } = target.stats()
     const stamp = `${mtimeNs} ${ctimeNs}`
-    const key = `${exported.id} ${inode.key}`
+    const key = target.id
     const kept = this.kept.get(key)
     this.kept.delete(key)
     // A clock that ticks slowly may give two changes one time: what changed just now is read again.
     const isSettled = BigInt(Date.now()) * 1_000_000n - ctimeNs > 100_000_000n
     const listing =
-      kept?.stamp === stamp ? kept : { stamp: isSettled ? stamp : '', names: await this.read(target, place) }
+      kept?.stamp === stamp ? kept : { stamp: isSettled ? stamp : '', names: await this.read(target) }
     this.kept.set(key, listing)
     if (this.kept.size > LISTINGS_MAX) this.kept.delete(this.kept.keys().next().value!)
     return listing
   }
 
-  private async read({ exported, inode }: Target, place: number): Promise<Named[]> {
-    const names = await readdir(itself(place), { encoding: 'latin1' })
+  private async read({ exported, file, fd }: Target): Promise<Named[]> {
+    const names = await readdir(itself(fd), { encoding: 'latin1' })
     const named = names
-      .filter(name => exported.isListed(inode, name))
+      .filter(name => exported.isListed(file, name))
       .map(name => ({ name, cookie: hashOf(name) }))
       .sort((a, b) => a.cookie - b.cookie || (a.name < b.name ? -1 : 1))
     let last = FIRST - 1
@@ -161,13 +146,21 @@ export class Listings {
   }
 }
 
-/** @returns null if it is gone by now */
-async function look({ exported, inode, place }: Target, { name, cookie }: Named): Promise<Found | null> {
-  if (cookie === SELF) return { name, cookie, stats: statsOf(place) }
-  // What is above the root is nobody's business.
-  if (cookie === PARENT && inode === exported.tree.root) return { name, cookie, stats: statsOf(place) }
-  const stats = await lstat(below(place, name), { bigint: true }).catch(() => null)
-  return stats === null ? null : { name, cookie, stats }
+/** @returns null if the file is gone by now, or cannot be reached */
+async function entryOf(
+  directory: Target,
+  { name, cookie }: Named,
+  isPlus: boolean,
+): Promise<nfs.Entryplus3 | null> {
+  const found = await directory
+    .lookUp(name, OWN_IDENTITY)
+    .catch(nullIf('ENOENT', 'EACCES', 'ESTALE', 'ENOTCONN', 'EIO'))
+  if (found === null) return null
+  return found.during(({ file: { stats } }) => ({
+    ...{ fileid: stats.ino, name, cookie: BigInt(cookie) },
+    nameAttributes: isPlus ? found.attributes(stats) : NO_ATTRIBUTES,
+    nameHandle: isPlus ? { handleFollows: true, handle: found.handle } : { handleFollows: false },
+  }))
 }
 
 function firstBehind(names: readonly Named[], cookie: bigint): number {

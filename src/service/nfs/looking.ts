@@ -1,11 +1,13 @@
 /** Procedures that tell of files: GETATTR, LOOKUP, ACCESS, READLINK, FSSTAT, FSINFO, PATHCONF (RFC 1813 §3.3). */
-import { readlink, statfs } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { statfs } from 'node:fs/promises'
+import { fileCalls } from '../../host/file-calls.ts'
+import { ServerCall } from '../../rpc/server-call.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { attributesOf, NO_ATTRIBUTES } from './attributes.ts'
-import { MAY_EXECUTE, MAY_READ, MAY_WRITE, rightsOf } from './caller.ts'
+import { mayAccess } from './caller.ts'
 import { NfsFailure } from './failure.ts'
-import { below, close, itself, openPlace, statsOf } from './host-files.ts'
-import type { Inode } from './inode.ts'
+import { itself } from './host-files.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import {
   ACCESS3_DELETE,
@@ -23,7 +25,9 @@ import {
 import type { Site, Target } from './site.ts'
 
 /** Of one READ or WRITE; larger ones would keep others waiting for blocks. */
-export const TRANSFER_BYTES_MAX = 1024 * 1024
+const TRANSFER_BYTES_MAX = 1024 * 1024
+/** The same over UDP: the largest power of two that fits into a datagram. */
+const DATAGRAM_TRANSFER_BYTES_MAX = 32 * 1024
 /** Of a call or an answer that has so much. */
 export const RECORD_BYTES_MAX = TRANSFER_BYTES_MAX + 4_096
 const LISTING_BYTES = 64 * 1024
@@ -35,45 +39,16 @@ const FILE_BYTES_MAX = BigInt(Number.MAX_SAFE_INTEGER)
 const OK = Nfsstat3.NFS3_OK
 const attributesIn = (target: Target | null): nfs.PostOpAttr => target?.attributes() ?? NO_ATTRIBUTES
 
-/**
- * The file of a name, held until its tree releases it. A symbolic link is found itself.
- * @throws NfsFailure
- */
-export async function lookUp(directory: Target, name: string): Promise<Inode> {
-  directory.lookAt(name)
-  directory.need(MAY_EXECUTE)
-  const { exported, inode } = directory
-  const { tree } = exported
-  if (exported.isReserved(inode, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_NOENT)
-  if (name === '.' || name === '..') {
-    const found = name === '.' ? inode : (inode.parent ?? tree.root)
-    await tree.hold(found)
-    return found
-  }
-  // Opened to be sure of which file it is, and kept: it is asked for next.
-  const fd = await openPlace(directory.place, name)
-  let found: Inode
-  try {
-    found = tree.remember(inode, name, statsOf(fd))
-  } finally {
-    close(fd)
-  }
-  await tree.hold(found)
-  return found
+/** Most bytes of a file or listing that the answer to a call can carry. */
+export function transferBytesOf(context: RpcContext): number {
+  const isDatagram = context instanceof ServerCall && context.envelope !== null
+  return isDatagram ? DATAGRAM_TRANSFER_BYTES_MAX : TRANSFER_BYTES_MAX
 }
 
-/** What a symbolic link says. @throws NfsFailure NFS3ERR_INVAL of anything else */
-export async function targetOf(link: Target): Promise<string> {
-  const { inode, exported } = link
-  const { tree } = exported
-  const { parent, name } = inode
-  if (parent === null || !link.stats().isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-  await tree.hold(parent)
-  try {
-    return await readlink(below(tree.place(parent), name), 'latin1')
-  } finally {
-    tree.release(parent)
-  }
+/** The text of a symbolic link. @throws NfsFailure NFS3ERR_INVAL for any other file */
+export function targetOf({ file, fd }: Target): Promise<string> {
+  if (!file.stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
+  return fileCalls.readlink(fd).later()
 }
 
 export class Looking {
@@ -88,7 +63,7 @@ export class Looking {
       object,
       context,
       target => {
-        const stats = target.stats()
+        const { stats } = target.file
         return {
           status: OK,
           resok: { objAttributes: attributesOf(stats, target.exported.fsidOf(stats)) },
@@ -102,18 +77,14 @@ export class Looking {
     return this.site.answer<nfs.LOOKUP3res>(
       what.dir,
       context,
-      async target => {
-        const { exported } = target
-        const { tree } = exported
-        const found = await lookUp(target, what.name)
-        try {
-          const object = { data: exported.handleOf(found) }
-          const objAttributes = target.attributes(statsOf(tree.place(found)))
-          return { status: OK, resok: { object, objAttributes, dirAttributes: target.attributes() } }
-        } finally {
-          tree.release(found)
-        }
-      },
+      async target =>
+        (await target.lookUp(what.name)).during(found => {
+          const objAttributes = found.attributes(found.file.stats)
+          return {
+            status: OK,
+            resok: { object: found.handle, objAttributes, dirAttributes: target.attributes() },
+          }
+        }),
       (status, target) => ({ status, resfail: { dirAttributes: attributesIn(target) } }),
     )
   }
@@ -122,28 +93,12 @@ export class Looking {
     return this.site.answer<nfs.ACCESS3res>(
       object,
       context,
-      target => {
-        const stats = target.stats()
-        return {
-          status: OK,
-          resok: { objAttributes: target.attributes(stats), access: access & this.allowed(target) },
-        }
-      },
+      target => ({
+        status: OK,
+        resok: { objAttributes: target.attributes(), access: allowed(target, access) },
+      }),
       (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
     )
-  }
-
-  private allowed(target: Target): number {
-    const { exported, inode, caller } = target
-    const stats = target.stats()
-    const isDirectory = stats.isDirectory()
-    const rights = rightsOf(caller, stats, isDirectory)
-    let access = 0
-    if ((rights & MAY_READ) !== 0) access |= ACCESS3_READ
-    if ((rights & MAY_EXECUTE) !== 0) access |= isDirectory ? ACCESS3_LOOKUP : ACCESS3_EXECUTE
-    if ((rights & MAY_WRITE) !== 0 && !exported.isReadOnly && !exported.isFrozen(inode))
-      access |= ACCESS3_MODIFY | ACCESS3_EXTEND | (isDirectory ? ACCESS3_DELETE : 0)
-    return access
   }
 
   readlink({ symlink }: nfs.READLINK3args, context: RpcContext): Promise<nfs.READLINK3res> {
@@ -163,7 +118,7 @@ export class Looking {
       fsroot,
       context,
       async target => {
-        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(itself(target.place))
+        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(itself(target.fd))
         const resok = {
           objAttributes: target.attributes(),
           ...{ tbytes: blocks * bsize, fbytes: bfree * bsize, abytes: bavail * bsize },
@@ -180,13 +135,13 @@ export class Looking {
       fsroot,
       context,
       target => {
+        const most = transferBytesOf(context)
         const resok = {
           objAttributes: target.attributes(),
-          ...{ rtmax: TRANSFER_BYTES_MAX, rtpref: TRANSFER_BYTES_MAX, rtmult: 4_096 },
-          ...{ wtmax: TRANSFER_BYTES_MAX, wtpref: TRANSFER_BYTES_MAX, wtmult: 4_096 },
-          ...{ dtpref: LISTING_BYTES, maxfilesize: FILE_BYTES_MAX },
-          // Node sets times to the microsecond.
-          timeDelta: { seconds: 0, nseconds: 1_000 },
+          ...{ rtmax: most, rtpref: most, rtmult: 4_096 },
+          ...{ wtmax: most, wtpref: most, wtmult: 4_096 },
+          ...{ dtpref: Math.min(most, LISTING_BYTES), maxfilesize: FILE_BYTES_MAX },
+          timeDelta: { seconds: 0, nseconds: 1 },
           properties: FSF3_LINK | FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME,
         }
         return { status: OK, resok }
@@ -210,4 +165,15 @@ export class Looking {
       (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
     )
   }
+}
+
+/** Asks the kernel which of the wanted rights the caller has. */
+function allowed({ exported, file, fd, caller, isFrozen }: Target, wanted: number): number {
+  const { R_OK, W_OK, X_OK } = constants
+  const isDirectory = file.stats.isDirectory()
+  const ask = (rights: number, mode: number): number =>
+    (wanted & rights) !== 0 && mayAccess(caller, fd, mode) ? wanted & rights : 0
+  const reading = ask(ACCESS3_READ, R_OK) | ask(isDirectory ? ACCESS3_LOOKUP : ACCESS3_EXECUTE, X_OK)
+  if (exported.isReadOnly || isFrozen) return reading
+  return reading | ask(ACCESS3_MODIFY | ACCESS3_EXTEND | (isDirectory ? ACCESS3_DELETE : 0), W_OK)
 }

@@ -3,25 +3,28 @@
  * they answer, and nothing of it is left if they fail.
  */
 import { type BigIntStats, constants } from 'node:fs'
-import { lchown, link, lstat, mkdir, open, rmdir, symlink, truncate, unlink, utimes } from 'node:fs/promises'
+import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { NO_ATTRIBUTES } from './attributes.ts'
-import { isOwner, MAY_WRITE } from './caller.ts'
 import { NfsFailure } from './failure.ts'
-import { below, itself, statsOf, sync } from './host-files.ts'
-import { keyOfStats } from './inode.ts'
-import { lookUp } from './looking.ts'
+import { syncPlace } from './host-files.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
-import { Createmode3, Nfsstat3 } from './protocol/nfs3-types.ts'
+import { Createmode3, Ftype3, Nfsstat3, TimeHow } from './protocol/nfs3-types.ts'
 import { NOTHING_SET, setAttributes } from './set-attributes.ts'
 import { NO_WCC, type Site, type Target } from './site.ts'
 
 const OK = Nfsstat3.NFS3_OK
-const NEW_FILE = constants.O_CREAT | constants.O_EXCL | constants.O_RDWR | constants.O_NOFOLLOW
-const SETGID = 0o2000n
+const NEW_FILE = constants.O_CREAT | constants.O_EXCL | constants.O_RDONLY
+const SETGID = 0o2000
+const DEFAULT_ACL = 'system.posix_acl_default'
+const SPECIAL_TYPES = new Map<Ftype3, number>([
+  [Ftype3.NF3CHR, constants.S_IFCHR],
+  [Ftype3.NF3BLK, constants.S_IFBLK],
+  [Ftype3.NF3SOCK, constants.S_IFSOCK],
+  [Ftype3.NF3FIFO, constants.S_IFIFO],
+])
 /** Some file systems keep no more of a time. */
 const TIME_MASK = 0x7fff_ffff
-const IS_SUPERUSER = process.getuid?.() === 0
 
 interface Made {
   readonly obj: nfs.PostOpFh3
@@ -41,46 +44,55 @@ export class Making {
   }
 
   create({ where, how }: nfs.CREATE3args, context: RpcContext): Promise<nfs.CREATE3res> {
-    return this.make(where, context, async (target, path) => {
-      const isNew = await createFile(path)
-      const undo = (): Promise<void> => unlink(path)
-      if (how.mode === Createmode3.EXCLUSIVE) {
-        if (isNew) return dress(target, where.name, NOTHING_SET, undo, () => mark(path, how.verf))
-        // The same call came before, and made the file then.
-        if (isMarked(await lstat(path, { bigint: true }), how.verf)) return
-        throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
-      }
-      const { size } = how.objAttributes
-      if (isNew) {
-        const resize = async (): Promise<void> => (size.setIt ? truncate(path, size.size) : undefined)
-        return dress(target, where.name, how.objAttributes, undo, resize)
+    const { name } = where
+    const wanted = how.mode === Createmode3.EXCLUSIVE ? timesOf(how.verf) : how.objAttributes
+    return this.make(where, context, async directory => {
+      const open = fileCalls.open(directory.caller, directory.fd, name, NEW_FILE, modeOf(wanted, 0o600))
+      const fd = await open.later().catch(nullIf('EEXIST'))
+      if (fd !== null) {
+        const made = directory.child(directory.exported.tree.adopt(directory.file, name, fd))
+        return complete(directory, name, made, wanted)
       }
       if (how.mode === Createmode3.GUARDED) throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
-      await useExisting(target, where.name, size)
+      return (await directory.lookUp(name)).during(async found => {
+        const { stats } = found.file
+        // An exclusive call that comes again finds the file that it made.
+        if (!stats.isFile() || (how.mode === Createmode3.EXCLUSIVE && !hasTimes(stats, wanted)))
+          throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
+        // As open(2) with O_CREAT and O_TRUNC.
+        if (wanted.size.setIt) {
+          found.needChangeable()
+          found.begin()
+          await setAttributes(found, { ...NOTHING_SET, size: wanted.size })
+          await syncPlace(found.fd)
+        }
+        return describe(found)
+      })
     })
   }
 
   mkdir({ where, attributes }: nfs.MKDIR3args, context: RpcContext): Promise<nfs.MKDIR3res> {
-    return this.make(where, context, async (target, path) => {
-      await mkdir(path, 0o700)
-      await dress(target, where.name, attributes, () => rmdir(path))
-    })
+    return this.makeBy(where, context, attributes, ({ caller, fd }) =>
+      fileCalls.mkdir(caller, fd, where.name, modeOf(attributes, 0o700)),
+    )
   }
 
-  symlink({ where, symlink: wanted }: nfs.SYMLINK3args, context: RpcContext): Promise<nfs.SYMLINK3res> {
-    return this.make(where, context, async (target, path) => {
-      const { symlinkData } = wanted
+  symlink({ where, symlink }: nfs.SYMLINK3args, context: RpcContext): Promise<nfs.SYMLINK3res> {
+    const { symlinkData, symlinkAttributes } = symlink
+    return this.makeBy(where, context, symlinkAttributes, ({ caller, fd }) => {
       if (symlinkData === '' || symlinkData.includes('\0')) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-      await symlink(Buffer.from(symlinkData, 'latin1'), path)
-      await own(target, path)
+      return fileCalls.symlink(caller, fd, where.name, symlinkData)
     })
   }
 
-  /** Node cannot make such files. */
   mknod({ where, what }: nfs.MKNOD3args, context: RpcContext): Promise<nfs.MKNOD3res> {
-    const isSpecial = 'device' in what || 'pipeAttributes' in what
-    return this.make(where, context, async () => {
-      throw new NfsFailure(isSpecial ? Nfsstat3.NFS3ERR_NOTSUPP : Nfsstat3.NFS3ERR_BADTYPE)
+    const device = 'device' in what ? what.device : null
+    const wanted = 'pipeAttributes' in what ? what.pipeAttributes : (device?.devAttributes ?? NOTHING_SET)
+    return this.makeBy(where, context, wanted, ({ caller, fd }) => {
+      const type = SPECIAL_TYPES.get(what.type)
+      if (type === undefined) throw new NfsFailure(Nfsstat3.NFS3ERR_BADTYPE)
+      const mode = type | modeOf(wanted, 0o600)
+      return fileCalls.mknod(caller, fd, where.name, mode, device?.spec.specdata1, device?.spec.specdata2)
     })
   }
 
@@ -89,7 +101,13 @@ export class Making {
       file,
       context,
       async source => {
-        const made = await this.make(where, context, (target, path) => linkFile(source, target, path))
+        await source.locate()
+        const made = await this.make(where, context, async directory => {
+          if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
+          source.needChangeable()
+          await fileCalls.link(source.caller, source.fd, directory.fd, where.name).later()
+          return (await directory.lookUp(where.name)).during(describe)
+        })
         const fileAttributes = source.attributes()
         if (made.status === OK)
           return { status: OK, resok: { fileAttributes, linkdirWcc: made.resok.dirWcc } }
@@ -102,131 +120,93 @@ export class Making {
     )
   }
 
-  /** @param act - makes a file at `path`, or finds the right one there */
+  private makeBy(
+    where: nfs.Diropargs3,
+    context: RpcContext,
+    wanted: nfs.Sattr3,
+    call: (directory: Target) => FileCall,
+  ): Promise<MakeResult> {
+    return this.make(where, context, async directory => {
+      await call(directory).later()
+      const made = await directory.lookUp(where.name)
+      return complete(directory, where.name, made, { ...wanted, size: NOTHING_SET.size })
+    })
+  }
+
+  /** @param act - makes the file, or finds the right one there */
   private make(
     { dir, name }: nfs.Diropargs3,
     context: RpcContext,
-    act: (target: Target, path: Buffer) => Promise<void>,
+    act: (directory: Target) => Promise<Described>,
   ): Promise<MakeResult> {
     return this.site.answer<MakeResult>(
       dir,
       context,
-      async target => {
-        target.needName(name)
-        target.begin()
-        await act(target, below(target.place, name))
-        const { tree } = target.exported
-        await sync(await tree.reader(target.inode))
-        const made = await lookUp(target, name)
-        try {
-          const objAttributes = target.attributes(statsOf(tree.place(made)))
-          return { status: OK, resok: { obj: target.handle(made), objAttributes, dirWcc: target.wcc } }
-        } finally {
-          tree.release(made)
-        }
+      async directory => {
+        directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
+        directory.begin()
+        const made = await act(directory)
+        await syncPlace(directory.fd)
+        return { status: OK, resok: { ...made, dirWcc: directory.wcc } }
       },
-      (status, target) => ({ status, resfail: { dirWcc: target?.wcc ?? NO_WCC } }),
+      (status, directory) => ({ status, resfail: { dirWcc: directory?.wcc ?? NO_WCC } }),
     )
   }
 }
 
-/** @returns whether it is new; false if there is something of this name */
-async function createFile(path: Buffer): Promise<boolean> {
-  try {
-    const file = await open(path, NEW_FILE, 0o600)
-    await file.close()
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
-    throw error
-  }
+type Described = Omit<Made, 'dirWcc'>
+
+function describe(file: Target): Described {
+  return { obj: { handleFollows: true, handle: file.handle }, objAttributes: file.attributes() }
 }
 
-/** A new file belongs to who made it, and to the group of its directory if that says so. */
-async function own({ caller, place }: Target, path: Buffer): Promise<void> {
-  // Without root's rights all files are the server's own.
-  if (!IS_SUPERUSER) return
-  const { mode, gid } = statsOf(place)
-  await lchown(path, caller.uid, (mode & SETGID) !== 0n ? Number(gid) : caller.gid)
-}
+const modeOf = ({ mode }: nfs.Sattr3, otherwise: number): number =>
+  mode.setIt ? mode.mode & 0o7777 : otherwise
 
-/** Gives a new file its owner and attributes; if it cannot have them, it goes. */
-async function dress(
-  target: Target,
-  name: string,
-  wanted: nfs.Sattr3,
-  undo: () => Promise<void>,
-  more?: () => Promise<void>,
-): Promise<void> {
-  const { tree } = target.exported
-  try {
-    await own(target, below(target.place, name))
-    const made = await lookUp(target, name)
+/** Gives a new file the attributes that it could not be made with, or removes it. @param made - released */
+function complete(directory: Target, name: string, made: Target, wanted: nfs.Sattr3): Promise<Described> {
+  const { caller, file } = made
+  return made.during(async () => {
     try {
-      const { uid, gid } = target.caller.uid === 0 ? wanted : NOTHING_SET
-      await setAttributes(tree.place(made), { ...wanted, uid, gid })
-      await more?.()
-      await sync(await tree.reader(made))
-    } finally {
-      tree.release(made)
+      await undoUmask(directory, made, modeOf(wanted, 0))
+      // Some clients always send an owner. It counts only from root.
+      const { uid, gid } = caller[0] === 0 ? wanted : NOTHING_SET
+      // A new owner clears the set-ID bits of a file, so the mode is set again.
+      const mode = (uid.setIt || gid.setIt) && file.stats.isFile() ? wanted.mode : NOTHING_SET.mode
+      const size = wanted.size.setIt && wanted.size.size > 0 ? wanted.size : NOTHING_SET.size
+      await setAttributes(made, { ...wanted, uid, gid, size, mode })
+      await syncPlace(made.fd)
+      return describe(made)
+    } catch (error) {
+      const remove = fileCalls.unlink(caller, directory.fd, name, file.stats.isDirectory())
+      await remove.later().catch(() => {})
+      throw error
     }
-  } catch (error) {
-    await undo().catch(() => {})
-    throw error
-  }
+  })
 }
 
-/** UNCHECKED of a file that is there: as open(2) with O_CREAT, which may truncate it. */
-async function useExisting(target: Target, name: string, size: nfs.SetSize3): Promise<void> {
-  const { tree } = target.exported
-  const found = await lookUp(target, name)
-  try {
-    const place = tree.place(found)
-    const stats = statsOf(place)
-    if (!stats.isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
-    if (!size.setIt) return
-    if (!isOwner(target.caller, stats)) target.need(MAY_WRITE, stats)
-    target.needChangeable(found)
-    await truncate(itself(place), size.size)
-    await sync(await tree.reader(found))
-  } finally {
-    tree.release(found)
-  }
+/** The kernel has applied the umask of this process, unless the directory has a default access control list. */
+async function undoUmask(directory: Target, { caller, fd, file }: Target, wanted: number): Promise<void> {
+  const mode = Number(file.stats.mode) & 0o7777
+  const missing = wanted & 0o777 & ~mode
+  if (missing === 0) return
+  const list = fileCalls.getAttribute(directory.fd, DEFAULT_ACL)
+  if ((await list.later().catch(nullIf('ENODATA', 'ENOTSUP', 'EACCES'))) !== null) return
+  // A directory inherits the set-group-ID bit, which chmod(2) clears for callers outside its group.
+  const needsGroup = caller !== OWN_IDENTITY && (mode & SETGID) !== 0 && file.stats.isDirectory()
+  const user = needsGroup ? Uint32Array.of(...caller, Number(file.stats.gid)) : caller
+  await fileCalls.chmod(user, fd, mode | missing).later()
 }
 
-async function linkFile(source: Target, target: Target, path: Buffer): Promise<void> {
-  const { exported, inode } = source
-  const { tree } = exported
-  if (exported !== target.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
-  const { parent } = inode
-  if (parent === null || source.stats().isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_ISDIR)
-  source.needChangeable()
-  await tree.hold(parent)
-  try {
-    await link(below(tree.place(parent), inode.name), path)
-  } finally {
-    tree.release(parent)
-  }
-  if (keyOfStats(await lstat(path, { bigint: true })) === inode.key) return
-  // Somebody put another file there just now.
-  await unlink(path)
-  throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
-}
-
-// The verifier of an EXCLUSIVE create is kept in the times of the file (RFC 1813 §3.3.8), so it outlives a restart.
-
-async function mark(path: Buffer, verifier: Uint8Array): Promise<void> {
-  const [first, second] = markOf(verifier)
-  await utimes(path, first, second)
-}
-
-function isMarked(stats: BigIntStats, verifier: Uint8Array): boolean {
-  const [first, second] = markOf(verifier)
-  const isAt = (ns: bigint, seconds: number): boolean => ns === BigInt(seconds) * 1_000_000_000n
-  return stats.isFile() && isAt(stats.atimeNs, first) && isAt(stats.mtimeNs, second)
-}
-
-function markOf(verifier: Uint8Array): [number, number] {
+/** The verifier of an exclusive CREATE is kept in the times of the file (RFC 1813 §3.3.8), so it outlives a restart. */
+function timesOf(verifier: Uint8Array): nfs.Sattr3 {
   const view = new DataView(verifier.buffer, verifier.byteOffset, verifier.byteLength)
-  return [view.getUint32(0) & TIME_MASK, view.getUint32(4) & TIME_MASK]
+  const time = (at: number): nfs.Nfstime3 => ({ seconds: view.getUint32(at) & TIME_MASK, nseconds: 0 })
+  const setIt = TimeHow.SET_TO_CLIENT_TIME
+  return { ...NOTHING_SET, atime: { setIt, atime: time(0) }, mtime: { setIt, mtime: time(4) } }
+}
+
+function hasTimes({ atimeNs, mtimeNs }: BigIntStats, { atime, mtime }: nfs.Sattr3): boolean {
+  const isAt = (ns: bigint, { seconds }: nfs.Nfstime3): boolean => ns === BigInt(seconds) * 1_000_000_000n
+  return 'atime' in atime && 'mtime' in mtime && isAt(atimeNs, atime.atime) && isAt(mtimeNs, mtime.mtime)
 }

@@ -3,7 +3,7 @@ import { AUTH_SYS } from '../../rpc/auth.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Exported } from './exported.ts'
 import { NfsFailure, statusOf } from './failure.ts'
-import { lookUp, targetOf } from './looking.ts'
+import { targetOf } from './looking.ts'
 import type { MountV3Service } from './protocol/mount3-server.ts'
 import {
   type Exports,
@@ -54,15 +54,21 @@ export class Mounting implements MountV3Service {
     if (!this.site.admits(exported, context)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
     this.site.guard.admit(exported)
     const { tree } = exported
-    await tree.hold(tree.root)
-    let target = new Target(exported, tree.root, context, this.site.guard)
+    const root = await tree.open({
+      key: tree.root.key,
+      isFormer: false,
+      isFrozen: false,
+      kernel: null,
+      hints: [],
+    })
+    let target = new Target(this.site, exported, root, context, false)
     try {
       let links = 0
       for (let each = names.shift(); each !== undefined; each = names.shift()) {
-        if (each === '..' && target.inode === tree.root) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
-        const next = new Target(exported, await lookUp(target, each), context, this.site.guard)
+        if (each === '..' && target.file.key === tree.root.key) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
+        const next = await target.lookUp(each)
         if (next.stats().isSymbolicLink()) {
-          const link = await targetOf(next).finally(() => next.release())
+          const link = await next.during(targetOf)
           if (link.startsWith('/') || ++links > LINKS_MAX) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
           names.unshift(...link.split('/').filter(name => name !== '' && name !== '.'))
           continue
@@ -71,7 +77,7 @@ export class Mounting implements MountV3Service {
         target = next
       }
       if (!target.stats().isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_NOTDIR)
-      return exported.handleOf(target.inode)
+      return target.handle.data
     } finally {
       target.release()
     }

@@ -7,22 +7,15 @@ import { Timer } from '../../base/timers.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type ReadBytes, readBlocks } from './file-blocks.ts'
-import type { Inode } from './inode.ts'
-import type { Spot } from './spot.ts'
+import { READING, withFile } from './host-files.ts'
+import type { Target } from './site.ts'
 
 /** Files that something is read ahead of, a piece each; those that were read last. */
 const FILES_MAX = 8
 
-/** Where a piece is read from. */
-interface Place {
-  readonly spot: Spot
-  /** Good as long as the file is held. */
-  readonly fd: number
+interface Ahead {
   readonly offset: number
   readonly count: number
-}
-
-interface Ahead extends Place {
   /** Of the file when the piece was read. */
   readonly mark: string
   readonly bytes: Promise<ReadBytes | null>
@@ -30,35 +23,46 @@ interface Ahead extends Place {
 
 export class ReadAhead {
   private readonly runtime: Runtime
-  private readonly pieces = new Map<Inode, Ahead>()
+  /** By {@link Target.id}. */
+  private readonly pieces = new Map<string, Ahead>()
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
-  /**
-   * @param hold - keeps the file open; its result ends that
-   * @returns owned blocks, as `readBlocks`
-   */
-  async read(
-    inode: Inode,
-    place: Place,
-    stats: () => BigIntStats,
-    hold: () => () => void,
-  ): Promise<ReadBytes> {
-    const { spot, fd, offset, count } = place
-    const ahead = this.pieces.get(inode)
-    const isNext = ahead === undefined ? offset === 0 : ahead.offset === offset
-    this.pieces.delete(inode)
-    const bytes = await this.taken(inode, ahead, offset, count, stats)
-    const result = bytes ?? (await readBlocks(this.runtime, spot, fd, offset, count))
-    const next = offset + result.length
-    const now = stats()
-    // Who has asked for several pieces has no need of it; and what somebody changes now is read when it is wanted.
-    const isQuiet = inode.open?.users === 1 && inode.changing === 0 && !this.runtime.arena.isLow
-    if (isNext && isQuiet && result.length === count && next < Number(now.size))
-      this.begin(inode, { ...place, offset: next }, markOf(inode, now), hold())
-    return result
+  /** @returns owned blocks, as `readBlocks` */
+  read(target: Target, offset: number, count: number): Promise<ReadBytes> {
+    const { id, use, exported } = target
+    return withFile(target.openContent(READING), async fd => {
+      const ahead = this.pieces.get(id)
+      const isNext = ahead === undefined ? offset === 0 : ahead.offset === offset
+      this.pieces.delete(id)
+      const { changes } = use
+      let result = (await ahead?.bytes) ?? null
+      if (
+        result === null ||
+        !isNext ||
+        ahead?.count !== count ||
+        ahead.mark !== markOf(target.stats()) ||
+        use.changes !== changes
+      ) {
+        free(result)
+        result = await readBlocks(this.runtime, exported.reads, fd, offset, count)
+      }
+      const next = offset + result.length
+      const now = target.stats()
+      // A client that asks for several pieces at once gains nothing, and a file that is changing is read on demand.
+      const isQuiet = use.calls === 1 && use.changing === 0 && !this.runtime.arena.isLow
+      if (isNext && isQuiet && result.length === count && next < Number(now.size))
+        this.begin(target, next, count, markOf(now))
+      return result
+    })
+  }
+
+  /** Drops what was read ahead of a file. */
+  forget(id: string): void {
+    void this.pieces.get(id)?.bytes.then(free)
+    this.pieces.delete(id)
   }
 
   /** Frees what nobody asked for. */
@@ -68,36 +72,15 @@ export class ReadAhead {
     for (const { bytes } of pieces) free(await bytes)
   }
 
-  /** @returns what was read ahead, if that is what is asked for and the file is as it was */
-  private async taken(
-    inode: Inode,
-    ahead: Ahead | undefined,
-    offset: number,
-    count: number,
-    stats: () => BigIntStats,
-  ): Promise<ReadBytes | null> {
-    if (ahead === undefined) return null
-    const bytes = await ahead.bytes
-    if (ahead.offset === offset && ahead.count === count && ahead.mark === markOf(inode, stats()))
-      return bytes
-    free(bytes)
-    return null
-  }
-
-  private begin(inode: Inode, place: Place, mark: string, release: () => void): void {
-    const { spot, fd, offset, count } = place
-    const bytes = this.answered()
-      .then(() => readBlocks(this.runtime, spot, fd, offset, count))
-      .catch(() => null)
-      .finally(release)
-    const other = this.pieces.get(inode)
-    if (other !== undefined) void other.bytes.then(free)
-    this.pieces.delete(inode)
-    this.pieces.set(inode, { ...place, mark, bytes })
-    if (this.pieces.size <= FILES_MAX) return
-    const [oldest] = this.pieces
-    void oldest![1].bytes.then(free)
-    this.pieces.delete(oldest![0])
+  private begin(target: Target, offset: number, count: number, mark: string): void {
+    const read = async (): Promise<ReadBytes> =>
+      withFile(target.openContent(READING), async fd => {
+        await this.answered()
+        return readBlocks(this.runtime, target.exported.reads, fd, offset, count)
+      })
+    this.forget(target.id)
+    this.pieces.set(target.id, { offset, count, mark, bytes: read().catch(() => null) })
+    if (this.pieces.size > FILES_MAX) this.forget(this.pieces.keys().next().value!)
   }
 
   /** When the stack has sent what it has now: the client is to have its answer first. */
@@ -107,8 +90,8 @@ export class ReadAhead {
   }
 }
 
-function markOf({ changes }: Inode, { mtimeNs, ctimeNs, size }: BigIntStats): string {
-  return `${changes} ${mtimeNs} ${ctimeNs} ${size}`
+function markOf({ mtimeNs, ctimeNs, size }: BigIntStats): string {
+  return `${mtimeNs} ${ctimeNs} ${size}`
 }
 
 function free(bytes: ReadBytes | null): void {

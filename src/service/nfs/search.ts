@@ -1,103 +1,109 @@
 /**
- * Finds a file that the server has not seen since it started. The handle says which way to go; if the file was renamed, everything is looked
- * through, once at a time.
+ * Finds a file that the kernel cannot open by handle, and that is not where it was seen last. The hints of its handle
+ * show the way. If it was renamed, the whole export is searched, for one file at a time.
  */
-import type { BigIntStats } from 'node:fs'
-import { lstat, opendir } from 'node:fs/promises'
+import { closeSync } from 'node:fs'
+import { opendir } from 'node:fs/promises'
+import { nullIf } from '../../host/file-calls.ts'
+import { formerKeyOf } from './file-key.ts'
 import { HINTS_MAX, nameHint } from './handle.ts'
-import { below, itself } from './host-files.ts'
-import type { Inode } from './inode.ts'
+import { itself, withFile } from './host-files.ts'
+import type { OpenFile } from './open-file.ts'
 
-/** What a search needs of a tree. */
 interface SearchedTree {
-  readonly root: Inode
-  tryHold(inode: Inode): Promise<boolean>
-  release(inode: Inode): void
-  place(inode: Inode): number
-  remember(parent: Inode, name: string, stats: BigIntStats): Inode
-  seen(key: string): Inode | null
+  readonly root: OpenFile
+  lookUp(directory: OpenFile, name: string): Promise<OpenFile>
+  openKnown(key: string): Promise<OpenFile | null>
 }
 
-/** Files whose place a tree remembers: those used last. */
+/** Files whose names a tree remembers: those used last. */
 export const KNOWN_MAX = 262_144
-/** Names that one search looks at. */
+/** Names that one search reads. */
 const NAMES_MAX = 1_000_000
-/** A search in vain has seen all files, if they are no more than are remembered. For so long, what was not seen is taken to be gone. */
+/** After a search that saw and remembered every file, unknown files count as gone for so long, in ms. */
 const PAUSE_MS = 5_000
+/** Files and directories that are gone by now, or that the server may not read. */
+const unreadable = nullIf('ENOENT', 'ENOTDIR', 'EACCES', 'ESTALE')
 
-/** One search: `hints` null looks everywhere. */
-interface Quest {
-  readonly key: string
+interface Query {
+  readonly matches: (file: OpenFile) => boolean
+  /** Null searches everywhere. */
   readonly hints: readonly number[] | null
-  left: number
+  namesLeft: number
 }
 
 export class Search {
   private readonly tree: SearchedTree
-  private readonly hidden: readonly string[]
+  private readonly isHidden: (name: string) => boolean
+  /** Keys of the files that handles of format 1 have led to. */
+  private readonly formerKeys = new Map<string, string>()
   private running: Promise<unknown> = Promise.resolve()
   private inVainAt = Number.NEGATIVE_INFINITY
 
-  constructor(tree: SearchedTree, hidden: readonly string[]) {
+  constructor(tree: SearchedTree, isHidden: (name: string) => boolean) {
     this.tree = tree
-    this.hidden = hidden
+    this.isHidden = isHidden
   }
 
-  async find(key: string, hints: readonly number[]): Promise<Inode | null> {
-    const { root } = this.tree
-    if (key === root.key) return root
-    return (
-      (await this.look(root, 0, { key, hints, left: NAMES_MAX })) ??
-      (await this.inTurn(() => this.everywhere(key)))
+  async find(key: string, hints: readonly number[] | null): Promise<OpenFile | null> {
+    const matches = (file: OpenFile): boolean => file.key === key
+    const near = hints && (await this.below(this.tree.root, 0, { matches, hints, namesLeft: NAMES_MAX }))
+    if (near !== null) return near
+    const found = this.running.then(() =>
+      this.everywhere(key, { matches, hints: null, namesLeft: NAMES_MAX }),
     )
-  }
-
-  private async everywhere(key: string): Promise<Inode | null> {
-    const seen = this.tree.seen(key)
-    if (seen !== null || performance.now() - this.inVainAt < PAUSE_MS) return seen
-    const quest = { key, hints: null, left: NAMES_MAX }
-    const found = await this.look(this.tree.root, 0, quest)
-    if (found === null && quest.left > NAMES_MAX - KNOWN_MAX) this.inVainAt = performance.now()
+    this.running = found.catch(() => {})
     return found
   }
 
-  private inTurn<T>(act: () => Promise<T>): Promise<T> {
-    const result = this.running.then(act)
-    this.running = result.catch(() => {})
-    return result
+  /** A key of format 1 also fits the copies of its file in snapshots of Btrfs, so it counts only where the hints lead. */
+  async findFormer(formerKey: string, hints: readonly number[]): Promise<OpenFile | null> {
+    const { tree, formerKeys } = this
+    if (hints.length === 0) return tree.openKnown(tree.root.key)
+    const id = `${formerKey}${hints}`
+    const key = formerKeys.get(id)
+    if (key !== undefined) return (await tree.openKnown(key)) ?? this.find(key, hints)
+    const matches = ({ stats }: OpenFile): boolean => formerKeyOf(stats) === formerKey
+    const found = await this.below(tree.root, 0, { matches, hints, namesLeft: NAMES_MAX })
+    if (found !== null && formerKeys.size < KNOWN_MAX) formerKeys.set(id, found.key)
+    return found
   }
 
-  private async look(directory: Inode, depth: number, quest: Quest): Promise<Inode | null> {
-    const { tree } = this
-    if (!(await tree.tryHold(directory))) return null
-    const inner: Inode[] = []
-    try {
-      const place = tree.place(directory)
-      for await (const { name } of await opendir(itself(place), { encoding: 'latin1' })) {
-        if (--quest.left < 0) return null
-        if (!this.isOnTheWay(name, depth, quest.hints)) continue
-        const stats = await lstat(below(place, name), { bigint: true }).catch(() => null)
-        if (stats === null) continue
-        const inode = tree.remember(directory, name, stats)
-        if (inode.key === quest.key) return inode
-        if (stats.isDirectory()) inner.push(inode)
-      }
-    } catch {
-      // What this server may not read, or what is gone by now, does not have it.
-      return null
-    } finally {
-      tree.release(directory)
+  private async everywhere(key: string, query: Query): Promise<OpenFile | null> {
+    // The search before this one may have seen it.
+    const seen = await this.tree.openKnown(key)
+    if (seen !== null || performance.now() - this.inVainAt < PAUSE_MS) return seen
+    const found = await this.below(this.tree.root, 0, query)
+    if (found === null && query.namesLeft > NAMES_MAX - KNOWN_MAX) this.inVainAt = performance.now()
+    return found
+  }
+
+  private async below(directory: OpenFile, depth: number, query: Query): Promise<OpenFile | null> {
+    const { hints } = query
+    const entries = await opendir(itself(directory.fd), { encoding: 'latin1' }).catch(unreadable)
+    const inner: string[] = []
+    for await (const { name } of entries ?? []) {
+      if (--query.namesLeft < 0) return null
+      if (!this.isOnTheWay(name, depth, hints)) continue
+      const file = await this.tree.lookUp(directory, name).catch(unreadable)
+      if (file === null) continue
+      if (query.matches(file)) return file
+      closeSync(file.fd)
+      if (file.stats.isDirectory()) inner.push(name)
     }
-    if (quest.hints !== null && depth + 1 >= quest.hints.length && depth + 1 < HINTS_MAX) return null
-    for (const inode of inner) {
-      const found = await this.look(inode, depth + 1, quest)
+    if (hints !== null && depth + 1 >= hints.length && depth + 1 < HINTS_MAX) return null
+    for (const name of inner) {
+      const next = await this.tree.lookUp(directory, name).catch(unreadable)
+      if (next === null) continue
+      // The name may be a symbolic link by now, which `opendir` refuses.
+      const found = await withFile(next.fd, () => this.below(next, depth + 1, query))
       if (found !== null) return found
     }
     return null
   }
 
   private isOnTheWay(name: string, depth: number, hints: readonly number[] | null): boolean {
-    if (hints === null) return depth > 0 || !this.hidden.includes(name)
+    if (hints === null) return depth > 0 || !this.isHidden(name)
     return depth >= HINTS_MAX || nameHint(name) === hints[depth]
   }
 }

@@ -191,7 +191,8 @@ describe('nfs/server: files', () => {
       resok: { fileAttributes: { attributes: { nlink: 2 } } },
     })
     const what = { type: 7, pipeAttributes: NOTHING_SET } as const
-    expect((await client.nfs.mknod({ where: where('p'), what })).status).toBe(S.NFS3ERR_NOTSUPP)
+    expect((await client.nfs.mknod({ where: where('p'), what })).status).toBe(S.NFS3_OK)
+    expect(statSync(pathOf('p')).isFIFO()).toBe(true)
     const list = await client.nfs.readdir({
       dir: root,
       cookie: 0n,
@@ -200,7 +201,7 @@ describe('nfs/server: files', () => {
     })
     if (list.status !== S.NFS3_OK) throw new Error(`${list.status}`)
     expect(list.resok.reply.entries.map(entry => entry.name).toSorted()).toEqual(
-      ['.', '..', name, 'd', 's', 'hard'].toSorted(),
+      ['.', '..', name, 'd', 's', 'p', 'hard'].toSorted(),
     )
     expect((await client.nfs.remove({ object: where('d') })).status).toBe(S.NFS3ERR_ISDIR)
     expect((await client.nfs.rmdir({ object: where('s') })).status).toBe(S.NFS3ERR_NOTDIR)
@@ -214,7 +215,7 @@ describe('nfs/server: files', () => {
       readdirSync(site.directory)
         .filter(each => !each.startsWith('.putnext-'))
         .toSorted(),
-    ).toEqual(['hard', 's'])
+    ).toEqual(['hard', 'p', 's'])
   })
 
   it('an exclusive create that comes again, after a restart too, finds its own file and no other', async () => {

@@ -5,6 +5,7 @@ import { Timer } from '../../base/timers.ts'
 import { RpcServer } from '../../rpc/server.ts'
 import type { RpcListening } from '../../rpc/server-listening.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import { CacheLeases } from './cache/service.ts'
 import { Changing } from './changing.ts'
 import { CLIENTS_FILE } from './export-key.ts'
@@ -21,7 +22,7 @@ import { type Guard, Site } from './site.ts'
 import { Snapshots } from './snapshots.ts'
 import { Transfer } from './transfer.ts'
 
-/** Files that nobody used for so long, or up to twice as long, are closed. */
+/** How often pieces that were read ahead in vain are freed. */
 const SWEEP_SECONDS = 10
 /** Calls of one connection that are begun: the others stay in the connection, and close its window. */
 const CALLS_OF_CONNECTION = 16
@@ -90,6 +91,7 @@ export class NfsServer {
         server.places = await server.rpc.listen({ ...place, settings })
         await server.clients.tell(server.rpc, server.places[0]!.port, options.virtualAddress)
         await server.beginSnapshots(options.exports, guard)
+        reportLimits(host.runtime, exports)
         return server
       } catch (error) {
         await server.end()
@@ -141,10 +143,28 @@ export class NfsServer {
 
   private sweep(): void {
     void this.transfer.ahead.clear()
-    for (const { tree } of this.exports) tree.sweep()
     const { clock, timers } = this.host.runtime
     timers.arm(this.sweeper, after(clock.now(), seconds(SWEEP_SECONDS)))
   }
+}
+
+/** Says what differs where privileges are missing. */
+function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
+  if (exports.some(({ actsAsCallers }) => !actsAsCallers))
+    runtime.event(
+      'warn',
+      'nfs.one-user',
+      'the file server may not act as other users: every client may do what the user of this node may, new files belong ' +
+        'to that user, and "squash" has no effect. Run the node as root, or limit clients by "hosts" and "readOnly"',
+    )
+  const searched = exports.filter(({ tree }) => !tree.usesKernelHandles).map(({ name }) => name)
+  if (searched.length > 0)
+    runtime.event(
+      'info',
+      'nfs.no-kernel-handles',
+      `the kernel does not open files of ${searched.join(', ')} by handle (that takes CAP_DAC_READ_SEARCH, and a file ` +
+        'system that can): the server searches for files that were renamed without it',
+    )
 }
 
 /** Each procedure belongs to one of the parts. */

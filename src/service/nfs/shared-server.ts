@@ -123,6 +123,7 @@ function guardOf(lease: Lease, locks: FileLocks): Guard {
         throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
       }
     },
-    admitChange: (exported, inode, isWhole, context) => locks.admit(exported, inode, isWhole, context),
+    needsPaths: () => locks.isUsed,
+    admitChange: (exported, path, isWhole, context) => locks.admit(exported, path, isWhole, context),
   }
 }

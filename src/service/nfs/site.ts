@@ -1,40 +1,39 @@
 /** What all procedures share: the exports, who may come to them, and what a call's handle leads to. */
-import type { BigIntStats } from 'node:fs'
+import { type BigIntStats, closeSync, constants } from 'node:fs'
 import { type IpAddress, parseAddress } from '../../base/address.ts'
 import { pause } from '../../dist/member/again.ts'
+import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import * as attributes from './attributes.ts'
-import { type Caller, MAY_EXECUTE, MAY_WRITE, rightsOf } from './caller.ts'
-import { Change } from './change.ts'
+import { mayAccess } from './caller.ts'
+import { Change, type FileUse } from './change.ts'
 import type { Exported } from './exported.ts'
 import { type FailedStatus, NfsFailure, statusOf } from './failure.ts'
 import { exportIdIn } from './handle.ts'
-import { statsOf } from './host-files.ts'
-import type { Inode } from './inode.ts'
-import {
-  type NfsFh3,
-  Nfsstat3,
-  type PostOpAttr,
-  type PostOpFh3,
-  type WccData,
-} from './protocol/nfs3-types.ts'
+import { READING, reopen, statsOf } from './host-files.ts'
+import type { OpenFile } from './open-file.ts'
+import { type NfsFh3, Nfsstat3, type PostOpAttr, type WccData } from './protocol/nfs3-types.ts'
 
-/** A file that somebody is changing. */
+/** Names from the root of an export on; null if they are not known. */
+export type FilePath = OpenFile['path']
+
+/** A change that is under way. */
 export interface Changing {
   readonly exported: Exported
-  readonly inode: Inode
+  readonly path: FilePath
   readonly context: RpcContext
 }
 
 /** Whether this server may answer now, and whether a client may change a file: see `shared-server` and `file-locks`. */
 export interface Guard {
-  /** Changes that are under way. */
   readonly changing: Set<Changing>
+  /** Whether {@link admitChange} needs the paths of files now. */
+  needsPaths?(): boolean
   /** @throws NfsFailure */
   admit(exported: Exported): void
-  /** @throws NfsFailure @param isWhole - all that is below it changes its place, or goes */
-  admitChange(exported: Exported, inode: Inode, isWhole: boolean, context: RpcContext): void
+  /** @throws NfsFailure @param isWhole - everything below the path is moved or removed too */
+  admitChange(exported: Exported, path: FilePath, isWhole: boolean, context: RpcContext): void
 }
 
 const NAME_BYTES_MAX = 255
@@ -42,94 +41,146 @@ const LOOK_MS = 1
 /** Peers whose address was read from text. */
 const PEERS_MAX = 4_096
 
-/** What a call is about: a file that is held until {@link release}. */
+/** The file that a call is about, and its caller. It is open until {@link release}. */
 export class Target {
   readonly exported: Exported
-  readonly inode: Inode
-  readonly caller: Caller
+  readonly file: OpenFile
+  readonly fd: number
+  /** The same for all handles of the file, and different for every other file of the server. */
+  readonly id: string
+  readonly use: FileUse
+  readonly isFrozen: boolean
+  readonly caller: Identity
   readonly context: RpcContext
-  private readonly guard: Guard
+  path: FilePath
+  private readonly site: Site
   private change: Change | null = null
 
-  constructor(exported: Exported, inode: Inode, context: RpcContext, guard: Guard) {
+  /** @param file - consumed */
+  constructor(site: Site, exported: Exported, file: OpenFile, context: RpcContext, wasFrozen: boolean) {
+    this.site = site
     this.exported = exported
-    this.inode = inode
+    this.file = file
+    this.fd = file.fd
+    this.path = file.path
+    this.id = `${exported.id} ${file.key}`
+    this.use = site.uses.get(this.id) ?? { calls: 0, changing: 0, changes: 0 }
+    if (this.use.calls++ === 0) site.uses.set(this.id, this.use)
+    this.isFrozen = exported.isFrozen(file.path, wasFrozen)
     this.context = context
     this.caller = exported.caller(context.principal)
-    this.guard = guard
   }
 
-  get place(): number {
-    return this.exported.tree.place(this.inode)
+  get handle(): NfsFh3 {
+    return { data: this.exported.handleOf(this.file, this.isFrozen) }
   }
 
   stats(): BigIntStats {
-    return statsOf(this.place)
+    return statsOf(this.fd)
   }
 
   attributes(stats: BigIntStats = this.stats()): PostOpAttr {
     return attributes.after(stats, this.exported.fsidOf(stats))
   }
 
-  /** @throws NfsFailure NFS3ERR_ACCES @param rights - `MAY_READ` and its kin, all of them */
-  need(rights: number, stats: BigIntStats = this.stats()): void {
-    if ((rightsOf(this.caller, stats, stats.isDirectory()) & rights) !== rights)
-      throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
+  /** A file of this directory; a symbolic link is found itself. @throws NfsFailure; as open(2) */
+  async lookUp(name: string, user: Identity = this.caller): Promise<Target> {
+    this.checkName(name)
+    if (this.exported.isReserved(this.file, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_NOENT)
+    return this.child(await this.exported.tree.lookUp(this.file, name, user))
+  }
+
+  /** @param file - consumed: a file of this directory */
+  child(file: OpenFile): Target {
+    return new Target(this.site, this.exported, file, this.context, this.isFrozen)
+  }
+
+  /** Opens the bytes of a regular file as the caller. @param flags - `READING` or `WRITING` @returns a descriptor to close */
+  openContent(flags: number): number {
+    const { caller, fd } = this
+    const { stats } = this.file
+    if (!stats.isFile())
+      throw new NfsFailure(stats.isDirectory() ? Nfsstat3.NFS3ERR_ISDIR : Nfsstat3.NFS3ERR_INVAL)
+    try {
+      return fileCalls.open(caller, fd, '', flags).now()
+    } catch (error) {
+      // RFC 1813 §4.4: the owner may have opened the file before it got its mode, and a client reads a program to run it.
+      const isOwner = caller === OWN_IDENTITY || BigInt(caller[0]!) === stats.uid
+      const isAllowed = isOwner || (flags === READING && mayAccess(caller, fd, constants.X_OK))
+      if (!hasCode(error, 'EACCES') || !isAllowed) throw error
+      return reopen(fd, flags)
+    }
+  }
+
+  /** Finds the path of a file for {@link needChangeable}, if the kernel did not know it and locks depend on it. */
+  async locate(): Promise<void> {
+    if (this.path !== null || this.isFrozen || this.site.guard.needsPaths?.() !== true) return
+    const named = await this.exported.tree.openByName(this.file.key, null)
+    if (named === null) return
+    closeSync(named.fd)
+    this.path = named.path
   }
 
   /**
    * Called right before each change, after whatever had to be waited for.
-   * @param inode - what changes
-   * @param isWhole - with all that is below it
+   * @param name - of this directory, if the change is about one
+   * @param isWhole - everything below it is moved or removed too
    * @throws NfsFailure
    */
-  needChangeable(inode = this.inode, isWhole = false): void {
-    const { exported } = this
-    if (exported.isReadOnly || exported.isFrozen(inode)) throw new NfsFailure(Nfsstat3.NFS3ERR_ROFS)
-    this.guard.admit(exported)
-    this.guard.admitChange(exported, inode, isWhole, this.context)
+  needChangeable(name?: string, isWhole = false): void {
+    const { exported, site } = this
+    const path = name === undefined || this.path === null ? this.path : [...this.path, name]
+    if (exported.isReadOnly || exported.isFrozen(path, this.isFrozen))
+      throw new NfsFailure(Nfsstat3.NFS3ERR_ROFS)
+    site.guard.admit(exported)
+    site.guard.admitChange(exported, path, isWhole, this.context)
   }
 
   /**
-   * Of a name that is to be made or taken away.
-   * @param onDots - how `.` and `..` are refused, which are in every directory
+   * Checks a name that is to be made or removed.
+   * @param onDots - the status for `.` and `..`, which every directory has
    * @throws NfsFailure
    */
-  needName(name: string, onDots: FailedStatus = Nfsstat3.NFS3ERR_EXIST): void {
-    this.lookAt(name)
+  needName(name: string, onDots: FailedStatus, isRemoved: boolean): void {
+    this.checkName(name)
     if (name === '.' || name === '..') throw new NfsFailure(onDots)
-    if (this.exported.isReserved(this.inode, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
-    this.need(MAY_WRITE | MAY_EXECUTE)
-    this.needChangeable()
+    if (this.exported.isReserved(this.file, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
+    this.needChangeable(name, isRemoved)
   }
 
-  /** @throws NfsFailure of what cannot be a name in this directory */
-  lookAt(name: string): void {
-    if (!this.stats().isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_NOTDIR)
+  private checkName(name: string): void {
+    if (!this.file.stats.isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_NOTDIR)
     if (name.length > NAME_BYTES_MAX) throw new NfsFailure(Nfsstat3.NFS3ERR_NAMETOOLONG)
     // RFC 1813 §3.2, comments 1 and 5.
     if (name === '' || name.includes('/') || name.includes('\0')) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
   }
 
-  handle(inode: Inode): PostOpFh3 {
-    return { handleFollows: true, handle: { data: this.exported.handleOf(inode) } }
-  }
-
-  /** Called before the first change of it. */
+  /** Called before the first change of the file. */
   begin(): void {
-    this.change ??= new Change(this.inode, this.stats())
-    this.guard.changing.add(this)
+    this.change ??= new Change(this.use, this.stats())
+    this.site.guard.changing.add(this)
+    this.site.onChange(this.id)
   }
 
-  /** What became of it. */
+  /** Attributes before and after the change. */
   get wcc(): WccData {
     return { before: attributes.before(this.change?.end() ?? null), after: this.attributes() }
   }
 
   release(): void {
     this.change?.end()
-    this.guard.changing.delete(this)
-    this.exported.tree.release(this.inode)
+    this.site.guard.changing.delete(this)
+    if (--this.use.calls === 0) this.site.uses.delete(this.id)
+    closeSync(this.fd)
+  }
+
+  /** Releases it after `act`. */
+  async during<T>(act: (target: Target) => Promise<T> | T): Promise<T> {
+    try {
+      return await act(this)
+    } finally {
+      this.release()
+    }
   }
 }
 
@@ -141,6 +192,10 @@ export class Site {
   readonly guard: Guard
   /** Told of each client that calls for the first time, by address and port. */
   onPeer: (peer: string) => void = () => {}
+  /** Called with {@link Target.id} before a file changes. */
+  onChange: (id: string) => void = () => {}
+  /** By {@link Target.id}, of the files that calls have open. */
+  readonly uses = new Map<string, FileUse>()
   private readonly peers = new Map<string, IpAddress | null>()
   private answering = 0
 
@@ -176,9 +231,13 @@ export class Site {
     if (exported === undefined) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
     if (!this.admits(exported, context)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
     this.guard.admit(exported)
-    const parts = exported.readHandle(data)
-    if (parts === null) throw new NfsFailure(Nfsstat3.NFS3ERR_BADHANDLE)
-    return new Target(exported, await exported.tree.find(parts), context, this.guard)
+    const parts = exported.handles.read(data)
+    // It is made up, or from a directory that had this name before.
+    if (parts === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
+    const file = await exported.tree.open(parts)
+    // A handle with hints depends on the name, so after a restart clients must get the one that they have.
+    if (parts.kernel === null && !parts.isFormer) exported.tree.handleOf(file, () => Uint8Array.from(data))
+    return new Target(this, exported, file, context, parts.isFrozen)
   }
 
   /**
@@ -195,12 +254,7 @@ export class Site {
     this.answering++
     try {
       target = await this.target(handle, context)
-      try {
-        return await act(target)
-      } catch (error) {
-        if (statusOf(error) !== Nfsstat3.NFS3ERR_NOSPC || !target.exported.tree.closeRemoved()) throw error
-        return await act(target)
-      }
+      return await act(target)
     } catch (error) {
       const status = statusOf(error)
       if (status === null) throw error

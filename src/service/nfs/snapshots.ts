@@ -1,6 +1,6 @@
 /** Snapshots of an export at regular times: copies in `.snapshots/TIME`, which clients may read. */
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { lstat, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -116,6 +116,8 @@ export class Snapshots {
     const { exported, place, check } = this
     check()
     await mkdir(place, { recursive: true, mode: 0o755 })
+    // A client may have made this name while the export had no snapshots.
+    if (!(await lstat(place)).isDirectory()) throw new Error(`${place} is a symbolic link: remove it`)
     // What was there before the check is not from a later server.
     for (const name of await readdir(place)) if (name.startsWith(DRAFT)) await this.remove(name)
     const names = await this.names()

@@ -2,6 +2,7 @@
  * Where a call to a file system is made. What the kernel answers from memory takes less time than to hand it to a thread of the pool and to hear of its
  * end, so it is made on the spot. A file system that makes callers wait would hold up the whole node: its calls go to the pool until it is fast again.
  */
+import type { FileCall } from '../../host/file-calls.ts'
 
 /** As long as the node may stand still for one call: a mebibyte takes a fraction of it, or half where the memory for it has to be found first. */
 const SPOT_MS_MAX = 4
@@ -15,6 +16,13 @@ export class Spot {
 
   constructor(clockMs = (): number => performance.now()) {
     this.clockMs = clockMs
+  }
+
+  make(call: FileCall): Promise<number> {
+    return this.call(
+      () => call.now(),
+      () => call.later(),
+    )
   }
 
   /**

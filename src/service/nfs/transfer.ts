@@ -5,15 +5,14 @@
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { NO_ATTRIBUTES } from './attributes.ts'
-import { isOwner, MAY_EXECUTE, MAY_READ, MAY_WRITE, rightsOf } from './caller.ts'
 import { NfsFailure } from './failure.ts'
 import { writePieces } from './file-blocks.ts'
-import { sync, syncData } from './host-files.ts'
-import { TRANSFER_BYTES_MAX } from './looking.ts'
+import { READING, reopen, sync, syncData, WRITING, withFile } from './host-files.ts'
+import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3, StableHow } from './protocol/nfs3-types.ts'
 import { ReadAhead } from './read-ahead.ts'
-import { NO_WCC, type Site, type Target } from './site.ts'
+import { NO_WCC, type Site } from './site.ts'
 
 const OK = Nfsstat3.NFS3_OK
 
@@ -27,6 +26,7 @@ export class Transfer {
     this.site = site
     this.ahead = new ReadAhead(site.runtime)
     this.verifier = this.newVerifier()
+    site.onChange = id => this.ahead.forget(id)
   }
 
   read({ file, offset, count }: nfs.READ3args, context: RpcContext): Promise<nfs.READ3res> {
@@ -34,15 +34,10 @@ export class Transfer {
       file,
       context,
       async target => {
-        this.needFile(target, MAY_READ)
-        const fd = await target.exported.tree.reader(target.inode)
-        const wanted = Math.min(count, TRANSFER_BYTES_MAX)
-        const { tree } = target.exported
         const { mp, length } = await this.ahead.read(
-          target.inode,
-          { spot: target.exported.reads, fd, offset, count: wanted },
-          () => target.stats(),
-          () => tree.keep(target.inode),
+          target,
+          offset,
+          Math.min(count, transferBytesOf(context)),
         )
         const data = XdrOpaque.fromMessage(mp, length)
         context.freeWithAnswer(data)
@@ -63,16 +58,24 @@ export class Transfer {
       file,
       context,
       async target => {
-        this.needFile(target, MAY_WRITE)
         if (count !== data.length) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
+        await target.locate()
         target.needChangeable()
-        const fd = await target.exported.tree.writer(target.inode)
-        target.needChangeable()
-        target.begin()
         const { verifier } = this
-        const written = await writePieces(target.exported.writes, fd, [...data.chunks()], offset)
-        if (stable !== StableHow.UNSTABLE)
-          await this.stabilize(() => (stable === StableHow.DATA_SYNC ? syncData(fd) : sync(fd)))
+        // The file is open for writing during this call only: no program can be started from it meanwhile (ETXTBSY).
+        const written = await withFile(target.openContent(WRITING), async fd => {
+          target.begin()
+          const bytes = await writePieces(
+            target.exported.writes,
+            target.caller,
+            fd,
+            [...data.chunks()],
+            offset,
+          )
+          if (stable !== StableHow.UNSTABLE)
+            await this.stabilize(stable === StableHow.DATA_SYNC ? syncData(fd) : sync(fd))
+          return bytes
+        })
         const resok = { fileWcc: target.wcc, count: written, committed: stable, verf: verifier }
         return { status: OK, resok }
       },
@@ -87,28 +90,17 @@ export class Transfer {
       async target => {
         if (!target.stats().isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
         const { verifier } = this
-        const fd = await target.exported.tree.reader(target.inode)
-        await this.stabilize(() => sync(fd))
+        await withFile(reopen(target.fd, READING), fd => this.stabilize(sync(fd)))
         return { status: OK, resok: { fileWcc: target.wcc, verf: verifier } }
       },
       (status, target) => ({ status, resfail: { fileWcc: target?.wcc ?? NO_WCC } }),
     )
   }
 
-  private needFile(target: Target, right: number): void {
-    const stats = target.stats()
-    if (stats.isDirectory()) throw new NfsFailure(Nfsstat3.NFS3ERR_ISDIR)
-    if (!stats.isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-    // RFC 1813 §4.4: who opened a file may go on after its mode changed, and who may run a program has to read it.
-    if (isOwner(target.caller, stats)) return
-    const enough = right === MAY_READ ? MAY_READ | MAY_EXECUTE : right
-    if ((rightsOf(target.caller, stats, false) & enough) === 0) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
-  }
-
   /** After a failure the kernel takes the pages that it could not write for clean: the next sync would succeed. */
-  private async stabilize(act: () => Promise<void>): Promise<void> {
+  private async stabilize(syncing: Promise<void>): Promise<void> {
     try {
-      await act()
+      await syncing
     } catch (error) {
       this.verifier = this.newVerifier()
       throw error

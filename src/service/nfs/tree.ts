@@ -1,212 +1,223 @@
 /**
- * The files of one export: finds what a handle is for, and keeps open what is in use. Whatever it opens lies below the export's root, since each step
- * begins at an open directory and follows no symbolic link.
+ * The files of one export: opens the file of a handle, and files by their names. No file stays open between calls.
+ * Each step begins at an open directory and follows no symbolic link.
  */
-import type { BigIntStats } from 'node:fs'
+import { type BigIntStats, closeSync, constants, openSync, readlinkSync } from 'node:fs'
+import {
+  fileCalls,
+  hasCode,
+  type Identity,
+  type KernelHandle,
+  nullIf,
+  O_PATH,
+  OWN_IDENTITY,
+} from '../../host/file-calls.ts'
 import { NfsFailure } from './failure.ts'
-import type { HandleParts } from './handle.ts'
-import { close, openPlace, openRoot, openToRead, openToWrite, statsOf } from './host-files.ts'
-import { Inode, keyOf, keyOfStats, OpenFiles } from './inode.ts'
+import { Mount } from './file-key.ts'
+import { fitsInHandle, type HandleParts } from './handle.ts'
+import { itself, PLACE, READING, statsOf } from './host-files.ts'
+import type { OpenFile } from './open-file.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { KNOWN_MAX, Search } from './search.ts'
+import { Spot } from './spot.ts'
 
-/** Files that are open; those used last. */
-const OPEN_MAX = 1_024
+/** Depth at which a chain of remembered names is taken for a circle. */
+const DEPTH_MAX = 4_096
+/** Names that fit into one path of the kernel, however long each is. */
+const NAMES_AT_ONCE = 15
+const DELETED = ' (deleted)'
+
+/** Where a file was seen last. */
+interface Sighting {
+  readonly directory: string
+  readonly name: string
+  readonly mount: Mount
+  /** Stays the same when the file is renamed: clients take another handle for another file. */
+  handle: Uint8Array | null
+}
 
 export class Tree {
-  readonly root: Inode
-  private readonly rootFd: number
-  /** Used last comes last. */
-  private readonly known = new Map<string, Inode>()
-  private readonly opened = new Set<Inode>()
+  readonly root: OpenFile
+  /** The root, open for open_by_handle_at(2); -1 if that is not possible here. */
+  private readonly mountFd: number
+  /** By key; the last seen comes last. */
+  private readonly known = new Map<string, Sighting>()
+  private readonly lookups = new Spot()
   private readonly search: Search
-  private sweeps = 0
 
-  private constructor(rootFd: number, hidden: readonly string[]) {
-    this.rootFd = rootFd
-    this.root = new Inode(statsOf(rootFd), null, '')
-    this.known.set(this.root.key, this.root)
-    this.search = new Search(this, hidden)
+  /** @param isHidden - whether a search through everything leaves out a name of the root @throws as open(2) */
+  constructor(directory: string, isHidden: (name: string) => boolean) {
+    const fd = openSync(directory, O_PATH | constants.O_DIRECTORY)
+    const mount = new Mount(fd, '', null)
+    const stats = statsOf(fd)
+    this.root = { fd, stats, mount, path: [], ...mount.identify(fd, stats)! }
+    this.mountFd = openForHandles(this.root)
+    this.search = new Search(this, isHidden)
   }
 
-  /** @param hidden - names in the root that a search for lost files leaves out @throws as open(2) */
-  static async open(directory: string, hidden: readonly string[]): Promise<Tree> {
-    return new Tree(await openRoot(directory), hidden)
+  get usesKernelHandles(): boolean {
+    return this.mountFd >= 0
   }
 
-  /** What a handle is for. Its place is open until {@link release}. @throws NfsFailure NFS3ERR_STALE */
-  async find({ inode, birth, hints }: HandleParts): Promise<Inode> {
-    const key = keyOf(inode, birth)
-    const known = this.known.get(key)
-    if (known !== undefined) {
-      if (await this.tryHold(known)) return known
-      // Somebody renamed it behind our back, or it is gone.
-      this.known.delete(key)
-    }
-    const found = await this.search.find(key, hints)
-    if (found !== null && (await this.tryHold(found))) return found
+  /** @returns the kernel's handle of a file, if that can be given to clients and opened later */
+  kernelHandleOf({ kernel, mount }: OpenFile): KernelHandle | null {
+    const isUsable = this.usesKernelHandles && mount === this.root.mount && kernel !== null
+    return isUsable && fitsInHandle(kernel) ? kernel : null
+  }
+
+  /** @returns the handle that clients have of a file; `make` is called if they have none */
+  handleOf({ key }: OpenFile, make: () => Uint8Array): Uint8Array {
+    const seen = this.known.get(key)
+    if (seen === undefined) return make()
+    seen.handle ??= make()
+    return seen.handle
+  }
+
+  /** @throws NfsFailure NFS3ERR_STALE */
+  async open(parts: HandleParts): Promise<OpenFile> {
+    const { key, kernel, hints, isFormer } = parts
+    let file: OpenFile | null
+    if (isFormer) file = await this.search.findFormer(key, hints ?? [])
+    else if (kernel !== null && this.usesKernelHandles) file = await this.openByKernel(key, kernel)
+    else file = await this.openByName(key, hints)
+    if (file !== null && file.stats.nlink > 0n) return file
+    if (file !== null) closeSync(file.fd)
     throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
   }
 
-  /** @returns whether it is where it was; it is open until {@link release} then */
-  async tryHold(inode: Inode): Promise<boolean> {
+  /** Opens a file by the name under which it was seen last, or searches for it. */
+  async openByName(key: string, hints: readonly number[] | null): Promise<OpenFile | null> {
+    return (await this.openKnown(key)) ?? this.search.find(key, hints)
+  }
+
+  /** Opens a name of a directory. `..` of the root is the root. @throws as open(2) */
+  async lookUp(directory: OpenFile, name: string, user: Identity = OWN_IDENTITY): Promise<OpenFile> {
+    const own = name === '..' && directory.key === this.root.key ? '.' : name
+    return this.adopt(directory, own, await this.lookups.make(fileCalls.open(user, directory.fd, own, PLACE)))
+  }
+
+  /** @param fd - consumed: the file that has this name in the directory */
+  adopt(directory: OpenFile, name: string, fd: number): OpenFile {
     try {
-      await this.hold(inode)
+      const stats = statsOf(fd)
+      let { path, mount } = directory
+      if (name !== '.') path = path && (name === '..' ? path.slice(0, -1) : [...path, name])
+      let id = mount.identify(fd, stats)
+      if (id === null) {
+        mount =
+          name === '..' ? (mount.outer ?? mount) : new Mount(fd, path?.join('/') ?? directory.key, mount)
+        id = mount.identify(fd, stats)
+      }
+      if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
+      if (name !== '.' && name !== '..') {
+        const handle = this.known.get(id.key)?.handle ?? null
+        this.remember(id.key, { directory: directory.key, name, mount, handle })
+      }
+      return { fd, stats, mount, path, ...id }
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
-      if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'ELOOP' || isStale(error)) return false
+      closeSync(fd)
       throw error
     }
-    if (inode === this.root || statsOf(this.place(inode)).nlink > 0n) return true
-    this.release(inode)
-    this.forget(inode)
-    return false
   }
 
-  /** @throws as open(2); NfsFailure NFS3ERR_STALE if another file is there now */
-  async hold(inode: Inode): Promise<void> {
-    if (inode === this.root) {
-      if (statsOf(this.rootFd).nlink === 0n) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
-      return
+  close(): void {
+    closeSync(this.root.fd)
+    if (this.usesKernelHandles) closeSync(this.mountFd)
+  }
+
+  /** @returns null if the file has not been seen, or is not there any more */
+  async openKnown(key: string): Promise<OpenFile | null> {
+    const names = this.namesOf(key)
+    if (names === null) return null
+    let fd = fileCalls.open(OWN_IDENTITY, this.root.fd, '', O_PATH).now()
+    for (let at = 0; at < names.length; at += NAMES_AT_ONCE) {
+      const from = fd
+      const open = fileCalls.open(OWN_IDENTITY, from, names.slice(at, at + NAMES_AT_ONCE).join('/'), PLACE)
+      const next = await this.lookups
+        .make(open)
+        .catch(nullIf('ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'))
+        .finally(() => closeSync(from))
+      if (next === null) return null
+      fd = next
     }
-    inode.open ??= new OpenFiles()
-    const { open } = inode
-    open.users++
-    open.sweep = this.sweeps
-    this.opened.delete(inode)
-    this.opened.add(inode)
+    // A symbolic link may have appeared on the way. That does no harm if it is the same file, and inside the export.
+    return accepted(fd, stats => {
+      const mount = this.known.get(key)?.mount ?? this.root.mount
+      const id = mount.identify(fd, stats)
+      return id?.key === key && this.pathOf(fd) !== 'outside'
+        ? { fd, stats, mount, path: names, ...id }
+        : null
+    })
+  }
+
+  private async openByKernel(key: string, kernel: KernelHandle): Promise<OpenFile | null> {
+    const fd = await this.lookups
+      .make(fileCalls.openHandle(this.mountFd, kernel))
+      .catch(nullIf('ESTALE', 'ENOENT'))
+    if (fd === null) return null
+    return accepted(fd, stats => {
+      const path = this.pathOf(fd)
+      // The kernel knows where each directory is. Of a file it may know no name, or any one of its hard links.
+      const isDirectory = stats.isDirectory()
+      const isSure = isDirectory || stats.nlink === 1n
+      if (path === 'outside' ? isSure : path === 'detached' && isDirectory) return null
+      const isKnown = typeof path !== 'string' && (isDirectory || path.at(-1)?.endsWith(DELETED) === false)
+      return { fd, stats, key, kernel, mount: this.root.mount, path: isSure && isKnown ? path : null }
+    })
+  }
+
+  /** Asks the kernel where an open file is. @returns its names from the root on */
+  private pathOf(fd: number): string[] | 'outside' | 'detached' | 'too long' {
+    const read = (of: number): string => readlinkSync(itself(of), 'latin1').replace(/\/?$/, '/')
     try {
-      await open.place.get(() => this.openPlaceOf(inode))
+      const [root, path] = [read(this.root.fd), read(fd)]
+      if (path.startsWith(root)) return path.slice(root.length).split('/').slice(0, -1)
+      return path === '/' || path.endsWith(`${DELETED}/`) ? 'detached' : 'outside'
     } catch (error) {
-      this.release(inode)
+      if (hasCode(error, 'ENAMETOOLONG')) return 'too long'
       throw error
     }
-    if (this.opened.size > OPEN_MAX) this.closeOldest()
   }
 
-  release(inode: Inode): void {
-    const { open } = inode
-    if (inode === this.root || open === null) return
-    open.users--
-    if (open.users === 0 && !this.opened.has(inode)) this.close(inode)
-  }
-
-  /** Holds what is held for longer. @returns ends that */
-  keep(inode: Inode): () => void {
-    inode.open!.users++
-    return () => this.release(inode)
-  }
-
-  /** Of what is held. */
-  place(inode: Inode): number {
-    return inode === this.root ? this.rootFd : inode.open!.place.fd
-  }
-
-  /** Its bytes, or the names of a directory; good as long as it is held. */
-  async reader(inode: Inode): Promise<number> {
-    inode.open ??= new OpenFiles()
-    return inode.open.reader.get(() => openToRead(this.place(inode)))
-  }
-
-  async writer(inode: Inode): Promise<number> {
-    return inode.open!.writer.get(() => openToWrite(this.place(inode)))
-  }
-
-  /** Somebody saw a file: from now on it is found there. */
-  remember(parent: Inode, name: string, stats: BigIntStats): Inode {
-    const key = keyOfStats(stats)
-    let inode = this.known.get(key)
-    if (inode === undefined) inode = new Inode(stats, parent, name)
-    else if (inode !== this.root) {
-      inode.parent = parent
-      inode.name = name
-      this.known.delete(key)
+  private namesOf(key: string): string[] | null {
+    const names: string[] = []
+    for (let at = key; at !== this.root.key; ) {
+      const seen = this.known.get(at)
+      if (seen === undefined || names.push(seen.name) > DEPTH_MAX) return null
+      this.remember(at, seen)
+      at = seen.directory
     }
-    this.known.set(key, inode)
-    if (this.known.size > KNOWN_MAX) this.forgetOldest()
-    return inode
+    return names.reverse()
   }
 
-  /** It is gone: the disk gets its room back as soon as nobody uses it. */
-  forget(inode: Inode): void {
-    if (inode === this.root) return
-    this.known.delete(inode.key)
-    this.opened.delete(inode)
-    if (inode.open?.users === 0) this.close(inode)
-  }
-
-  /** @returns what is remembered of a file; null for nothing */
-  seen(key: string): Inode | null {
-    return this.known.get(key) ?? null
-  }
-
-  /** Closes what nobody used since the last sweep. Others may want to unmount the file system, or have removed the file. */
-  sweep(): void {
-    for (const inode of this.opened)
-      if (inode.open!.users === 0 && inode.open!.sweep < this.sweeps) this.closeAndKeep(inode)
-    this.sweeps++
-  }
-
-  /** Closes files that were removed and that nobody uses now. @returns whether there were any: the disk has their room again */
-  closeRemoved(): boolean {
-    let isClosed = false
-    for (const inode of this.opened) {
-      if (inode.open!.users > 0 || statsOf(this.place(inode)).nlink > 0n) continue
-      this.forget(inode)
-      isClosed = true
-    }
-    return isClosed
-  }
-
-  closeAll(): void {
-    for (const inode of this.opened) {
-      this.opened.delete(inode)
-      if (inode.open!.users === 0) this.close(inode)
-    }
-    this.root.open?.close()
-    close(this.rootFd)
-  }
-
-  private async openPlaceOf(inode: Inode): Promise<number> {
-    const { parent } = inode
-    if (parent === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
-    await this.hold(parent)
-    try {
-      const fd = await openPlace(this.place(parent), inode.name)
-      if (keyOfStats(statsOf(fd)) === inode.key) return fd
-      close(fd)
-      throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
-    } finally {
-      this.release(parent)
-    }
-  }
-
-  private closeOldest(): void {
-    for (const inode of this.opened) {
-      if (this.opened.size <= OPEN_MAX) return
-      if (inode.open!.users === 0) this.closeAndKeep(inode)
-    }
-  }
-
-  private closeAndKeep(inode: Inode): void {
-    this.opened.delete(inode)
-    this.close(inode)
-  }
-
-  private close(inode: Inode): void {
-    inode.open?.close()
-    inode.open = null
-  }
-
-  private forgetOldest(): void {
-    for (const inode of this.known.values()) {
-      if (inode === this.root || inode.open !== null) continue
-      this.known.delete(inode.key)
-      return
-    }
+  private remember(key: string, seen: Sighting): void {
+    this.known.delete(key)
+    this.known.set(key, seen)
+    if (this.known.size > KNOWN_MAX) this.known.delete(this.known.keys().next().value!)
   }
 }
 
-function isStale(error: unknown): boolean {
-  return error instanceof NfsFailure && error.status === Nfsstat3.NFS3ERR_STALE
+/** Closes the descriptor unless `accept` makes a file of it. */
+function accepted(fd: number, accept: (stats: BigIntStats) => OpenFile | null): OpenFile | null {
+  let file: OpenFile | null = null
+  try {
+    file = accept(statsOf(fd))
+    return file
+  } finally {
+    if (file === null) closeSync(fd)
+  }
+}
+
+/** Tries it with the root itself: it takes a privilege, and a file system that can do it. */
+function openForHandles({ fd, kernel }: OpenFile): number {
+  if (kernel === null || !fitsInHandle(kernel)) return -1
+  let mountFd = -1
+  try {
+    mountFd = fileCalls.open(OWN_IDENTITY, fd, '', READING).now()
+    closeSync(fileCalls.openHandle(mountFd, kernel).now())
+    return mountFd
+  } catch {
+    if (mountFd >= 0) closeSync(mountFd)
+    return -1
+  }
 }

@@ -75,7 +75,7 @@ export class CacheLeases implements CacheV1Service {
 
   async hold(session: Uint8Array, handle: Handle, context: RpcContext): Promise<boolean> {
     const exported = this.site.exports.get(exportIdIn(handle) ?? -1)
-    const key = this.keyOf(handle)
+    const key = await this.keyOf(handle, context)
     if (exported === undefined || key === null || !this.site.admits(exported, context)) return false
     await this.mark(exported)
     const holder = this.table.find(idOf(session))
@@ -126,8 +126,8 @@ export class CacheLeases implements CacheV1Service {
   around(inner: NfsV3Service): NfsV3Service {
     return {
       ...inner,
-      setattr: (args, context) => this.change([args.object], () => inner.setattr(args, context)),
-      write: (args, context) => this.change([args.file], () => inner.write(args, context)),
+      setattr: (args, context) => this.change([args.object], context, () => inner.setattr(args, context)),
+      write: (args, context) => this.change([args.file], context, () => inner.write(args, context)),
       create: async (args, context) => {
         const files = [args.where.dir]
         if (this.table.isUsed && args.how.mode === Createmode3.UNCHECKED) {
@@ -135,19 +135,25 @@ export class CacheLeases implements CacheV1Service {
           const found = await inner.lookup({ what: args.where }, context)
           if (found.status === Nfsstat3.NFS3_OK) files.push(found.resok.object)
         }
-        return this.change(files, () => inner.create(args, context))
+        return this.change(files, context, () => inner.create(args, context))
       },
-      mkdir: (args, context) => this.change([args.where.dir], () => inner.mkdir(args, context)),
-      symlink: (args, context) => this.change([args.where.dir], () => inner.symlink(args, context)),
-      mknod: (args, context) => this.change([args.where.dir], () => inner.mknod(args, context)),
-      remove: (args, context) => this.change([args.object.dir], () => inner.remove(args, context)),
-      rmdir: (args, context) => this.change([args.object.dir], () => inner.rmdir(args, context)),
-      rename: (args, context) => this.change([args.from.dir, args.to.dir], () => inner.rename(args, context)),
-      link: (args, context) => this.change([args.file, args.link.dir], () => inner.link(args, context)),
+      mkdir: (args, context) => this.change([args.where.dir], context, () => inner.mkdir(args, context)),
+      symlink: (args, context) => this.change([args.where.dir], context, () => inner.symlink(args, context)),
+      mknod: (args, context) => this.change([args.where.dir], context, () => inner.mknod(args, context)),
+      remove: (args, context) => this.change([args.object.dir], context, () => inner.remove(args, context)),
+      rmdir: (args, context) => this.change([args.object.dir], context, () => inner.rmdir(args, context)),
+      rename: (args, context) =>
+        this.change([args.from.dir, args.to.dir], context, () => inner.rename(args, context)),
+      link: (args, context) =>
+        this.change([args.file, args.link.dir], context, () => inner.link(args, context)),
     }
   }
 
-  private async change<R>(files: readonly NfsFh3[], act: () => R | Promise<R>): Promise<R> {
+  private async change<R>(
+    files: readonly NfsFh3[],
+    context: RpcContext,
+    act: () => R | Promise<R>,
+  ): Promise<R> {
     if (!this.table.isUsed && this.isQuietOver) {
       this.unnamed++
       try {
@@ -156,7 +162,8 @@ export class CacheLeases implements CacheV1Service {
         this.unnamed--
       }
     }
-    const keys = files.flatMap(({ data }) => this.keyOf(data) ?? [])
+    const found = await Promise.all(files.map(({ data }) => this.keyOf(data, context)))
+    const keys = found.filter(key => key !== null)
     this.table.change(keys)
     try {
       while (!this.isQuietOver || !this.table.isFree(keys)) {
@@ -169,10 +176,18 @@ export class CacheLeases implements CacheV1Service {
     }
   }
 
-  /** All handles of a file say the same of it, whatever they say of the way there. */
-  private keyOf(handle: Handle): string | null {
-    const parts = this.site.exports.get(exportIdIn(handle) ?? -1)?.readHandle(handle) ?? null
-    return parts === null ? null : `${parts.exportId} ${parts.inode} ${parts.birth}`
+  /** The same for all handles of a file. One of format 1 has another kind of key, so its file has to be opened. */
+  private async keyOf(data: Handle, context: RpcContext): Promise<string | null> {
+    const exported = this.site.exports.get(exportIdIn(data) ?? -1)
+    const parts = exported?.handles.read(data) ?? null
+    if (parts === null) return null
+    if (!parts.isFormer) return `${exported!.id} ${parts.key}`
+    return this.site.answer<string | null>(
+      { data },
+      context,
+      ({ id }) => id,
+      () => null,
+    )
   }
 
   private get isQuietOver(): boolean {

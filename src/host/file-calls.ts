@@ -1,0 +1,151 @@
+/**
+ * Calls to the file system that Node lacks: relative to open directories, by the kernel's file handles, and with
+ * another user's identity, so that the kernel checks that user's permissions and quota.
+ *
+ * Names and other bytes are strings with one character for each byte. A descriptor may be one of `O_PATH`, except for
+ * `write`, `truncate` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of `node:fs`.
+ */
+import { ERRNO } from './host-error.ts'
+import { loadShim, type ShimFiles } from './shim.ts'
+
+/** User, group, and further groups. A call fails with `EACCES` if the process may not take this identity. */
+export type Identity = Uint32Array
+/** The identity of the process. */
+export const OWN_IDENTITY: Identity = new Uint32Array(0)
+
+/** Opens a file without access to its content. The same number on all processors that Node runs on. */
+export const O_PATH = 0o10_000_000
+/** Asks for a handle that only tells files apart, and opens none (Linux 6.5). */
+export const AT_HANDLE_FID = 0x200
+
+export type FileTime = readonly [seconds: number, nanoseconds: number]
+export const TIME_NOW: FileTime = [0, 2 ** 30 - 1]
+export const TIME_UNCHANGED: FileTime = [0, 2 ** 30 - 2]
+
+/** See name_to_handle_at(2). */
+export interface KernelHandle {
+  readonly type: number
+  readonly bytes: string
+}
+
+/** In the order of `enum operation` in native-shims/files.c. */
+const OPERATIONS = [
+  ...['open', 'openHandle', 'handle', 'access', 'mkdir', 'mknod', 'symlink', 'link', 'rename', 'unlink'],
+  ...['readlink', 'chown', 'chmod', 'setTimes', 'truncate', 'write', 'getAttribute', 'setAttribute'],
+] as const
+type Operation = (typeof OPERATIONS)[number]
+
+const ERROR_CODES = new Map(Object.entries(ERRNO).map(([code, number]) => [number, code]))
+// These numbers have two names each.
+ERROR_CODES.set(ERRNO.EAGAIN, 'EAGAIN').set(ERRNO.ENOTSUP, 'ENOTSUP')
+
+let shim: ShimFiles | null = null
+
+/** A call that has not been made yet. */
+export class FileCall<T extends number | string = number> {
+  private readonly operation: Operation
+  private readonly values: Parameters<ShimFiles['fileCall']>
+
+  constructor(
+    operation: Operation,
+    user: Identity,
+    numbers: readonly number[],
+    name = '',
+    data = '',
+    pieces: readonly Uint8Array[] = [],
+  ) {
+    const words = new BigInt64Array(numbers.length)
+    for (let i = 0; i < numbers.length; i++) words[i] = BigInt(numbers[i]!)
+    this.operation = operation
+    this.values = [OPERATIONS.indexOf(operation), user, words, name, data, pieces]
+  }
+
+  /** Makes it on this thread. */
+  now(): T {
+    shim ??= loadShim()
+    return this.checked(shim.fileCall(...this.values))
+  }
+
+  /** Makes it on a thread of the pool. */
+  async later(): Promise<T> {
+    const result = await new Promise<number | string>(resolve => {
+      shim ??= loadShim()
+      const queued = shim.fileCallLater(...this.values, resolve)
+      if (queued < 0) resolve(queued)
+    })
+    return this.checked(result)
+  }
+
+  private checked(result: number | string): T {
+    if (typeof result === 'string' || result >= 0) return result as T
+    const code = ERROR_CODES.get(-result) ?? 'EIO'
+    throw Object.assign(new Error(`${code}: ${this.operation} ${this.values[3]}`.trim()), { code })
+  }
+}
+
+export const fileCalls = {
+  /** @param name - empty opens the file of `fd` again */
+  open: (user: Identity, fd: number, name: string, flags: number, mode = 0): FileCall =>
+    new FileCall('open', user, [fd, flags, mode], name),
+  /** Opens with `O_PATH`; needs `CAP_DAC_READ_SEARCH`. @param mount - any open file of the same mount */
+  openHandle: (mount: number, { type, bytes }: KernelHandle): FileCall =>
+    new FileCall('openHandle', OWN_IDENTITY, [mount, type], '', bytes),
+  /** @param mode - `R_OK`, `W_OK`, `X_OK` */
+  access: (user: Identity, fd: number, mode: number): FileCall => new FileCall('access', user, [fd, mode]),
+  mkdir: (user: Identity, directory: number, name: string, mode: number): FileCall =>
+    new FileCall('mkdir', user, [directory, mode], name),
+  /** @param mode - with the type of the file */
+  mknod: (user: Identity, directory: number, name: string, mode: number, major = 0, minor = 0): FileCall =>
+    new FileCall('mknod', user, [directory, mode, major, minor], name),
+  symlink: (user: Identity, directory: number, name: string, target: string): FileCall =>
+    new FileCall('symlink', user, [directory], name, target),
+  link: (user: Identity, fd: number, directory: number, name: string): FileCall =>
+    new FileCall('link', user, [fd, directory], name),
+  rename: (user: Identity, from: number, name: string, to: number, newName: string): FileCall =>
+    new FileCall('rename', user, [from, to], name, newName),
+  unlink: (user: Identity, directory: number, name: string, isDirectory: boolean): FileCall =>
+    new FileCall('unlink', user, [directory, Number(isDirectory)], name),
+  readlink: (fd: number): FileCall<string> => new FileCall('readlink', OWN_IDENTITY, [fd]),
+  /** -1 leaves an id as it is. */
+  chown: (user: Identity, fd: number, uid: number, gid: number): FileCall =>
+    new FileCall('chown', user, [fd, uid, gid]),
+  chmod: (user: Identity, fd: number, mode: number): FileCall => new FileCall('chmod', user, [fd, mode]),
+  setTimes: (user: Identity, fd: number, accessed: FileTime, modified: FileTime): FileCall =>
+    new FileCall('setTimes', user, [fd, ...accessed, ...modified]),
+  truncate: (user: Identity, fd: number, size: number): FileCall =>
+    new FileCall('truncate', user, [fd, size]),
+  /** Writes up to 1,024 of the pieces, without a copy. */
+  write: (user: Identity, fd: number, pieces: readonly Uint8Array[], offset: number): FileCall =>
+    new FileCall('write', user, [fd, offset], '', '', pieces),
+  /** An extended attribute of up to 4,096 bytes. */
+  getAttribute: (fd: number, name: string): FileCall<string> =>
+    new FileCall('getAttribute', OWN_IDENTITY, [fd], name),
+  /** @param value - empty removes the attribute */
+  setAttribute: (fd: number, name: string, value: string): FileCall =>
+    new FileCall('setAttribute', OWN_IDENTITY, [fd], name, value),
+}
+
+/** @returns the handle of an open file and the id of its mount; null if the file system has no handles */
+export function kernelHandleOf(fd: number, flags = 0): (KernelHandle & { readonly mountId: number }) | null {
+  try {
+    const data = new FileCall<string>('handle', OWN_IDENTITY, [fd, flags]).now()
+    const head = Buffer.from(data.slice(0, 8), 'latin1')
+    return { mountId: head.readInt32LE(0), type: head.readInt32LE(4), bytes: data.slice(8) }
+  } catch (error) {
+    // An older kernel does not know the flag, and a container may forbid the call.
+    if (hasCode(error, 'ENOTSUP', 'EOVERFLOW', 'EINVAL', 'ENOSYS', 'EPERM')) return null
+    throw error
+  }
+}
+
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return codes.includes((error as NodeJS.ErrnoException | null)?.code ?? '')
+}
+
+/** @returns a handler for `catch` that turns errors with these codes into null */
+export function nullIf(...codes: readonly string[]): (error: unknown) => null {
+  return error => {
+    if (hasCode(error, ...codes)) return null
+    throw error
+  }
+}
