@@ -62,8 +62,7 @@ export class ClientCall<Q, A extends object> {
       this.reader.read(bytes, message => this.answer(message))
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error
-      this.end(error)
-      return this.stream.reset('CANCEL')
+      return this.end(error)
     }
     if (isEnd) this.end(new GrpcError('INTERNAL', 'the answer ends without a status'))
   }
@@ -78,6 +77,8 @@ export class ClientCall<Q, A extends object> {
   private end(error: GrpcError | null): void {
     if (this.isOver) return
     this.isOver = true
+    // A stream that stayed half open would count against the server's limit for ever.
+    if (!this.stream.ended || !this.stream.peerEnded) this.stream.reset('CANCEL')
     this.program.onEnd(error)
   }
 }

@@ -1,4 +1,4 @@
-/** Calls a server of gRPC over one connection. */
+/** Calls a server of gRPC over one connection, which is replaced before its stream ids run out. */
 import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-endpoint.ts'
@@ -21,7 +21,11 @@ const ANSWER_BYTES_MAX = 64 * 1024 * 1024
 const METHODS_MAX = 1_000
 
 export class GrpcClient {
-  private readonly connection: Http2OverTcp
+  /** Takes the new calls. */
+  private connection: Http2OverTcp
+  /** Replaced connections that still have calls. */
+  private readonly draining = new Set<Http2OverTcp>()
+  private readonly dial: () => TcpConnection
   private readonly authority: string
   private readonly maxBytes: number
   private readonly headers = new Map<string, Buffer>()
@@ -30,23 +34,48 @@ export class GrpcClient {
   /** Called once when it is over; calls that were open have heard it. */
   onEnd: ((reason: string) => void) | null = null
 
-  private constructor(tcp: TcpConnection, { address, port, maxBytes = ANSWER_BYTES_MAX }: GrpcClientOptions) {
+  private constructor(
+    tcp: TcpConnection,
+    dial: () => TcpConnection,
+    { address, port, maxBytes = ANSWER_BYTES_MAX }: GrpcClientOptions,
+  ) {
     this.maxBytes = maxBytes
     this.authority = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
-    this.connection = new Http2OverTcp(tcp, 'client', {
+    this.dial = dial
+    this.connection = this.begin(tcp)
+  }
+
+  private begin(tcp: TcpConnection): Http2OverTcp {
+    const connection = new Http2OverTcp(tcp, 'client', {
       onEnd: reason => {
+        if (this.draining.delete(connection)) return
         this.ended = reason
+        for (const { http2 } of [...this.draining]) http2.end('NO_ERROR', reason)
         this.onEnd?.(reason)
       },
     })
+    return connection
+  }
+
+  /** Calls need not wait for the new connection: TCP holds their bytes until it is established. @throws GrpcError */
+  private renew(): void {
+    const old = this.connection
+    try {
+      this.connection = this.begin(this.dial())
+    } catch (error) {
+      throw new GrpcError('UNAVAILABLE', (error as Error).message)
+    }
+    this.draining.add(old)
+    old.http2.drain('stream ids run out')
   }
 
   /** @throws StackError as `TcpConnection.connect`, and why the server cannot be reached */
   static connect(host: SocketHost, options: GrpcClientOptions): Promise<GrpcClient> {
     const { address, port } = options
-    const tcp = TcpConnection.connect(host.runtime, { address, port })
+    const dial = (): TcpConnection => TcpConnection.connect(host.runtime, { address, port })
+    const tcp = dial()
     return new Promise((resolve, reject) => {
-      tcp.onConnect = () => resolve(new GrpcClient(tcp, options))
+      tcp.onConnect = () => resolve(new GrpcClient(tcp, dial, options))
       tcp.onClosed = (_, error) => {
         tcp.close()
         reject(error ?? new StackError('ERR_CONN_REFUSED', `nobody answers on ${address} port ${port}`))
@@ -74,6 +103,7 @@ export class GrpcClient {
 
   /** Begins a call with many messages. @throws GrpcError `UNAVAILABLE` */
   open<Q, A extends object>(method: Described<Q, A>, program: ClientProgram<A>): ClientCall<Q, A> {
+    if (this.connection.http2.isShortOfIds && this.ended === null) this.renew()
     const { http2 } = this.connection
     if (!http2.hasRoom) throw new GrpcError('UNAVAILABLE', this.ended ?? 'the server takes no more calls now')
     return new ClientCall(http2.open(this.headersOf(method.path)), method, program, this.maxBytes)

@@ -1,6 +1,7 @@
 /** Answers one call over a stream of HTTP/2. */
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
+import { fieldOf } from '../http2/malformed.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import { decode } from '../protobuf/decode.ts'
 import type { CallContext, Exchange, Served } from './exchange.ts'
@@ -108,11 +109,6 @@ export class ServerCall implements Exchange<unknown, unknown>, CallContext {
   }
 }
 
-export function fieldOf(fields: readonly HeaderField[], name: string): string {
-  for (const field of fields) if (field[0] === name) return field[1]
-  return ''
-}
-
 /** @param hasHeaders - the answer has begun */
 export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders = false): void {
   if (error === null && hasHeaders) stream.sendHeaders(DONE, true)
@@ -125,7 +121,7 @@ export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders
       ]),
       true,
     )
-  // RFC 9113 §8.1: who has its answer need not say more.
+  // RFC 9113 §8.1: a client that has the whole response need not send the rest of its request.
   if (stream.ended && !stream.peerEnded) stream.reset('NO_ERROR')
 }
 

@@ -2,10 +2,11 @@
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
+import { fieldOf } from '../http2/malformed.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import type { Served } from './exchange.ts'
-import { endCall, fieldOf, ServerCall } from './server-call.ts'
+import { endCall, ServerCall } from './server-call.ts'
 import { GrpcError } from './status.ts'
 
 export interface GrpcServerOptions {
@@ -14,6 +15,10 @@ export interface GrpcServerOptions {
 }
 
 const WRONG_TYPE = encodeHeaders([[':status', '415']])
+const WRONG_METHOD = encodeHeaders([
+  [':status', '405'],
+  ['allow', 'POST'],
+])
 
 export class GrpcServer {
   private readonly methods = new Map<string, Served>()
@@ -44,8 +49,9 @@ export class GrpcServer {
 
   private begin(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean): void {
     const path = fieldOf(fields, ':path')
-    if (!/^application\/grpc($|[+;])/.test(fieldOf(fields, 'content-type'))) {
-      stream.sendHeaders(WRONG_TYPE, true)
+    const isGrpc = /^application\/grpc($|[+;])/.test(fieldOf(fields, 'content-type'))
+    if (!isGrpc || fieldOf(fields, ':method') !== 'POST') {
+      stream.sendHeaders(isGrpc ? WRONG_METHOD : WRONG_TYPE, true)
       return stream.reset('NO_ERROR')
     }
     const served = this.methods.get(path)

@@ -34,7 +34,8 @@ export function encodeMessage(text: string): string {
       byte >= 0x20 && byte <= 0x7e && byte !== 0x25
         ? String.fromCharCode(byte)
         : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
-  return encoded
+  // RFC 9113 §8.2.1: a value neither begins nor ends with a space.
+  return encoded.replace(/^ | $/g, '%20')
 }
 
 export function decodeMessage(header: string): string {

@@ -1,42 +1,20 @@
 import { describe, expect, it } from 'vitest'
+import {
+  ANSWER,
+  end,
+  frameOf,
+  greeted,
+  REQUEST,
+  REQUEST_FIELDS,
+  TRAILERS,
+  uint32,
+} from '../../../test/support/http2-frames.ts'
 import { Prng } from '../../base/prng.ts'
-import { Http2Connection } from './connection.ts'
+import type { Http2Connection } from './connection.ts'
 import { encodeHeaders } from './header-encoder.ts'
 import type { HeaderField } from './header-table.ts'
 import * as h2 from './protocol.ts'
 import { settingsPayload } from './settings.ts'
-import type { Http2Stream } from './stream.ts'
-
-const REQUEST = encodeHeaders([
-  [':method', 'POST'],
-  [':path', '/a'],
-])
-const ANSWER = encodeHeaders([[':status', '200']])
-const TRAILERS = encodeHeaders([['grpc-status', '0']])
-
-interface End {
-  readonly http2: Http2Connection
-  readonly streams: { readonly stream: Http2Stream; readonly fields: readonly HeaderField[] }[]
-  ended: string | null
-}
-
-function end(role: 'server' | 'client', onStream?: (stream: Http2Stream) => void): End {
-  const made: End = {
-    streams: [],
-    ended: null,
-    http2: new Http2Connection(role, {
-      onStream: (stream, fields) => {
-        made.streams.push({ stream, fields })
-        onStream?.(stream)
-      },
-      onOutput: () => {},
-      onEnd: reason => {
-        made.ended = reason
-      },
-    }),
-  }
-  return made
-}
 
 /** Carries what each says to the other, in pieces of any size, until both are silent. */
 function talk(a: Http2Connection, b: Http2Connection, random = new Prng(1)): void {
@@ -51,48 +29,6 @@ function talk(a: Http2Connection, b: Http2Connection, random = new Prng(1)): voi
       from.sent(size)
       to.receive(piece)
     }
-}
-
-/** A server that a client has greeted, and what it answers to frames. */
-function greeted(onStream?: (stream: Http2Stream) => void) {
-  const server = end('server', onStream)
-  const say = (...frames: (Buffer | readonly [number, number, number, Uint8Array])[]): void => {
-    for (const frame of frames) server.http2.receive(Buffer.isBuffer(frame) ? frame : frameOf(...frame))
-  }
-  say(h2.PREFACE, [h2.SETTINGS, 0, 0, Buffer.alloc(0)])
-  server.http2.sent(server.http2.output.size)
-  return { ...server, server, say, answers: () => framesIn(server.http2) }
-}
-
-function frameOf(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
-  const head = Buffer.alloc(9)
-  head.writeUIntBE(payload.length, 0, 3)
-  head[3] = type
-  head[4] = flags
-  head.writeUInt32BE(stream, 5)
-  return Buffer.concat([head, payload])
-}
-
-function framesIn({ output }: Http2Connection): { type: number; stream: number; payload: Buffer }[] {
-  const bytes = Buffer.from(output.peek())
-  const frames = []
-  for (let at = 0; at < bytes.length; ) {
-    const end = at + 9 + bytes.readUIntBE(at, 3)
-    frames.push({
-      type: bytes[at + 3]!,
-      stream: bytes.readUInt32BE(at + 5),
-      payload: bytes.subarray(at + 9, end),
-    })
-    at = end
-  }
-  output.sent(bytes.length)
-  return frames
-}
-
-const uint32 = (value: number): Buffer => {
-  const bytes = Buffer.alloc(4)
-  bytes.writeUInt32BE(value)
-  return bytes
 }
 
 describe('service/http2/connection', () => {
@@ -123,10 +59,7 @@ describe('service/http2/connection', () => {
       return answer
     })
     talk(client.http2, server.http2)
-    expect(server.streams[0]!.fields).toEqual([
-      [':method', 'POST'],
-      [':path', '/a'],
-    ])
+    expect(server.streams[0]!.fields).toEqual(REQUEST_FIELDS)
     for (const [i, { parts, fields, isEnd }] of got.entries()) {
       expect(Buffer.concat(parts).equals(sent[i]!), `stream ${i}`).toBe(true)
       expect([fields, isEnd]).toEqual([

@@ -2,9 +2,13 @@
  * One connection of HTTP/2 (RFC 9113), of a server or a client, without I/O: bytes come by {@link Http2Connection.receive}, and what is to be sent waits in
  * `output`. What a peer may ask of us for nothing is bounded (§10.5).
  */
-import { type Frame, FrameReader } from './frame-reader.ts'
+import { ClosedStreams } from './closed-streams.ts'
+import { FloodLimit } from './flood-limit.ts'
+import { dependsOnItself, type Frame, FrameReader, PRIORITY_BYTES, unpadded } from './frame-reader.ts'
+import { HeaderBlock } from './header-block.ts'
 import { HeaderDecoder } from './header-decoder.ts'
 import type { HeaderField } from './header-table.ts'
+import { contentLengthOf, fieldOf, isMalformed } from './malformed.ts'
 import type { Output } from './output.ts'
 import * as h2 from './protocol.ts'
 import { faultIf, type Http2ErrorName, Http2Fault } from './protocol.ts'
@@ -28,11 +32,9 @@ const STREAM_WINDOW_BYTES = 1024 * 1024
 const CONNECTION_WINDOW_BYTES = 8 * 1024 * 1024
 /** Of a list of headers. */
 const HEADER_BYTES_MAX = 16_384
-/** Of compressed headers, which come in so many frames at the most. */
-const BLOCK_BYTES_MAX = 65_536
-const CONTINUATIONS_MAX = 16
-/** Frames in a row that ask for nothing, or take back what they asked for. */
-const IDLE_FRAMES_MAX = 10_000
+/** Stream ids cannot be used twice (§5.1.1). A client moves to a new connection at the first id, a server asks for that at the second. */
+const CLIENT_RENEWAL_ID = 0x7000_0000
+const SERVER_RENEWAL_ID = 0x7f00_0000
 /** Of a stream whose answers wait we take no more. */
 const WAITING_BYTES = 256 * 1024
 
@@ -43,6 +45,8 @@ export class Http2Connection implements StreamCarrier {
   private readonly reader = new FrameReader(frame => this.frame(frame))
   private readonly headers = new HeaderDecoder(HEADER_BYTES_MAX)
   private readonly streams = new Map<number, Http2Stream>()
+  private readonly closedStreams = new ClosedStreams()
+  private readonly flood = new FloodLimit()
   private readonly sender = new Sender(stream => {
     this.takeMore(stream)
     this.look(stream)
@@ -56,10 +60,9 @@ export class Http2Connection implements StreamCarrier {
   private lastPeerId = 0
   private nextId = 1
   /** Headers whose end has not come. */
-  private block: { readonly stream: number; readonly isEnd: boolean; readonly parts: Buffer[] } | null = null
-  private idleFrames = 0
-  /** The peer takes no new streams. */
-  private isGoing = false
+  private block: HeaderBlock | null = null
+  /** Why no new streams are opened; null while they are. */
+  private draining: string | null = null
   isOver = false
 
   constructor(role: 'server' | 'client', program: Http2Program) {
@@ -89,7 +92,13 @@ export class Http2Connection implements StreamCarrier {
 
   /** Whether a client may open one more stream now. */
   get hasRoom(): boolean {
-    return !this.isGoing && !this.isOver && this.streams.size < this.peerStreamsMax
+    if (this.draining !== null || this.isOver) return false
+    return this.streams.size < this.peerStreamsMax && this.nextId <= h2.STREAM_ID_MAX
+  }
+
+  /** Whether a client should open its next streams on a new connection. */
+  get isShortOfIds(): boolean {
+    return this.nextId > CLIENT_RENEWAL_ID
   }
 
   /** Opens a stream. @param block - as `encodeHeaders` makes it; of a connection that {@link hasRoom} */
@@ -100,9 +109,10 @@ export class Http2Connection implements StreamCarrier {
     return stream
   }
 
-  /** Takes what came, in pieces of any size. */
-  receive(bytes: Buffer): void {
+  /** Takes received bytes, in pieces of any size. @param nowMs - of a monotonic clock */
+  receive(bytes: Buffer, nowMs = 0): void {
     if (this.isOver) return
+    this.flood.advance(nowMs, this.streams.size)
     try {
       this.reader.read(this.prefaceBytes < h2.PREFACE.length ? this.preface(bytes) : bytes)
     } catch (error) {
@@ -123,17 +133,21 @@ export class Http2Connection implements StreamCarrier {
   /** So many bytes of `output` were sent. */
   sent(bytes: number): void {
     this.output.sent(bytes)
+    this.flood.outputWasRead()
     this.sender.pump()
   }
 
   /** Ends it, and all its streams. */
   end(reason: Http2ErrorName, text: string): void {
     if (this.isOver) return
-    const head = Buffer.alloc(8)
-    head.writeUInt32BE(this.lastPeerId, 0)
-    head.writeUInt32BE(h2.ERROR_NUMBERS[reason], 4)
-    this.output.frame(h2.GOAWAY, 0, 0, Buffer.concat([head, Buffer.from(text)]))
+    this.putGoAway(this.lastPeerId, reason, text)
     this.closed(text)
+  }
+
+  /** Opens no more streams. It ends with the last one that is open. */
+  drain(reason: string): void {
+    this.draining = reason
+    if (this.streams.size === 0) this.end('NO_ERROR', reason)
   }
 
   /** The connection below it is gone. */
@@ -162,15 +176,18 @@ export class Http2Connection implements StreamCarrier {
       'PROTOCOL_ERROR',
       'headers are cut off',
     )
-    if (type !== h2.HEADERS && type !== h2.CONTINUATION && (type !== h2.DATA || payload.length === 0))
-      this.idle()
+    if (type !== h2.HEADERS && type !== h2.CONTINUATION && type !== h2.DATA && type !== h2.PING)
+      this.flood.countFrame()
     switch (type) {
       case h2.DATA:
         return this.data(frame)
       case h2.HEADERS:
-        return this.headersBegin(frame)
+        faultIf(stream % 2 === 0, 'PROTOCOL_ERROR', 'headers of a stream that no client can open')
+        return this.headerPart(new HeaderBlock(frame))
       case h2.CONTINUATION:
-        return this.headersGoOn(frame)
+        faultIf(this.block === null, 'PROTOCOL_ERROR', 'a continuation without headers')
+        this.block!.add(frame)
+        return this.headerPart(this.block!)
       case h2.RST_STREAM:
         return this.resetBy(stream, payload)
       case h2.SETTINGS:
@@ -178,26 +195,35 @@ export class Http2Connection implements StreamCarrier {
       case h2.PING:
         faultIf(payload.length !== 8, 'FRAME_SIZE_ERROR', 'a ping has 8 bytes')
         faultIf(stream !== 0, 'PROTOCOL_ERROR', 'a ping on a stream')
-        if ((flags & h2.ACK) === 0) this.output.frame(h2.PING, h2.ACK, 0, payload)
-        return
+        if ((flags & h2.ACK) !== 0) return this.flood.countFrame()
+        this.flood.countPing()
+        return this.output.frame(h2.PING, h2.ACK, 0, payload)
       case h2.WINDOW_UPDATE:
         return this.windowUpdate(stream, payload)
       case h2.GOAWAY:
-        return this.goAway(payload)
+        return this.goAway(frame)
       case h2.PRIORITY:
-        return faultIf(payload.length !== 5, 'FRAME_SIZE_ERROR', 'a priority has 5 bytes')
+        return this.priority(frame)
       case h2.PUSH_PROMISE:
         return faultIf(true, 'PROTOCOL_ERROR', 'nothing may be pushed')
     }
   }
 
-  private idle(): void {
-    this.idleFrames++
-    faultIf(this.idleFrames > IDLE_FRAMES_MAX, 'ENHANCE_YOUR_CALM', 'too many frames that ask for nothing')
+  private priority({ stream: id, payload }: Frame): void {
+    faultIf(id === 0, 'PROTOCOL_ERROR', 'a priority of no stream')
+    const isSized = payload.length === PRIORITY_BYTES
+    if (isSized && !dependsOnItself(id, payload)) return
+    const reason = isSized ? 'PROTOCOL_ERROR' : 'FRAME_SIZE_ERROR'
+    const stream = this.streams.get(id)
+    // §6.4: only an open stream may be reset.
+    if (stream === undefined) throw new Http2Fault(reason, 'an invalid priority')
+    this.reset(stream, reason)
   }
 
   private data({ flags, stream: id, payload }: Frame): void {
     faultIf(id === 0, 'PROTOCOL_ERROR', 'data on no stream')
+    const data = unpadded(flags, payload)
+    if (data.length === 0) this.flood.countFrame()
     this.receiveWindow -= payload.length
     faultIf(this.receiveWindow < 0, 'FLOW_CONTROL_ERROR', 'more data than the connection takes')
     if (this.receiveWindow < CONNECTION_WINDOW_BYTES / 2) {
@@ -205,19 +231,20 @@ export class Http2Connection implements StreamCarrier {
       this.receiveWindow = CONNECTION_WINDOW_BYTES
     }
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(id)
-    if (stream.peerEnded) return this.reset(stream, 'STREAM_CLOSED')
+    if (stream === undefined) return this.late(h2.DATA, id)
+    if (stream.peerEnded) return this.refuse(stream, 'STREAM_CLOSED')
     stream.receiveWindow -= payload.length
-    if (stream.receiveWindow < 0) return this.reset(stream, 'FLOW_CONTROL_ERROR')
+    if (stream.receiveWindow < 0) return this.refuse(stream, 'FLOW_CONTROL_ERROR')
     const isEnd = (flags & h2.END_STREAM) !== 0
-    const data = unpadded(flags, payload)
+    if (!stream.hasHead || !stream.countContent(data.length, isEnd))
+      return this.refuse(stream, 'PROTOCOL_ERROR')
     stream.peerEnded = isEnd
     stream.onData?.(data, isEnd)
     if (!isEnd) this.takeMore(stream)
     this.look(stream)
   }
 
-  /** Who does not take our answers is asked for no more. */
+  /** Opens the stream's window again, unless the peer does not read our answers. */
   private takeMore(stream: Http2Stream): void {
     if (
       stream.receiveWindow > STREAM_WINDOW_BYTES / 2 ||
@@ -229,69 +256,73 @@ export class Http2Connection implements StreamCarrier {
     stream.receiveWindow = STREAM_WINDOW_BYTES
   }
 
-  /** For a stream that is not there: it was reset, which the peer may not know yet. */
-  private late(id: number): void {
-    const isPeers = id % 2 === (this.isClient ? 0 : 1)
-    faultIf(
-      id > (isPeers ? this.lastPeerId : this.nextId - 1),
-      'PROTOCOL_ERROR',
-      'a frame of a stream that never was',
-    )
+  /** §5.1: a frame for a stream that is not open. */
+  private late(type: number, id: number): void {
+    const isIdle = id % 2 === 0 || id > (this.isClient ? this.nextId - 1 : this.lastPeerId)
+    faultIf(isIdle, 'PROTOCOL_ERROR', 'a frame of a stream that never was')
+    // RST_STREAM and WINDOW_UPDATE may cross the end of a stream.
+    if (type !== h2.DATA && type !== h2.HEADERS) return
+    const closure = this.closedStreams.closureOf(id)
+    if (closure === 'reset') return
+    faultIf(closure === 'skipped', 'PROTOCOL_ERROR', 'the ids of streams must grow')
+    faultIf(type === h2.HEADERS, 'STREAM_CLOSED', 'headers of a closed stream')
+    this.flood.countFrame()
+    this.putReset(id, 'STREAM_CLOSED')
   }
 
-  private headersBegin({ flags, stream, payload }: Frame): void {
-    const isPeers = stream % 2 === 1 && !this.isClient
-    faultIf(
-      stream === 0 || (!isPeers && !this.isClient),
-      'PROTOCOL_ERROR',
-      'headers of a stream that nobody opens',
-    )
-    const whole = unpadded(flags, payload)
-    const skip = (flags & h2.WITH_PRIORITY) === 0 ? 0 : 5
-    faultIf(skip > whole.length, 'FRAME_SIZE_ERROR', 'a priority is cut off')
-    const isEnd = (flags & h2.END_STREAM) !== 0
-    if ((flags & h2.END_HEADERS) !== 0) return this.headersCame(stream, whole.subarray(skip), isEnd)
-    this.block = { stream, isEnd, parts: [Buffer.from(whole.subarray(skip))] }
-  }
-
-  private headersGoOn({ flags, payload }: Frame): void {
-    faultIf(this.block === null, 'PROTOCOL_ERROR', 'headers go on that never began')
-    const { stream, isEnd, parts } = this.block!
-    parts.push(Buffer.from(payload))
-    const bytes = parts.reduce((sum, part) => sum + part.length, 0)
-    faultIf(
-      parts.length > CONTINUATIONS_MAX || bytes > BLOCK_BYTES_MAX,
-      'ENHANCE_YOUR_CALM',
-      'headers without end',
-    )
-    if ((flags & h2.END_HEADERS) === 0) return
-    this.block = null
-    this.headersCame(stream, Buffer.concat(parts), isEnd)
-  }
-
-  private headersCame(id: number, block: Buffer, isEnd: boolean): void {
-    const fields = this.headers.decode(block)
-    const known = this.streams.get(id)
-    if (known !== undefined) {
-      if (fields === null || known.peerEnded) return this.reset(known, 'PROTOCOL_ERROR')
-      known.peerEnded = isEnd
-      known.onHeaders?.(fields, isEnd)
-      return this.look(known)
-    }
-    if (this.isClient || id <= this.lastPeerId) return this.late(id)
-    this.lastPeerId = id
-    const stream = this.addStream(id)
-    stream.peerEnded = isEnd
-    if (this.isGoing || this.streams.size > STREAMS_MAX) return this.reset(stream, 'REFUSED_STREAM')
-    if (fields === null) return this.reset(stream, 'ENHANCE_YOUR_CALM')
-    this.program.onStream?.(stream, fields, isEnd)
+  private headerPart(block: HeaderBlock): void {
+    this.block = block.isComplete ? null : block
+    if (!block.isComplete) return
+    const { stream: id, endsStream } = block
+    // Decode first: even a block that is refused changes the table.
+    const fields = this.headers.decode(block.bytes)
+    const isNew = !this.isClient && id > this.lastPeerId
+    const stream = isNew ? this.accept(id) : this.streams.get(id)
+    if (stream === undefined) return this.late(h2.HEADERS, id)
+    if (stream.peerEnded) return this.refuse(stream, 'STREAM_CLOSED')
+    if (isNew && (this.draining !== null || this.streams.size > STREAMS_MAX))
+      return this.refuse(stream, 'REFUSED_STREAM')
+    if (fields === null) return this.refuse(stream, 'ENHANCE_YOUR_CALM')
+    if (block.dependsOnItself || !this.checkFields(stream, fields, endsStream))
+      return this.refuse(stream, 'PROTOCOL_ERROR')
+    // An interim response.
+    if (!stream.hasHead) return this.flood.countFrame()
+    stream.peerEnded = endsStream
+    if (isNew) this.program.onStream?.(stream, fields, endsStream)
+    else stream.onHeaders?.(fields, endsStream)
     this.look(stream)
+  }
+
+  private accept(id: number): Http2Stream {
+    if (id > this.lastPeerId + 2) this.closedStreams.addGap(this.lastPeerId, id)
+    // §6.8: with the highest id, requests that are on their way are still served.
+    if (id > SERVER_RENEWAL_ID && this.lastPeerId <= SERVER_RENEWAL_ID)
+      this.putGoAway(h2.STREAM_ID_MAX, 'NO_ERROR', 'stream ids run out')
+    this.lastPeerId = id
+    return this.addStream(id)
+  }
+
+  /** §8.1: notes how far the peer's message has come. @returns false if it is malformed */
+  private checkFields(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean): boolean {
+    if (stream.hasHead) return isEnd && !isMalformed(fields, 'trailers') && stream.countContent(0, true)
+    if (isMalformed(fields, this.isClient ? 'response' : 'request')) return false
+    if (this.isClient && fieldOf(fields, ':status')[0] === '1') return !isEnd
+    stream.hasHead = true
+    // Responses to HEAD, and with status 304, name the length of content that they do not have.
+    if (!(this.isClient && isEnd)) stream.contentLeft = contentLengthOf(fields)
+    return stream.countContent(0, isEnd)
+  }
+
+  /** §5.4.2: a stream error. It counts like a reset by the peer, which could otherwise provoke any number of ours. */
+  private refuse(stream: Http2Stream, reason: Http2ErrorName): void {
+    this.flood.countFrame()
+    this.reset(stream, reason)
   }
 
   private resetBy(id: number, payload: Buffer): void {
     faultIf(payload.length !== 4, 'FRAME_SIZE_ERROR', 'a reset has 4 bytes')
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(id)
+    if (stream === undefined) return this.late(h2.RST_STREAM, id)
     this.drop(stream)
     stream.over(h2.errorName(payload.readUInt32BE(0)))
   }
@@ -301,11 +332,15 @@ export class Http2Connection implements StreamCarrier {
     if ((flags & h2.ACK) !== 0)
       return faultIf(payload.length > 0, 'FRAME_SIZE_ERROR', 'settings that answer, and ask')
     this.hasSettings = true
-    for (const [name, value] of readSettings(payload))
+    let { streamWindow } = this
+    for (const [name, value] of readSettings(payload, this.isClient))
       if (name === h2.SETTINGS_MAX_FRAME_SIZE) this.sender.frameBytes = value
+      else if (name === h2.SETTINGS_HEADER_TABLE_SIZE) this.sender.limitTable(value)
       else if (name === h2.SETTINGS_MAX_CONCURRENT_STREAMS) this.peerStreamsMax = Math.min(value, STREAMS_MAX)
-      else if (name === h2.SETTINGS_INITIAL_WINDOW_SIZE) this.changeWindows(value)
+      else if (name === h2.SETTINGS_INITIAL_WINDOW_SIZE) streamWindow = value
+    // §6.5.3: the peer applies its settings when it reads this, so data for the new window must follow it.
     this.output.frame(h2.SETTINGS, h2.ACK, 0, payload.subarray(0, 0))
+    if (streamWindow !== this.streamWindow) this.changeWindows(streamWindow)
   }
 
   /** §6.9.2: of streams that are open, too. */
@@ -315,8 +350,8 @@ export class Http2Connection implements StreamCarrier {
     for (const stream of this.streams.values()) {
       stream.sendWindow += more
       faultIf(stream.sendWindow > h2.WINDOW_BYTES_MAX, 'FLOW_CONTROL_ERROR', 'a window is too large')
-      this.sender.add(stream)
     }
+    for (const stream of this.streams.values()) this.sender.add(stream)
   }
 
   private windowUpdate(id: number, payload: Buffer): void {
@@ -324,27 +359,29 @@ export class Http2Connection implements StreamCarrier {
     const more = payload.readUInt32BE(0) & 0x7fff_ffff
     if (id === 0) {
       faultIf(more === 0, 'PROTOCOL_ERROR', 'a window grows by nothing')
-      if (this.sender.isBusy) this.idleFrames = 0
+      if (this.sender.isBusy) this.flood.renew(this.streams.size)
       return this.sender.grow(more)
     }
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(id)
+    if (stream === undefined) return this.late(h2.WINDOW_UPDATE, id)
     if (more === 0) return this.reset(stream, 'PROTOCOL_ERROR')
     stream.sendWindow += more
     if (stream.sendWindow > h2.WINDOW_BYTES_MAX) return this.reset(stream, 'FLOW_CONTROL_ERROR')
-    if (stream.isWaiting) this.idleFrames = 0
+    if (stream.isWaiting) this.flood.renew(this.streams.size)
     this.sender.add(stream)
   }
 
-  private goAway(payload: Buffer): void {
+  private goAway({ stream: id, payload }: Frame): void {
+    faultIf(id !== 0, 'PROTOCOL_ERROR', 'a goodbye on a stream')
     faultIf(payload.length < 8, 'FRAME_SIZE_ERROR', 'a goodbye is cut off')
-    this.isGoing = true
+    this.draining = `the ${this.isClient ? 'server' : 'client'} says goodbye`
     const last = payload.readUInt32BE(0) & h2.STREAM_ID_MAX
     const reason = payload.toString('utf8', 8) || h2.errorName(payload.readUInt32BE(4))
-    // §6.8: what came behind the last one was not looked at.
+    // §6.8: the server has not processed streams above the last one.
     for (const stream of [...this.streams.values()])
       if (this.isClient && stream.id > last) {
-        this.drop(stream)
+        this.forget(stream)
+        this.closedStreams.addReset(stream.id)
         stream.over(reason)
       }
     if (this.streams.size === 0) this.closed(reason)
@@ -352,24 +389,36 @@ export class Http2Connection implements StreamCarrier {
 
   // ---- what goes
 
-  putHeaders(stream: Http2Stream, flags: number, block: Uint8Array): void {
-    this.idleFrames = 0
-    this.output.frame(h2.HEADERS, flags, stream.id, block)
+  putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void {
+    this.flood.renew(this.streams.size)
+    this.sender.headers(stream.id, block, isEnd)
     this.look(stream)
     this.told()
   }
 
   pump(stream: Http2Stream): void {
-    this.idleFrames = 0
+    this.flood.renew(this.streams.size)
     this.sender.add(stream)
     this.told()
   }
 
   reset(stream: Http2Stream, reason: Http2ErrorName): void {
+    this.putReset(stream.id, reason)
     this.drop(stream)
-    this.putNumber(h2.RST_STREAM, stream.id, h2.ERROR_NUMBERS[reason])
     stream.over(reason)
     this.told()
+  }
+
+  private putReset(id: number, reason: Http2ErrorName): void {
+    this.closedStreams.addReset(id)
+    this.putNumber(h2.RST_STREAM, id, h2.ERROR_NUMBERS[reason])
+  }
+
+  private putGoAway(lastId: number, reason: Http2ErrorName, text: string): void {
+    const head = Buffer.alloc(8)
+    head.writeUInt32BE(lastId, 0)
+    head.writeUInt32BE(h2.ERROR_NUMBERS[reason], 4)
+    this.output.frame(h2.GOAWAY, 0, 0, Buffer.concat([head, Buffer.from(text)]))
   }
 
   private putNumber(type: number, stream: number, value: number): void {
@@ -393,7 +442,7 @@ export class Http2Connection implements StreamCarrier {
 
   private drop(stream: Http2Stream): void {
     this.forget(stream)
-    if (this.isGoing && this.isClient && this.streams.size === 0) this.closed('the server says goodbye')
+    if (this.draining !== null) this.drain(this.draining)
   }
 
   private forget(stream: Http2Stream): void {
@@ -404,12 +453,4 @@ export class Http2Connection implements StreamCarrier {
   private told(): void {
     if (this.output.size > 0) this.program.onOutput()
   }
-}
-
-/** §6.1: takes off what only hides how long something is. */
-function unpadded(flags: number, payload: Buffer): Buffer {
-  if ((flags & h2.PADDED) === 0) return payload
-  const padding = payload[0] ?? 0
-  faultIf(padding >= payload.length, 'PROTOCOL_ERROR', 'more padding than the frame has')
-  return payload.subarray(1, payload.length - padding)
 }

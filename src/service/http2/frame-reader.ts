@@ -1,5 +1,5 @@
 /** Finds the frames in what comes, in pieces of any size. */
-import { FRAME_BYTES, FRAME_HEAD_BYTES, faultIf } from './protocol.ts'
+import { FRAME_BYTES, FRAME_HEAD_BYTES, faultIf, PADDED, STREAM_ID_MAX } from './protocol.ts'
 
 export interface Frame {
   readonly type: number
@@ -67,3 +67,17 @@ function sizeAt(bytes: Buffer, at: number): number {
   faultIf(size > FRAME_BYTES, 'FRAME_SIZE_ERROR', `a frame of ${size} bytes, and ${FRAME_BYTES} are the most`)
   return size
 }
+
+/** §6.1: the payload of DATA or HEADERS without its padding. @throws Http2Fault */
+export function unpadded(flags: number, payload: Buffer): Buffer {
+  if ((flags & PADDED) === 0) return payload
+  const padding = payload[0] ?? 0
+  faultIf(padding >= payload.length, 'PROTOCOL_ERROR', 'more padding than the frame has')
+  return payload.subarray(1, payload.length - padding)
+}
+
+export const PRIORITY_BYTES = 5
+
+/** RFC 7540 §5.3.1 forbids this. Priorities are ignored otherwise. */
+export const dependsOnItself = (stream: number, priority: Buffer): boolean =>
+  (priority.readUInt32BE(0) & STREAM_ID_MAX) === stream

@@ -24,7 +24,7 @@ export class HeaderDecoder {
     this.block = block
     this.at = 0
     while (this.at < block.length) {
-      const field = this.next(fields.length > 0)
+      const field = this.next(bytes > 0)
       if (field === null) continue
       bytes += sizeOf(field)
       // What is too long is read to its end all the same: the table is to be as the peer's.

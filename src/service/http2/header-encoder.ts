@@ -1,6 +1,5 @@
 /**
- * Writes headers for HTTP/2 in a form that refers to nothing said before (RFC 7541 §6): so a block may be made once and sent on every connection, and
- * no peer's table matters.
+ * Writes headers without the dynamic table (RFC 7541 §6), so a block can be encoded once and sent on every connection.
  */
 import { type HeaderField, STATIC_FIELDS } from './header-table.ts'
 
@@ -9,6 +8,9 @@ for (const [place, [name, value]] of STATIC_FIELDS.entries()) {
   if (!PLACES.has(name)) PLACES.set(name, place + 1)
   if (value !== '') PLACES.set(`${name}\n${value}`, place + 1)
 }
+
+/** §6.3: sets the size of the dynamic table to 0. It stands at the beginning of a block. */
+export const EMPTY_TABLE = Buffer.of(0x20)
 
 export function encodeHeaders(fields: readonly HeaderField[]): Buffer {
   const bytes: number[] = []

@@ -45,7 +45,7 @@ export class Http2OverTcp {
     while (!this.isClosed && this.http2.output.size < BACKLOG_BYTES) {
       const size = this.tcp.fill(came, 0, came.length)
       if (size === 0) break
-      this.http2.receive(came.subarray(0, size))
+      this.http2.receive(came.subarray(0, size), this.tcp.stream.runtime.clock.now() / 1_000)
     }
     this.isReading = false
     this.flush()

@@ -1,6 +1,18 @@
 /** What a connection sends, as far as its peer takes it: a frame of each stream in turn (RFC 9113 §5.2). */
+import { EMPTY_TABLE } from './header-encoder.ts'
+import { TABLE_BYTES } from './header-table.ts'
 import { Output } from './output.ts'
-import { DATA, END_STREAM, FIRST_WINDOW_BYTES, FRAME_BYTES, faultIf, WINDOW_BYTES_MAX } from './protocol.ts'
+import {
+  CONTINUATION,
+  DATA,
+  END_HEADERS,
+  END_STREAM,
+  FIRST_WINDOW_BYTES,
+  FRAME_BYTES,
+  faultIf,
+  HEADERS,
+  WINDOW_BYTES_MAX,
+} from './protocol.ts'
 import type { Http2Stream } from './stream.ts'
 
 /** More waits in its stream. */
@@ -14,6 +26,8 @@ export class Sender {
   private window = FIRST_WINDOW_BYTES
   /** Those with data that something else than their own window keeps from being sent. */
   private readonly ready = new Set<Http2Stream>()
+  /** Our dynamic table at the peer. `shrinking`: the next block of headers must announce its new size. */
+  private table: 'default' | 'shrinking' | 'empty' = 'default'
   private isPumping = false
   private readonly onDrained: (stream: Http2Stream) => void
 
@@ -24,6 +38,27 @@ export class Sender {
 
   get isBusy(): boolean {
     return this.ready.size > 0
+  }
+
+  /** RFC 7541 §4.2: a smaller limit must be confirmed, even for an unused table. Size 0 fits every later limit, too. */
+  limitTable(bytes: number): void {
+    if (bytes < TABLE_BYTES && this.table === 'default') this.table = 'shrinking'
+  }
+
+  /** Sends a block of headers at once, in as many frames as it needs. */
+  headers(id: number, block: Uint8Array, isEnd: boolean): void {
+    let rest = block
+    if (this.table === 'shrinking') {
+      this.table = 'empty'
+      rest = Buffer.concat([EMPTY_TABLE, block])
+    }
+    let type = HEADERS
+    let flags = isEnd ? END_STREAM : 0
+    for (; rest.length > this.frameBytes; type = CONTINUATION, flags = 0) {
+      this.output.frame(type, flags, id, rest.subarray(0, this.frameBytes))
+      rest = rest.subarray(this.frameBytes)
+    }
+    this.output.frame(type, flags | END_HEADERS, id, rest)
   }
 
   /** Sends what waits in a stream, now or later. */

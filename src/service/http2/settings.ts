@@ -2,6 +2,7 @@
 import {
   FRAME_BYTES,
   faultIf,
+  SETTINGS_ENABLE_PUSH,
   SETTINGS_INITIAL_WINDOW_SIZE,
   SETTINGS_MAX_FRAME_SIZE,
   WINDOW_BYTES_MAX,
@@ -22,7 +23,7 @@ export function settingsPayload(settings: readonly Setting[]): Buffer {
 }
 
 /** @throws Http2Fault */
-export function readSettings(payload: Buffer): Setting[] {
+export function readSettings(payload: Buffer, isFromServer: boolean): Setting[] {
   faultIf(payload.length % SETTING_BYTES !== 0, 'FRAME_SIZE_ERROR', 'settings are cut off')
   const settings: Setting[] = []
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
@@ -36,6 +37,11 @@ export function readSettings(payload: Buffer): Setting[] {
       name === SETTINGS_INITIAL_WINDOW_SIZE && value > WINDOW_BYTES_MAX,
       'FLOW_CONTROL_ERROR',
       'a window is too large',
+    )
+    faultIf(
+      name === SETTINGS_ENABLE_PUSH && value > (isFromServer ? 0 : 1),
+      'PROTOCOL_ERROR',
+      'this value of ENABLE_PUSH is not allowed',
     )
     settings.push([name, value])
   }

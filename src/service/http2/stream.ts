@@ -1,11 +1,11 @@
 /** One exchange on a connection of HTTP/2: headers and data each way, which end independently. */
 import type { HeaderField } from './header-table.ts'
-import { END_HEADERS, END_STREAM, type Http2ErrorName } from './protocol.ts'
+import type { Http2ErrorName } from './protocol.ts'
 
 /** What a stream needs of its connection. */
 export interface StreamCarrier {
   /** Sends headers at once. */
-  putHeaders(stream: Http2Stream, flags: number, block: Uint8Array): void
+  putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void
   /** Sends what waits as far as the peer and the connection take it. */
   pump(stream: Http2Stream): void
   reset(stream: Http2Stream, reason: Http2ErrorName): void
@@ -25,6 +25,10 @@ export class Http2Stream {
   sendWindow: number
   /** What we take. */
   receiveWindow: number
+  /** The peer's request or final response has arrived: further headers are trailers. */
+  hasHead = false
+  /** Bytes of data that the peer's content-length still promises; -1 without one. */
+  contentLeft = -1
   peerEnded = false
   /** We have said all, and it is sent. */
   ended = false
@@ -55,7 +59,7 @@ export class Http2Stream {
     if (isEnd && this.waiting.length > 0) this.trailers = block
     else {
       this.ended = isEnd
-      this.carrier.putHeaders(this, END_HEADERS | (isEnd ? END_STREAM : 0), block)
+      this.carrier.putHeaders(this, block, isEnd)
     }
   }
 
@@ -71,6 +75,13 @@ export class Http2Stream {
   /** Gives it up; nothing more is told of it. */
   reset(reason: Http2ErrorName): void {
     if (!this.isOver) this.carrier.reset(this, reason)
+  }
+
+  /** For the connection: counts received data. @returns false if it contradicts the content-length (RFC 9113 §8.1.1) */
+  countContent(bytes: number, isEnd: boolean): boolean {
+    if (this.contentLeft < 0) return true
+    this.contentLeft -= bytes
+    return isEnd ? this.contentLeft === 0 : this.contentLeft >= 0
   }
 
   /** For the connection: whether anything waits. */

@@ -50,7 +50,7 @@ describe('interop/etcd/grpc: our server', () => {
   const server = new GrpcServer(
     [
       answers(echo, request => request),
-      answers(refuse, () => Promise.reject(new GrpcError('NOT_FOUND', 'nothing – 100 %'))),
+      answers(refuse, ({ text }) => Promise.reject(new GrpcError('NOT_FOUND', text || 'nothing – 100 %'))),
       exchanges(count, exchange => {
         let total = 0n
         exchange.onRequest = ({ count }) => {
@@ -116,6 +116,25 @@ describe('interop/etcd/grpc: our server', () => {
     call.end()
     const [status] = (await once(call, 'status')) as [grpc.StatusObject]
     expect([totals, status.code]).toEqual([[1n, 3n, 6n], 0])
+  })
+
+  /** @returns the headers of the response */
+  async function post(session: http2.ClientHttp2Session, path: string): Promise<http2.IncomingHttpHeaders> {
+    const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+    stream.resume().end(Buffer.alloc(5))
+    return (await once(stream, 'response'))[0]
+  }
+
+  it.each([1_024, 0])('answers a client whose table of headers has %d bytes', async headerTableSize => {
+    const session = http2.connect(`http://${place}`, { settings: { headerTableSize } })
+    await once(session, 'localSettings')
+    for (let i = 0; i < 2; i++) expect((await post(session, echo.path))[':status']).toBe(200)
+    session.close()
+  })
+
+  it('sends an error message that needs several frames and ends with a space', async () => {
+    const text = `${'%'.repeat(7_000)} `
+    await expect(ask(refuse.path, { text })).rejects.toMatchObject({ code: 5, details: text })
   })
 
   it('answers node:http2, which compresses its headers', async () => {
@@ -198,6 +217,21 @@ describe('interop/etcd/grpc: our client', () => {
       call.sendEnd()
     })
     expect([texts, end]).toEqual([['a', 'b'], null])
+  })
+
+  it('moves to a new connection before its stream ids run out, while open calls go on', async () => {
+    const texts: string[] = []
+    let call!: ReturnType<typeof client.open<Note, Note>>
+    const ended = new Promise(resolve => {
+      call = client.open(count, { onAnswer: ({ text }) => void texts.push(text), onEnd: resolve })
+    })
+    const old = client['connection'].http2
+    old['nextId'] = 0x7000_0000 - 5
+    const calls = Array.from({ length: 10 }, (_, i) => client.call(echo, { text: `${i}` }))
+    expect((await Promise.all(calls)).map(({ text }) => text).join('')).toBe('0123456789')
+    expect([client['connection'].http2 === old, old.isOver]).toEqual([false, false])
+    call.send({ text: 'still open' }, true)
+    expect([await ended, texts, old.isOver, client.ended]).toEqual([null, ['still open'], true, null])
   })
 
   it('hears that the server is gone', async () => {

@@ -1,0 +1,34 @@
+/** Remembers how streams were closed, which decides what a late frame means (RFC 9113 §5.1). A stream that ends in order costs nothing here. */
+
+/** Our own resets that are remembered. */
+const RESETS_MAX = 1_024
+/** Ranges of ids that the peer left out. An older one counts as ended in order. */
+const GAPS_MAX = 16
+
+/** `reset`: by us, which the peer may not know yet. `skipped`: never opened. `ended`: the peer ended or reset it. */
+export type Closure = 'reset' | 'skipped' | 'ended'
+
+export class ClosedStreams {
+  private readonly resets = new Set<number>()
+  /** Highest id that was dropped from `resets`. Every stream up to it may be one that we reset. */
+  private forgottenId = 0
+  private readonly gaps: (readonly [below: number, above: number])[] = []
+
+  addReset(id: number): void {
+    this.resets.add(id)
+    if (this.resets.size <= RESETS_MAX) return
+    const oldest = this.resets.values().next().value!
+    this.resets.delete(oldest)
+    this.forgottenId = Math.max(this.forgottenId, oldest)
+  }
+
+  /** The ids between these two were left out. */
+  addGap(below: number, above: number): void {
+    if (this.gaps.push([below, above]) > GAPS_MAX) this.gaps.shift()
+  }
+
+  closureOf(id: number): Closure {
+    if (id <= this.forgottenId || this.resets.has(id)) return 'reset'
+    return this.gaps.some(([below, above]) => below < id && id < above) ? 'skipped' : 'ended'
+  }
+}
