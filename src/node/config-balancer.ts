@@ -6,6 +6,7 @@ import { STORE_PORT } from '../dist/store/port.ts'
 import type { BalancedProtocol, FarmConfig } from '../service/balancer/balanced-farm.ts'
 import type { Check } from '../service/balancer/checks.ts'
 import type { BackendConfig } from '../service/balancer/farm.ts'
+import { IDLE_MS } from '../service/balancer/packets.ts'
 import type { BalancerConfig } from '../service/balancer/service.ts'
 
 const FARMS_MAX = 64
@@ -16,6 +17,8 @@ const CHECK_MS = 500
 const SLOW_START_MS = 10_000
 const TAKE_OVER_MS = 2_000
 const ANSWER_MS = 60_000
+/** A week. */
+const IDLE_MS_MAX = 604_800_000
 const IDEMPOTENT_MAX = 256
 
 const whole = (min: number, max: number) => {
@@ -120,6 +123,12 @@ const farm = v.pipe(
       v.optional(whole(10, 3_600_000), ANSWER_MS),
       v.description(`With http: milliseconds that a backend may take until its answer begins (${ANSWER_MS})`),
     ),
+    idleMs: v.pipe(
+      v.optional(whole(1_000, IDLE_MS_MAX), IDLE_MS),
+      v.description(
+        `Milliseconds that a body, an upgraded connection or a half-closed connection may be idle (${IDLE_MS})`,
+      ),
+    ),
     idempotent: v.pipe(
       v.optional(v.pipe(v.array(whole(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
       v.description('With rpc: numbers of procedures that may run twice, so that another backend gets them'),
@@ -189,10 +198,10 @@ function farmConfig(given: FarmInput): FarmConfig {
   const protocol = given.protocol ?? (given.mode === 'requests' ? 'http' : 'tcp')
   const mode = given.mode ?? (isByRequests(protocol) ? 'requests' : 'nat')
   const ports = typeof given.port === 'number' ? [given.port] : given.port
-  const { checkMs, slowStartMs } = given
+  const { checkMs, idleMs, slowStartMs } = given
   return {
     ...{ address, ports, protocol, mode, backends, service, answerMs, idempotent },
-    ...{ check: checkOf(given), checkMs, slowStartMs },
+    ...{ check: checkOf(given), checkMs, idleMs, slowStartMs },
   }
 }
 

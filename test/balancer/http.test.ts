@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Node } from '../../src/node/node.ts'
-import { TcpListener } from '../../src/socket/tcp-endpoint.ts'
+import { type TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
-import { ok, textOf, WEB, WebClient, WebServer } from './http-servers.ts'
+import { ok, textOf, WEB, WebClient, WebServer, writeAll } from './http-servers.ts'
 
 let farm: FarmWorld
 let client: Node
@@ -258,7 +258,6 @@ describe('answers of HTTP/1', () => {
     ['a CR alone', 'HTTP/1.1 200 OK\r\nx: 1\rcontent-length: 2\r\n\r\nhi'],
     ['two lengths', 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\ncontent-length: 1\r\n\r\nhi'],
     ['a length and chunks', 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\ntransfer-encoding: chunked\r\n\r\nhi'],
-    ['a space before the colon', 'HTTP/1.1 200 OK\r\ncontent-length : 2\r\n\r\nhi'],
     ['another protocol that nobody asked for', 'HTTP/1.1 101 Switching Protocols\r\nupgrade: x\r\n\r\n'],
   ])('with %s are not passed on', async (_, answer) => {
     await begin(1, () => () => answer)
@@ -267,6 +266,54 @@ describe('answers of HTTP/1', () => {
     await farm.world.run(100)
     expect(one.text).toMatch(/^HTTP\/1.1 502 Bad Gateway\r\n[\s\S]*the server answered what is no HTTP\/1\n$/)
     expect(one.end).toBe('end')
+  })
+
+  it('lose the padding of their chunks, and for a client of HTTP/1.0 the chunks', async () => {
+    const head = 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n'
+    await begin(1, () => () => `${head}2  \r\nhi\r\n1\t;a\r\n!\r\n0 \r\nx: 1\r\n\r\n`)
+    const [one, old] = [new WebClient(client), new WebClient(client)]
+    one.get('/')
+    old.say('GET / HTTP/1.0\r\nconnection: keep-alive\r\n\r\n')
+    await farm.world.run(100)
+    expect([one.text, one.end]).toEqual([`${head}2\r\nhi\r\n1;a\r\n!\r\n0\r\nx: 1\r\n\r\n`, null])
+    expect([old.text, old.end]).toEqual(['HTTP/1.1 200 OK\r\nconnection: close\r\n\r\nhi!', 'end'])
+    one.connection.close()
+  })
+
+  it('and requests may be idle for idleMs, and no longer', async () => {
+    const sizes = [300_000, 3_000_000]
+    const streams: TcpConnection[] = []
+    const answer: Answer = (head, body, connection) => {
+      const size = Number(/^GET \/(\d+)/.exec(head)?.[1])
+      if (size > 0) return ok('x'.repeat(size))
+      if (body !== '') return ok(body)
+      streams.push(connection)
+      return 'HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n1'
+    }
+    await begin(1, () => answer, { idleMs: 200_000, check: 'none' })
+    const [events, upload] = [new WebClient(client), new WebClient(client)]
+    events.get('/events')
+    upload.say('POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\na')
+    const paused = sizes.flatMap(size =>
+      ['', 'connection: close\r\n'].map(more => {
+        const one = new WebClient(client)
+        one.connection.onReadable = null
+        one.get(`/${size}`, more)
+        return one
+      }),
+    )
+    await farm.world.run(190_000)
+    writeAll(streams[0]!, '2')
+    upload.say('b')
+    for (const one of paused)
+      one.connection.onReadable = () => {
+        one.text += textOf(one.connection)
+      }
+    await farm.world.run(190_000)
+    expect(paused.map(one => bodies(one.text)[0]?.length)).toEqual(sizes.flatMap(size => [size, size]))
+    expect([bodies(events.text), events.end, bodies(upload.text)]).toEqual([['12'], null, ['ab']])
+    await farm.world.run(11_000)
+    expect(events.end).toBe('ERR_CONN_RESET')
   })
 
   it('that come unasked answer nobody', async () => {

@@ -410,6 +410,34 @@ describe('inet/balancer: ICMP errors', () => {
   })
 })
 
+describe('inet/balancer: idle connections', () => {
+  const HOUR_MS = 3_600_000
+  const flowsAfter = (ms: number): number => {
+    for (let left = ms; left > 0; left -= 600_000) fixture.test.advance(milliseconds(Math.min(left, 600_000)))
+    balancer.tend()
+    return balancer.flows.count
+  }
+
+  it.each([
+    ['half-closed by the client', true, [FIN], [], HOUR_MS],
+    ['half-closed by the backend', true, [], [FIN], HOUR_MS],
+    ['half-closed, with direct return', false, [FIN, FIN], [], HOUR_MS],
+    ['closed by both', true, [FIN], [FIN], 60_000],
+    ['reset by the backend', true, [], [RST], 60_000],
+    ['reset, with direct return', false, [RST, FIN], [], 60_000],
+    ['open', true, [], [], 7_440_000],
+  ])('one that is %s is kept for its time', (_, translates, ofClient, ofBackend, ms) => {
+    const options = { address: VIRTUAL4, ports: [80], protocol: 'tcp', translates, idleMs: HOUR_MS } as const
+    balancer.add(options).set([member('192.168.7.11')])
+    for (const control of [SYN, ACK, ...ofClient])
+      fixture.link.bring(segment(CLIENT4, VIRTUAL4, [4_000, 80], control))
+    const [port] = read(inside.take()[0]!).ports
+    for (const control of ofBackend) inside.bring(segment('192.168.7.11', VIRTUAL4, [80, port], control))
+    expect(flowsAfter(ms - 1_000)).toBe(translates ? 2 : 1)
+    expect(flowsAfter(2_000)).toBe(0)
+  })
+})
+
 describe('inet/balancer: a full table', () => {
   it('lets the connection go that was silent for longest, and counts it', () => {
     const service = balancer.add({ address: VIRTUAL4, ports: [80], protocol: 'tcp', translates: false })

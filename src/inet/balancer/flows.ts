@@ -33,8 +33,12 @@ export const NEW_PORTS = 15
 /** The first packet came, and nothing shows that the backend answered. */
 export const OPENING = 1
 export const OPEN = 2
+/** At least one end sends no more. */
 export const CLOSING = 3
 export const DATAGRAMS = 4
+
+const SENT_FIN = 1
+const ABORTED = 2
 
 const SECOND = 1_000
 /** How long a flow is kept without a packet, by its state. RFC 5382 §5: an open connection for 2 hours and 4 minutes. */
@@ -54,11 +58,15 @@ export class Flows {
   readonly perBackend: Int32Array
   /** When one of its connections last turned out to be answered. */
   readonly openedAt: Int32Array
+  /** By backend: least time that its open and half-closed connections are kept without a packet, in ms. */
+  readonly idleMs: Int32Array
   /** Pages in which flows came, opened, closed or went since this was last cleared. */
   readonly changedPages: Uint8Array
   private readonly buckets: Int32Array
   /** Where the next flow of the same bucket begins, or the next free one; apart, since most packets need none. */
   private readonly next: Int32Array
+  /** By flow: 0 while its sender may send, then `SENT_FIN` or `ABORTED`. With direct return, the backend's FIN is never seen. */
+  private readonly finished: Uint8Array
   private readonly seed: number
   private free = 0
   /** Where the search for room, and that for what is over, go on. */
@@ -75,6 +83,8 @@ export class Flows {
     )
     this.perBackend = new Int32Array(backends)
     this.openedAt = new Int32Array(backends)
+    this.idleMs = new Int32Array(backends)
+    this.finished = new Uint8Array(capacity)
     this.changedPages = new Uint8Array(Math.ceil(capacity / PAGE_FLOWS))
     this.seed = seed
   }
@@ -135,6 +145,7 @@ export class Flows {
     words[at + SEEN] = now
     words[at + SINCE] = state === OPENING ? now : 0
     words[at + PARTNER] = -1
+    this.finished[at >> FLOW_SHIFT] = 0
     const bucket = this.bucket(packet.source0, packet.source1, packet.source2, packet.source3, ports)
     next[at >> FLOW_SHIFT] = this.buckets[bucket]!
     this.buckets[bucket] = at
@@ -196,14 +207,34 @@ export class Flows {
     words[at + SEEN] = now
     const state = words[at + STATE]!
     if (state === DATAGRAMS) return
-    if ((control & (FIN | RST)) !== 0) this.setState(at, CLOSING)
-    else if (state === OPENING && (control & (SYN | ACK)) !== SYN) this.setState(at, OPEN)
+    if ((control & RST) !== 0) this.close(at)
+    else if ((control & FIN) !== 0) {
+      this.finished[at >> FLOW_SHIFT] ||= SENT_FIN
+      this.halfClose(at)
+    } else if (state === OPENING && (control & (SYN | ACK)) !== SYN) this.setState(at, OPEN)
     if ((control & ACK) !== 0 && words[at + STATE] !== OPENING) words[at + ACKED] = acked
   }
 
   /** One of its ends is no longer there. */
   close(at: number): void {
+    const partner = this.words[at + PARTNER]!
+    this.finished[at >> FLOW_SHIFT] = ABORTED
+    if (partner >= 0) this.finished[partner >> FLOW_SHIFT] = ABORTED
     this.setState(at, CLOSING)
+  }
+
+  /** One end sends no more. The other one may take long to answer. */
+  halfClose(at: number): void {
+    this.setState(at, CLOSING)
+  }
+
+  /** Whether data may still come in one direction at least. */
+  private isAlive(at: number): boolean {
+    const state = this.words[at + STATE]!
+    if (state !== CLOSING) return state === OPEN
+    const partner = this.words[at + PARTNER]!
+    const own = this.finished[at >> FLOW_SHIFT]!
+    return partner < 0 ? own !== ABORTED : own === 0 || this.finished[partner >> FLOW_SHIFT] === 0
   }
 
   private setState(at: number, state: number): void {
@@ -222,13 +253,23 @@ export class Flows {
     words[at + STATE] = state
   }
 
-  /** How long a flow has been silent beyond what its state allows, in milliseconds; less than 0 if it is not over. */
-  private overdue(at: number, now: number): number {
+  /** Milliseconds since the last packet in either direction. */
+  private idleFor(at: number, now: number): number {
     const { words } = this
     const partner = words[at + PARTNER]!
-    const silent = (now - words[at + SEEN]!) | 0
-    const other = partner < 0 ? silent : (now - words[partner + SEEN]!) | 0
-    return Math.min(silent, other) - IDLE_MS[words[at + STATE]!]!
+    const own = (now - words[at + SEEN]!) | 0
+    return partner < 0 ? own : Math.min(own, (now - words[partner + SEEN]!) | 0)
+  }
+
+  /** How long a flow has been idle beyond what its state allows, in ms. From 0 on, it is kept only while the table has room. */
+  overdue(at: number, now: number): number {
+    return this.idleFor(at, now) - IDLE_MS[this.words[at + STATE]!]!
+  }
+
+  private isExpired(at: number, now: number): boolean {
+    if (this.overdue(at, now) < 0) return false
+    const backend = this.words[at + BACKEND]!
+    return !this.isAlive(at) || this.idleFor(at, now) >= this.idleMs[backend < 0 ? ~backend : backend]!
   }
 
   private makeRoom(now: number): void {
@@ -270,7 +311,7 @@ export class Flows {
     for (let i = 0; i < flows; i++) {
       const at = this.sweep << FLOW_SHIFT
       this.sweep = (this.sweep + 1) & (this.capacity - 1)
-      if (this.words[at + STATE] !== 0 && this.overdue(at, now) >= 0) this.remove(at)
+      if (this.words[at + STATE] !== 0 && this.isExpired(at, now)) this.remove(at)
     }
   }
 }

@@ -28,6 +28,7 @@ import {
   type Flows,
   LOCAL,
   OPEN,
+  PARTNER,
   PORTS,
   REMOTE,
   STATE,
@@ -77,12 +78,15 @@ export class Resets {
     const { backends, flows } = this
     const { words } = flows
     const end = Math.min(words.length, this.next + FLOWS_AT_ONCE * FLOW_WORDS)
+    const now = (this.ip.runtime.recent[0]! / 1_000) | 0
     let left = RESETS_AT_ONCE
     for (; this.next < end && left > 0; this.next += FLOW_WORDS) {
       const at = this.next
       const backend = words[at + BACKEND]!
       const state = words[at + STATE]!
       if ((state !== OPEN && state !== CLOSING) || backend < 0) continue
+      // With direct return, every finished connection looks half-closed. Resets for old ones would delay the others.
+      if (state === CLOSING && words[at + PARTNER]! < 0 && flows.overdue(at, now) >= 0) continue
       const isLost = backends.dead[backend] === 1
       const isKnown = words[at + ACKED] !== 0
       if (!isLost && (!this.asksAll || isKnown || state === CLOSING)) continue

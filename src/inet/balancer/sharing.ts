@@ -127,7 +127,7 @@ export function adoptFlows(balancer: Sharer, shared: readonly SharedFlow[]): num
       via === 0
         ? flows.add(packet, ports, protocol, state, backend, now)
         : balancer.addTranslated(packet, ports, protocol, state, backend, via, now)
-    if (isClosing) flows.close(flow)
+    if (isClosing) flows.halfClose(flow)
     count++
   }
   return count

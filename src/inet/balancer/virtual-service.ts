@@ -15,6 +15,8 @@ export interface ServiceOptions {
   readonly protocol: 'tcp' | 'udp'
   /** Whether packets get other addresses; else they go on as they are, to the backend's hardware address. */
   readonly translates: boolean
+  /** Connections that are not closed are kept at least so long without a packet. */
+  readonly idleMs?: number
 }
 
 /** A backend, as the packets' side has to know it. */
@@ -54,6 +56,7 @@ export class VirtualService {
   /** 6 or 17. */
   readonly protocol: number
   readonly translates: boolean
+  private readonly idleMs: number
   private readonly table = new MaglevTable()
   private readonly backends: Backends
   private readonly flows: Flows
@@ -74,7 +77,8 @@ export class VirtualService {
     onChange: (isLoss: boolean) => void,
   ) {
     this.onChange = onChange
-    const { address, ports, translates } = options
+    const { address, ports, translates, idleMs = 0 } = options
+    this.idleMs = idleMs
     this.address = readAddress(address)
     this.words = this.address.words
     if (ports.length === 0 || ports.length > PORTS_MAX)
@@ -118,6 +122,7 @@ export class VirtualService {
         number = backends.add(addresses[index]!, member.port)
         numbers.set(name, number)
         this.flows.openedAt[number] = 0
+        this.flows.idleMs[number] = this.idleMs
       }
       this.names[number] = name
       if (member.isDead && backends.dead[number] === 0) isLoss = true

@@ -36,6 +36,8 @@ export interface FarmConfig {
   readonly slowStartMs: number
   /** With the mode `requests`: how long a backend may take for an answer. */
   readonly answerMs: number
+  /** How long a body, an upgraded connection or a half-closed connection may be idle; an hour if left out. */
+  readonly idleMs?: number
   /** With the protocol `rpc`: procedures that may run twice. */
   readonly idempotent: readonly number[]
 }

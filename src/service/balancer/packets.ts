@@ -37,11 +37,16 @@ export interface PacketService {
   onSilent: (address: string, port: number) => void
 }
 
+/** Default of a farm's `idleMs`. */
+export const IDLE_MS = 3_600_000
+
 export interface PacketServiceOptions {
   readonly address: string
   readonly ports: readonly number[]
   readonly protocol: 'tcp' | 'udp'
   readonly translates: boolean
+  /** Connections that are not closed are kept at least so long without a packet. */
+  readonly idleMs?: number
 }
 
 export interface PacketBalancer {

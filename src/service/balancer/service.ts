@@ -9,7 +9,7 @@ import type { SocketHost } from '../../socket/host.ts'
 import { BalancedFarm, type FarmConfig, type FarmView } from './balanced-farm.ts'
 import { HandOver } from './hand-over.ts'
 import type { NameWatcher } from './named.ts'
-import type { PacketBalancer, PacketService } from './packets.ts'
+import { IDLE_MS, type PacketBalancer, type PacketService } from './packets.ts'
 import { httpFront } from './requests/http-front.ts'
 import type { RequestFront } from './requests/request-front.ts'
 import { rpcFront } from './requests/rpc-front.ts'
@@ -84,14 +84,16 @@ export class BalancerService {
   }
 
   private serviceOf(farm: FarmConfig): PacketService {
-    const { address, answerMs, mode, ports, protocol } = farm
+    const { address, answerMs, idleMs = IDLE_MS, mode, ports, protocol } = farm
     if (mode !== 'requests') {
       const transport = protocol === 'udp' ? 'udp' : 'tcp'
-      return this.packets.add({ address, ports, protocol: transport, translates: mode === 'nat' })
+      return this.packets.add({ address, ports, protocol: transport, translates: mode === 'nat', idleMs })
     }
     const place = { address, ports }
     const front =
-      protocol === 'rpc' ? rpcFront(this.host, place, farm.idempotent) : httpFront(this.host, place, answerMs)
+      protocol === 'rpc'
+        ? rpcFront(this.host, place, farm.idempotent)
+        : httpFront(this.host, place, { answerMs, idleMs })
     this.fronts.push({ address, front })
     return front.places
   }

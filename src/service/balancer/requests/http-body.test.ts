@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { Body } from './http-body.ts'
 
 const pass = (text: string): { readonly passed: string; readonly body: Body } => {
-  const body = new Body({ kind: 'chunked' })
+  const body = new Body({ kind: 'chunked' }, 'request')
   const end = body.pass(Buffer.from(text, 'latin1'), 0, text.length)
   return { passed: text.slice(0, end), body }
 }

@@ -1,41 +1,74 @@
-/** Finds the end of a message's body as its bytes pass. */
+/** Finds the end of a message's body as its bytes pass, and the bytes that must not pass. */
 import type { ReadonlyBytes } from '../../../base/checksum.ts'
-import type { Framing } from './http-head.ts'
+import { type Framing, TOKEN_TEXT } from './http-head.ts'
 
-/** Of a chunk's size with its extensions, and of all trailers. */
+/** Longest line with a chunk's size and extensions, and size of all trailers together. */
 const LINE_BYTES_MAX = 4_096
-const CR = 13
+/** Larger than any real chunk, and exact as a number. */
+const CHUNK_BYTES_MAX = 2 ** 48
+const TAB = 9
 const LF = 10
+const CR = 13
+const SPACE = 32
 const SEMICOLON = 59
 
+const QUOTED = String.raw`"(?:[\t !#-\[\]-~\x80-\xff]|\\[\t -~\x80-\xff])*"`
+/** RFC 9112 §7.1.1 */
+const EXTENSIONS = new RegExp(
+  String.raw`^(?:[ \t]*;[ \t]*${TOKEN_TEXT}(?:[ \t]*=[ \t]*(?:${TOKEN_TEXT}|${QUOTED}))?)*$`,
+)
+/** RFC 9110 §6.5.1: a server that adds trailers to the head must not find its framing or its host there. */
+const TRAILER = new RegExp(
+  String.raw`^(?!(?:content-length|transfer-encoding|host):)${TOKEN_TEXT}:[\t -~\x80-\xff]*$`,
+  'i',
+)
+
 /** Where in a chunked body the next byte is (RFC 9112 §7.1). */
-type Place = 'size' | 'extension' | 'size-end' | 'data' | 'data-cr' | 'data-lf' | 'trailer' | 'end'
+type ChunkPart =
+  | 'size'
+  | 'padding'
+  | 'extension'
+  | 'size-lf'
+  | 'data'
+  | 'data-cr'
+  | 'data-lf'
+  | 'trailer'
+  | 'trailer-lf'
+
+/**
+ * `request`: follows the grammar exactly. `response`: only has to be unambiguous. `decoded`: a response of which only the data of its chunks
+ * passes, for a client of HTTP/1.0.
+ */
+export type BodyKind = 'request' | 'response' | 'decoded'
 
 export class Body {
   /** All of it has passed. */
   isOver: boolean
-  /** It is none: the connection has to end. */
+  /** It is malformed: the connection has to end. */
   isBroken = false
+  /** Bytes to leave out behind those that the last {@link pass} let through. */
+  dropped = 0
   readonly framing: Framing
-  /** Of the body, or of the chunk. */
+  readonly kind: BodyKind
+  /** Bytes left of the body, or of the chunk. */
   private left = 0
-  private place: Place = 'size'
+  private part: ChunkPart = 'size'
   /** Bytes of a line, or of the trailers. */
   private lineBytes = 0
-  /** Digits of the chunk's size. */
-  private digits = 0
-  /** Bytes of the trailers' last line, without its end. */
-  private trailerBytes = 0
-  private previous = 0
+  private hasDigits = false
+  /** The extensions of this chunk, or this trailer. */
+  private line = ''
 
-  constructor(framing: Framing) {
+  constructor(framing: Framing, kind: BodyKind) {
     this.framing = framing
+    this.kind = kind
     if (framing.kind === 'length') this.left = framing.bytes
     this.isOver = framing.kind === 'length' && framing.bytes === 0
   }
 
-  /** Some bytes come. @returns where those end that belong to the body */
+  /** @returns the end of the bytes that are to be passed on; see {@link dropped} */
   pass(bytes: ReadonlyBytes, from: number, to: number): number {
+    this.dropped = 0
     if (this.isOver || this.isBroken) return from
     if (this.framing.kind === 'rest') return to
     if (this.framing.kind === 'chunked') return this.passChunks(bytes, from, to)
@@ -47,70 +80,91 @@ export class Body {
 
   private passChunks(bytes: ReadonlyBytes, from: number, to: number): number {
     let at = from
-    while (at < to && !this.isOver && !this.isBroken) {
-      if (this.place === 'data') {
+    while (at < to && !this.isOver) {
+      const drops = this.drops(bytes[at]!)
+      if (!drops && this.dropped > 0) break
+      if (this.part === 'data') {
         const size = Math.min(this.left, to - at)
         at += size
         this.left -= size
-        if (this.left === 0) this.place = 'data-cr'
-      } else {
-        this.step(bytes[at]!)
-        // Who gets it may see the end of the body in what is wrong.
-        if (this.isBroken) break
-        at++
+        if (this.left === 0) this.part = 'data-cr'
+        continue
       }
+      // The wrong byte stays here: the receiver might see the end of the body in it.
+      this.isBroken = ++this.lineBytes > LINE_BYTES_MAX || !this.step(bytes[at]!)
+      if (this.isBroken) break
+      if (drops) this.dropped++
+      at++
     }
-    return at
+    return at - this.dropped
   }
 
-  private step(byte: number): void {
-    if (++this.lineBytes > LINE_BYTES_MAX) this.isBroken = true
-    switch (this.place) {
+  /** White space behind a size is left out, because many parsers refuse it. */
+  private drops(byte: number): boolean {
+    if (this.kind === 'decoded') return this.part !== 'data'
+    return (this.part === 'size' || this.part === 'padding') && (byte === SPACE || byte === TAB)
+  }
+
+  /** @returns false if the byte cannot stand here */
+  private step(byte: number): boolean {
+    switch (this.part) {
       case 'size':
         return this.size(byte)
+      case 'padding':
+        return this.afterSize(byte)
       case 'extension':
-        if (byte === CR) this.place = 'size-end'
-        else if (byte === LF) this.isBroken = true
-        return
-      case 'size-end':
-        this.expect(byte, LF, this.left === 0 ? 'trailer' : 'data')
-        this.lineBytes = this.digits = this.trailerBytes = 0
-        return
-      case 'data-cr':
-        return this.expect(byte, CR, 'data-lf')
-      case 'data-lf':
+        return this.collect(byte, EXTENSIONS, 'size-lf')
+      case 'size-lf':
+        this.part = this.left === 0 ? 'trailer' : 'data'
+        this.line = ''
         this.lineBytes = 0
-        return this.expect(byte, LF, 'size')
+        return byte === LF
+      case 'data-cr':
+        this.part = 'data-lf'
+        return byte === CR
+      case 'data-lf':
+        this.part = 'size'
+        this.hasDigits = false
+        this.lineBytes = 0
+        return byte === LF
+      case 'trailer':
+        return this.collect(byte, TRAILER, 'trailer-lf')
       default:
-        return this.trailer(byte)
+        this.isOver = byte === LF && this.line === ''
+        this.part = 'trailer'
+        this.line = ''
+        return byte === LF
     }
   }
 
-  private expect(byte: number, wanted: number, next: Place): void {
-    if (byte === wanted) this.place = next
-    else this.isBroken = true
-  }
-
-  private size(byte: number): void {
+  private size(byte: number): boolean {
     const digit = hexDigit(byte)
-    // 2^48 bytes are more than any chunk has, and are exact.
-    if (digit >= 0 && this.digits < 12) {
-      this.left = (this.digits === 0 ? 0 : this.left) * 16 + digit
-      this.digits++
-    } else if (this.digits > 0 && (byte === CR || byte === SEMICOLON))
-      this.place = byte === CR ? 'size-end' : 'extension'
-    else this.isBroken = true
+    if (digit < 0) return this.hasDigits && this.afterSize(byte)
+    this.hasDigits = true
+    this.left = this.left * 16 + digit
+    return this.left < CHUNK_BYTES_MAX
   }
 
-  /** Lines until an empty one. */
-  private trailer(byte: number): void {
-    const { previous } = this
-    this.previous = byte
-    if ((previous === CR) !== (byte === LF)) this.isBroken = true
-    else if (byte === LF) {
-      this.isOver = this.trailerBytes === 0
-      this.trailerBytes = 0
-    } else if (byte !== CR) this.trailerBytes++
+  private afterSize(byte: number): boolean {
+    if (byte === CR) {
+      // The grammar has white space only before an extension. Old servers pad every size.
+      const isAllowed = this.part === 'size' || this.kind !== 'request'
+      this.part = 'size-lf'
+      return isAllowed
+    }
+    this.part = byte === SEMICOLON ? 'extension' : 'padding'
+    if (byte === SEMICOLON) this.line = ';'
+    return byte === SEMICOLON || byte === SPACE || byte === TAB
+  }
+
+  /** Reads a line up to its CR, which passes only if the line is valid. */
+  private collect(byte: number, grammar: RegExp, next: ChunkPart): boolean {
+    if (byte !== CR) {
+      this.line += String.fromCharCode(byte)
+      return byte !== LF
+    }
+    this.part = next
+    return this.kind !== 'request' || this.line === '' || grammar.test(this.line)
   }
 }
 

@@ -6,11 +6,15 @@ import { Places } from './places.ts'
 import type { RequestFront } from './request-front.ts'
 import { Upstreams } from './upstream.ts'
 
-export function httpFront(host: SocketHost, options: FrontOptions, answerMs: number): RequestFront {
+export function httpFront(
+  host: SocketHost,
+  options: FrontOptions,
+  limits: Pick<HttpFarm, 'answerMs' | 'idleMs'>,
+): RequestFront {
   const places = new Places()
   const upstreams = new Upstreams(host.runtime)
   const farm: HttpFarm = {
-    ...{ places, upstreams, answerMs },
+    ...{ places, upstreams, ...limits },
     get now() {
       return front.now
     },

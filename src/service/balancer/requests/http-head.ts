@@ -1,6 +1,6 @@
 /**
- * Heads of HTTP/1 messages (RFC 9112), as text of one character a byte. Strict, since a balancer and a server that read a request in two ways
- * could be made to see two requests where there is one. What is passed on is written anew, so that its lines end with CR and LF.
+ * Heads of HTTP/1 messages (RFC 9112), as text of one character a byte. Requests are read strictly: if a balancer and a server read one in two
+ * ways, the server can be made to see two. Responses are read as leniently as the RFC allows. Both are written anew before they are passed on.
  */
 
 export interface Field {
@@ -12,7 +12,7 @@ export interface Field {
 export interface RequestHead {
   readonly method: string
   readonly target: string
-  /** Of HTTP/1. */
+  /** 0 for HTTP/1.0, 1 for all later versions of HTTP/1 (RFC 9110 §2.5). */
   readonly minor: number
   readonly fields: readonly Field[]
 }
@@ -20,10 +20,9 @@ export interface RequestHead {
 export interface ResponseHead {
   readonly status: number
   readonly minor: number
-  /** The first line, without the version. */
-  readonly rest: string
+  readonly reason: string
   readonly fields: readonly Field[]
-  /** All its lines end with CR and LF. */
+  /** Its lines needed no repair. */
   readonly isStrict: boolean
 }
 
@@ -36,45 +35,57 @@ export type Framing =
 
 /** Fields of one head. */
 const FIELDS_MAX = 200
-const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
-const REQUEST = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) ([\x21-\x7e\x80-\xff]+) HTTP\/1\.([01])$/
-const RESPONSE = /^HTTP\/1\.([01]) (([1-5][0-9]{2})(?: [\t\x20-\x7e\x80-\xff]*)?)$/
-/** What no value has. A line that begins with white space would belong to the one before (RFC 9112 §5.2): it has no name, and is refused. */
+export const TOKEN_TEXT = "[!#$%&'*+.^_`|~0-9A-Za-z-]+"
+const TOKEN = new RegExp(`^${TOKEN_TEXT}$`)
+const REQUEST = new RegExp(String.raw`^(${TOKEN_TEXT}) ([\x21-\x7e\x80-\xff]+) HTTP/1\.([0-9])$`)
+const RESPONSE = /^HTTP\/1\.([0-9])[ \t]+([1-9][0-9]{2})(?:[ \t]([\t\x20-\x7e\x80-\xff]*))?$/
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
-const CONTROLS = /[\x00-\x08\x0a-\x1f\x7f]/
-const LENGTH = /^[0-9]{1,15}$/
-const EMPTY: Framing = { kind: 'length', bytes: 0 }
+const BAD_REQUEST_VALUE = /[\x00-\x08\x0a-\x1f\x7f]/
+/** RFC 9110 §5.5 lets other control characters pass. */
+const BAD_RESPONSE_VALUE = /[\0\r\n]/
+const LENGTH = /^[0-9]+$/
+export const EMPTY: Framing = { kind: 'length', bytes: 0 }
 /** RFC 9110 §7.6.1: they concern one connection. `transfer-encoding` does as well, and goes on, since bodies pass as they are. */
 const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade'])
 
 /**
- * RFC 9112 §2.2 lets lines end with LF alone. All of them may, as typed by hand. Who mixes both has a line that somebody else reads as two:
- * here an LF stays within it, and no line may have one.
+ * RFC 9112 §2.2 lets lines end with LF alone. All of them may, as typed by hand. A mix is refused, because other parsers split it differently.
+ * So are folded lines (§5.2) and white space before a colon (§5.1).
  * @param text - with the empty line at its end @returns null if it is none
  */
 export function readRequest(text: string): RequestHead | null {
   const end = text.endsWith('\r\n\r\n') ? '\r\n' : '\n'
   const lines = text.slice(0, -2 * end.length).split(end)
   const match = REQUEST.exec(lines[0]!)
-  const fields = readFields(lines)
+  const fields = readFields(lines, BAD_REQUEST_VALUE)
   if (match === null || fields === null) return null
-  return { method: match[1]!, target: match[2]!, minor: Number(match[3]), fields }
+  return { method: match[1]!, target: match[2]!, minor: match[3] === '0' ? 0 : 1, fields }
 }
 
 /**
- * As {@link readRequest}, but lines may end either way: some servers write the first ones, and leave the others to a script. Clients read them
- * so, too.
+ * As {@link readRequest}, but with the repairs that RFC 9112 asks of a proxy: lines may end either way (§2.2), white space before a colon is
+ * removed (§5.1), and folded lines are joined (§5.2).
  */
 export function readResponse(text: string): ResponseHead | null {
-  const lines = text.split(/\r?\n/).slice(0, -2)
-  const match = RESPONSE.exec(lines[0]!)
-  const fields = readFields(lines)
+  const lines: string[] = []
+  let isStrict = !/(?<!\r)\n/.test(text)
+  for (const line of text.split(/\r?\n/).slice(0, -2)) {
+    const colon = line.indexOf(':')
+    const isField = lines.length > 0 && !isSpace(line.charCodeAt(0))
+    const isFolded = lines.length > 1 && !isField
+    const isPadded = isField && isSpace(line.charCodeAt(colon - 1))
+    if (isFolded) lines[lines.length - 1] += ` ${trimmed(line)}`
+    else lines.push(isPadded ? trimmed(line.slice(0, colon)) + line.slice(colon) : line)
+    isStrict &&= !isFolded && !isPadded
+  }
+  const match = RESPONSE.exec(lines[0] ?? '')
+  const fields = readFields(lines, BAD_RESPONSE_VALUE)
   if (match === null || fields === null) return null
-  const isStrict = !/(?<!\r)\n/.test(text)
-  return { status: Number(match[3]), minor: Number(match[1]), rest: match[2]!, fields, isStrict }
+  const minor = match[1] === '0' ? 0 : 1
+  return { status: Number(match[2]), minor, reason: match[3] ?? '', fields, isStrict }
 }
 
-function readFields(lines: readonly string[]): Field[] | null {
+function readFields(lines: readonly string[], badValue: RegExp): Field[] | null {
   if (lines.length > FIELDS_MAX + 1) return null
   const fields: Field[] = []
   for (let i = 1; i < lines.length; i++) {
@@ -82,7 +93,7 @@ function readFields(lines: readonly string[]): Field[] | null {
     const colon = line.indexOf(':')
     const name = line.slice(0, colon)
     const value = line.slice(colon + 1)
-    if (colon < 1 || !TOKEN.test(name) || CONTROLS.test(value)) return null
+    if (colon < 1 || !TOKEN.test(name) || badValue.test(value)) return null
     fields.push({ name: name.toLowerCase(), value: trimmed(value) })
   }
   return fields
@@ -108,31 +119,30 @@ export function fieldOf(fields: readonly Field[], name: string): string {
 
 /** The members of a list, in lower case. */
 export const listOf = (value: string): string[] =>
-  value === '' ? [] : value.split(',').map(each => each.trim().toLowerCase())
+  value === '' ? [] : value.split(',').map(each => trimmed(each).toLowerCase())
 
-/** @returns null if it has two lengths or an encoding that nobody knows (RFC 9112 §6.3) */
-export function framingOfRequest({ fields, minor }: RequestHead): Framing | null {
-  return framingOf(fields, minor, EMPTY)
-}
-
-/** @param method - of the request that it answers; as {@link framingOfRequest} */
-export function framingOfResponse({ fields, minor, status }: ResponseHead, method: string): Framing | null {
-  if (method === 'HEAD' || status < 200 || status === 204 || status === 304) return EMPTY
-  return framingOf(fields, minor, { kind: 'rest' })
-}
-
-function framingOf(fields: readonly Field[], minor: number, otherwise: Framing): Framing | null {
-  const encodings = fields.filter(({ name }) => name === 'transfer-encoding')
-  const lengths = fields.filter(({ name }) => name === 'content-length')
-  // An empty one counts: others may look at the first field alone, or at the last.
-  if (encodings.length > 0) {
-    const isChunked = encodings.length === 1 && encodings[0]!.value.toLowerCase() === 'chunked'
-    return isChunked && lengths.length === 0 && minor === 1 ? { kind: 'chunked' } : null
+/** RFC 9112 §6.3: the same length may be given several times. @returns null without one, NaN if it is invalid or if they differ */
+export function lengthOf(fields: readonly Field[]): number | null {
+  let bytes: number | null = null
+  for (const { name, value } of fields) {
+    if (name !== 'content-length') continue
+    for (const each of value.split(',')) {
+      const one = LENGTH.test(trimmed(each)) ? Number(each) : Number.NaN
+      if (!Number.isSafeInteger(one) || one !== (bytes ?? one)) return Number.NaN
+      bytes = one
+    }
   }
-  if (lengths.length === 0) return otherwise
-  const [{ value }] = lengths as [Field]
-  if (!LENGTH.test(value) || lengths.some(each => each.value !== value)) return null
-  return { kind: 'length', bytes: Number(value) }
+  return bytes
+}
+
+const isFraming = (name: string): boolean => name === 'content-length' || name === 'transfer-encoding'
+
+/** Replaces all fields that say where the body ends by this one, so that the receiver reads what we have read. */
+export function withFraming(fields: readonly Field[], framing: Field | null): Field[] {
+  const first = fields.findIndex(({ name }) => isFraming(name))
+  const others = fields.filter(({ name }) => !isFraming(name))
+  if (framing !== null) others.splice(first, 0, framing)
+  return others
 }
 
 /** Whether the connection may be used again after this message (RFC 9112 §9.3). */
@@ -149,7 +159,7 @@ export function passedOn(fields: readonly Field[]): Field[] {
 
 /** A client may not take away what says where a message ends, or for whom it is. */
 const isNamed = (name: string, named: readonly string[]): boolean =>
-  named.includes(name) && name !== 'content-length' && name !== 'transfer-encoding' && name !== 'host'
+  named.includes(name) && !isFraming(name) && name !== 'host'
 
 export function headText(first: string, fields: readonly Field[]): string {
   let text = `${first}\r\n`

@@ -2,15 +2,18 @@
 
 import { Body } from './http-body.ts'
 import {
+  EMPTY,
   type Field,
+  type Framing,
   fieldOf,
-  framingOfRequest,
   headText,
   isKept,
+  lengthOf,
   listOf,
   passedOn,
   type RequestHead,
   readRequest,
+  withFraming,
 } from './http-head.ts'
 import type { Place } from './places.ts'
 
@@ -20,6 +23,10 @@ const HELD_BYTES_MAX = 64 * 1024
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 /** RFC 9113 §3.4: the client speaks HTTP/2 from here on. */
 const HTTP2 = 'PRI * HTTP/2.0\r\n\r\n'
+/** RFC 3986 §3.2.2 and §3.2.3, without the comma, which would make a list of it. */
+const HOST = /^(?:\[[0-9a-z:.%_~-]+\]|[\w.~%!$&'()*+;=-]*)(?::[0-9]*)?$/i
+const ABSOLUTE = /^https?:\/\/([^/?]+)(.*)$/i
+const OTHER_VERSION = /^\S+ \S+ HTTP\/[02-9]\.[0-9]\r?\n/
 
 /** A status with the reason that the client gets to read. */
 export interface Refusal {
@@ -60,20 +67,25 @@ export class HttpRequest {
   static read(text: string, client: string): HttpRequest | Refusal {
     if (text === HTTP2) {
       const head = { method: 'PRI', target: '*', minor: 1, fields: [] }
-      return new HttpRequest(head, new Body({ kind: 'length', bytes: 0 }), text, false, true)
+      return new HttpRequest(head, new Body(EMPTY, 'request'), text, false, true)
     }
     const head = readRequest(text)
+    if (head === null && OTHER_VERSION.test(text))
+      return { status: '505 HTTP Version Not Supported', why: 'this is no request of HTTP/1' }
     if (head === null) return bad('this is no request of HTTP/1')
-    const { fields, method, minor, target } = head
-    const framing = framingOfRequest(head)
-    if (framing === null) return bad('it is not clear where the body ends')
-    const hosts = fields.filter(({ name }) => name === 'host').length
-    if (hosts > 1 || (hosts === 0 && minor === 1)) return bad('a request needs one Host field')
+    const { method, minor } = head
+    const framing = framingOf(head)
+    if ('why' in framing) return framing
     if (method === 'CONNECT') return { status: '501 Not Implemented', why: 'this is no proxy for CONNECT' }
+    const addressed = addressOf(head)
+    if ('why' in addressed) return addressed
+    const { target, fields } = addressed
     const upgrade = fieldOf(fields, 'upgrade')
-    const upgrades = upgrade !== '' && listOf(fieldOf(fields, 'connection')).includes('upgrade')
+    // RFC 9110 §7.8: HTTP/1.0 has no upgrades.
+    const upgrades =
+      upgrade !== '' && minor === 1 && listOf(fieldOf(fields, 'connection')).includes('upgrade')
     const sent = [
-      ...forwardedFor(passedOn(fields), client, minor),
+      ...forwardedFor(withFraming(passedOn(fields), framingField(framing)), client, minor),
       ...(upgrades
         ? [
             { name: 'connection', value: 'upgrade' },
@@ -82,7 +94,7 @@ export class HttpRequest {
         : []),
     ]
     const out = headText(`${method} ${target} HTTP/1.${minor}`, sent)
-    return new HttpRequest(head, new Body(framing), out, upgrades, false)
+    return new HttpRequest(head, new Body(framing, 'request'), out, upgrades, false)
   }
 
   /** Whether it can be sent again, though a backend may have done it. */
@@ -99,6 +111,50 @@ export class HttpRequest {
     this.heldBytes += size
     if (this.heldBytes > HELD_BYTES_MAX) this.held = null
     else this.held?.push(copy())
+  }
+}
+
+/** RFC 9112 §6.1 and §6.3. */
+function framingOf({ fields, minor }: RequestHead): Framing | Refusal {
+  const unclear = bad('it is not clear where the body ends')
+  const bytes = lengthOf(fields)
+  // An empty field counts too: other parsers may look at the first one alone, or at the last.
+  const codings = fields.flatMap(({ name, value }) =>
+    name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
+  )
+  if (codings.length === 0)
+    return bytes === null ? EMPTY : Number.isNaN(bytes) ? unclear : { kind: 'length', bytes }
+  if (bytes !== null || minor === 0 || codings.includes('')) return unclear
+  if (codings.indexOf('chunked') !== codings.length - 1) return unclear
+  if (codings.length > 1)
+    return { status: '501 Not Implemented', why: 'the only transfer coding here is chunked' }
+  return { kind: 'chunked' }
+}
+
+function framingField(framing: Framing): Field | null {
+  if (framing === EMPTY) return null
+  if (framing.kind === 'length') return { name: 'content-length', value: `${framing.bytes}` }
+  return { name: 'transfer-encoding', value: 'chunked' }
+}
+
+/** RFC 9112 §3.2: the backend gets a path and one host. The host in a whole URL replaces the Host field. */
+function addressOf({
+  fields,
+  method,
+  minor,
+  target,
+}: RequestHead): Pick<RequestHead, 'target' | 'fields'> | Refusal {
+  const hosts = fields.filter(({ name }) => name === 'host')
+  if (hosts.length > 1 || (hosts.length === 0 && minor === 1)) return bad('a request needs one Host field')
+  if (!HOST.test(hosts[0]?.value ?? '')) return bad('the Host field is no host')
+  if (target.includes('#')) return bad('the target has a fragment')
+  if (target[0] === '/' || (target === '*' && method === 'OPTIONS')) return { target, fields }
+  const [, host, rest = ''] = ABSOLUTE.exec(target) ?? []
+  if (host === undefined || host[0] === ':' || !HOST.test(host))
+    return bad('the target is neither a path nor a URL of HTTP')
+  return {
+    target: rest[0] === '/' ? rest : rest === '' && method === 'OPTIONS' ? '*' : `/${rest}`,
+    fields: [{ name: 'host', value: host }, ...fields.filter(({ name }) => name !== 'host')],
   }
 }
 

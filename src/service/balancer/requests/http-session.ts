@@ -6,16 +6,10 @@ import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
-import { Body } from './http-body.ts'
-import {
-  framingOfResponse,
-  headText,
-  isKept,
-  passedOn,
-  type ResponseHead,
-  readResponse,
-} from './http-head.ts'
+import type { Body } from './http-body.ts'
+import { headText } from './http-head.ts'
 import { HttpRequest, type Refusal } from './http-request.ts'
+import { responseTo } from './http-response.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
 import type { Place, Places } from './places.ts'
@@ -23,19 +17,15 @@ import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
 
 /** Backends that get one request, one after the other. */
 const TRIES_MAX = 5
-/** A client that has no request for so long has to connect anew. */
-const IDLE_MS = 60_000
+/** Longest wait for a client's next request. */
+const KEEP_ALIVE_MS = 60_000
 /** For the whole head of a request. */
 const HEAD_MS = 20_000
-/** Without a byte, in either direction, while a body passes. */
-const STALLED_MS = 60_000
 const CONNECT_MS = 3_000
-/** A backend that has said nothing for so long may be dead: somebody should ask it. */
+/** Wait for an answer after which the backend's health is checked. */
 const SILENT_MS = 100
 /** For a client to read why it was refused. */
 const LEAVING_MS = 2_000
-/** Of a connection that was upgraded, without a byte. */
-const TUNNEL_MS = 3_600_000
 
 /** What the sessions of one farm share. */
 export interface HttpFarm {
@@ -43,6 +33,8 @@ export interface HttpFarm {
   readonly upstreams: Upstreams
   /** For the head of an answer. */
   readonly answerMs: number
+  /** Longest time without a byte in a body or an upgraded connection. */
+  readonly idleMs: number
   /** Milliseconds. */
   readonly now: number
   ended(session: HttpSession): void
@@ -70,6 +62,8 @@ export class HttpSession implements UpstreamUser {
   /** When something last passed. */
   private movedAt: number
   private wasAsked = false
+  /** {@link undelivered} when it was last checked. */
+  private lastUndelivered = 0
 
   /** @param client - is the session's from now on */
   constructor(farm: HttpFarm, client: TcpConnection) {
@@ -109,7 +103,7 @@ export class HttpSession implements UpstreamUser {
   }
 
   private readRequest(): boolean {
-    // Who does not read answers gets no more of them.
+    // A client that does not read its answers gets no more of them.
     if (!this.outlet.hasRoom) return false
     const hadBegun = this.inlet.hasBegun
     const text = this.inlet.head()
@@ -205,38 +199,22 @@ export class HttpSession implements UpstreamUser {
     for (;;) {
       const text = upstream.inlet.head()
       if (text === null && !upstream.inlet.isTooLong) return false
-      const head = text === null ? null : readResponse(text)
-      const framing = head === null ? null : framingOfResponse(head, request.method)
-      if (head === null || framing === null || (head.status === 101 && !request.upgrades)) {
+      const response = text === null ? null : responseTo(request, text)
+      if (response === null) {
         this.refuse({ status: '502 Bad Gateway', why: 'the server answered what is no HTTP/1' })
         return false
       }
       this.movedAt = this.farm.now
-      if (head.status === 101) {
-        this.outlet.write(latin1(headText(`HTTP/1.1 ${head.rest}`, head.fields)))
-        this.phase = 'tunnel'
-        return true
-      }
-      if (head.status < 200) {
-        if (request.minor === 1)
-          this.outlet.write(latin1(headText(`HTTP/1.1 ${head.rest}`, passedOn(head.fields))))
-        continue
-      }
-      this.answer = new Body(framing)
-      this.tellHead(head, request, this.answer)
+      // Interim responses could pile up without end for a client that does not read.
+      if (response.kind !== 'interim' || this.outlet.flush()) this.outlet.write(latin1(response.text))
+      if (response.kind === 'interim') continue
+      if (response.kind === 'final') {
+        this.answer = response.body
+        this.keepsUpstream = response.keepsUpstream
+        this.keepsClient = response.keepsClient
+      } else this.phase = 'tunnel'
       return true
     }
-  }
-
-  private tellHead(head: ResponseHead, request: HttpRequest, answer: Body): void {
-    const isWhole = answer.framing.kind !== 'rest' && request.body.isOver
-    // Where an answer of loose lines ends is less sure: what follows is nobody's.
-    this.keepsUpstream = isWhole && head.isStrict && request.minor === 1 && isKept(head.fields, head.minor)
-    this.keepsClient = isWhole && request.isKept
-    const fields = passedOn(head.fields)
-    if (!this.keepsClient) fields.push({ name: 'connection', value: 'close' })
-    else if (request.minor === 0) fields.push({ name: 'connection', value: 'keep-alive' })
-    this.outlet.write(latin1(headText(`HTTP/1.1 ${head.rest}`, fields)))
   }
 
   private passAnswer(answer: Body, upstream: Upstream): boolean {
@@ -246,6 +224,8 @@ export class HttpSession implements UpstreamUser {
       this.movedAt = this.farm.now
       this.outlet.put(mp)
     }
+    // Without chunks, an orderly end would look like the end of the body.
+    if (answer.isBroken && answer.kind === 'decoded') this.client.abort()
     if (answer.isBroken) this.close()
     return answer.isOver && this.finish()
   }
@@ -323,7 +303,11 @@ export class HttpSession implements UpstreamUser {
     this.passRest(upstream.inlet, outlet)
     if (client.ended && upstream.outlet.flush()) upstream.tcp.shutdown()
     if (upstream.tcp.ended && outlet.flush()) client.shutdown()
-    if (client.ended && upstream.tcp.ended && outlet.flush() && upstream.outlet.flush()) this.close()
+    if (!client.ended || !upstream.tcp.ended || !upstream.outlet.flush()) return
+    // No reset: the last bytes may still be on their way to the backend.
+    upstream.tcp.close()
+    this.leaveUpstream(false, false)
+    this.leave()
   }
 
   private passRest(from: Inlet, to: Outlet): void {
@@ -340,9 +324,10 @@ export class HttpSession implements UpstreamUser {
   private clientEnded(): void {
     const { phase, request } = this
     if (phase === 'tunnel') return this.move()
-    // Who has ended its own direction still wants the answer (RFC 9112 §9.6).
+    // A client that has ended its own direction still wants the answer (RFC 9112 §9.6).
     if (phase === 'exchange' && request?.body.isOver === true) return
     if (phase === 'leaving') this.shut()
+    else if (phase === 'request') this.leave()
     else this.close()
   }
 
@@ -369,7 +354,7 @@ export class HttpSession implements UpstreamUser {
   private shut(): void {
     this.inlet.drain()
     if (this.phase !== 'leaving' || !this.outlet.flush()) return
-    if (this.client.ended) return this.close()
+    if (this.client.ended && this.undelivered === 0) return this.close()
     if (this.hasShut) return
     this.client.shutdown()
     this.hasShut = true
@@ -392,23 +377,39 @@ export class HttpSession implements UpstreamUser {
       case 'request':
         if (this.inlet.hasBegun && waited > HEAD_MS)
           this.refuse({ status: '408 Request Timeout', why: 'the head of the request did not come in time' })
-        else if (waited > IDLE_MS) this.close()
+        else if (waited > KEEP_ALIVE_MS) this.tendDelivery(waited, KEEP_ALIVE_MS)
         return
       case 'exchange':
         return this.tendExchange(waited)
+      case 'leaving':
+        if (waited > LEAVING_MS) this.tendDelivery(waited, LEAVING_MS)
+        return
       default:
-        if (waited > (this.phase === 'tunnel' ? TUNNEL_MS : this.hasShut ? LEAVING_MS : STALLED_MS))
-          this.close()
+        if (waited > this.farm.idleMs) this.close()
     }
+  }
+
+  /** Bytes that TCP still holds for the client. */
+  private get undelivered(): number {
+    const info = this.client.info()
+    return info === null ? 0 : info.notSentBytes + info.unackedBytes
+  }
+
+  /** The end of a paused download waits in TCP, which gives up on a closed connection much sooner than `idleMs`. */
+  private tendDelivery(waited: number, limitMs: number): void {
+    const { undelivered } = this
+    if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now
+    else if (waited > (undelivered === 0 ? limitMs : this.farm.idleMs)) this.close()
+    this.lastUndelivered = undelivered
   }
 
   private tendExchange(waited: number): void {
     const { answer, request, upstream } = this
     if (request === null || upstream === null) return
     if (answer !== null) {
-      if (waited > STALLED_MS) this.client.abort()
-      if (waited > STALLED_MS) this.close()
-      return
+      if (waited <= this.farm.idleMs) return
+      this.client.abort()
+      return this.close()
     }
     if (waited > SILENT_MS && !this.wasAsked) {
       this.wasAsked = true
@@ -417,7 +418,7 @@ export class HttpSession implements UpstreamUser {
     if (!upstream.isConnected) {
       if (waited > CONNECT_MS) this.upstreamLost()
     } else if (!request.body.isOver) {
-      if (waited > STALLED_MS)
+      if (waited > this.farm.idleMs)
         this.refuse({ status: '408 Request Timeout', why: 'the body of the request did not come in time' })
     } else if (waited > this.farm.answerMs)
       this.refuse({ status: '504 Gateway Timeout', why: 'the server did not answer in time' })

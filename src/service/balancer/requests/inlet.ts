@@ -60,22 +60,25 @@ export class Inlet {
 
   /** @returns what waits of a body, owned; null if nothing does, or if it is over or broken */
   body(body: Body): Mblk | null {
-    if (body.isOver || body.isBroken) return null
-    const mp = this.tcp.getmsg()
-    if (mp === null) return null
-    const size = messageBytes(mp)
-    let taken = 0
-    for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-      const end = body.pass(bp.bytes, bp.rptr, bp.wptr)
-      taken += end - bp.rptr
-      if (end < bp.wptr) break
+    while (!body.isOver && !body.isBroken) {
+      const mp = this.tcp.getmsg()
+      if (mp === null) break
+      const size = messageBytes(mp)
+      let taken = 0
+      for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+        const end = body.pass(bp.bytes, bp.rptr, bp.wptr)
+        taken += end - bp.rptr
+        if (end < bp.wptr) break
+      }
+      if (taken === size) return mp
+      const part = taken === 0 ? null : dupmsg(mp)
+      if (taken > 0 && part === null) body.isBroken = true
+      this.putBack(mp, size, taken + body.dropped)
+      if (part === null) continue
+      adjmsg(part, taken - size)
+      return part
     }
-    if (taken === size) return mp
-    const part = taken === 0 ? null : dupmsg(mp)
-    if (taken > 0 && part === null) body.isBroken = true
-    this.putBack(mp, size, taken)
-    if (part !== null) adjmsg(part, taken - size)
-    return part
+    return null
   }
 
   /** Whatever waits; owned. */
