@@ -2,7 +2,7 @@
 import { type Change, type History, owned } from './history.ts'
 import { refuseCompacted } from './refusal.ts'
 import type { ChangesOfRevision, ChangesRequest, ChangesTold } from './store-types.ts'
-import { changesIn } from './watches.ts'
+import { rangeTest } from './watches.ts'
 import { weightOf } from './weight.ts'
 
 /** Of one answer, and then one change more. */
@@ -16,15 +16,23 @@ export type ChangesPlace = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'
 export function changesFrom(history: History, { skip, since, ...range }: ChangesPlace): ChangesTold {
   refuseCompacted(since > 0n && since < history.compacted, history.compacted)
   const revisions: ChangesOfRevision[] = []
+  const isInRange = rangeTest(range)
   let next = since > 0n ? since : history.next
   const last = next + BigInt(LOOKED_AT_MAX)
   for (let bytes = 0; next <= history.revision && next < last && bytes < ANSWER_BYTES; next++, skip = 0) {
-    const found = changesIn(range, history.changesAt(next))
-    let end = skip
-    for (; end < found.length && bytes < ANSWER_BYTES; end++) bytes += weightOfChange(found[end]!)
-    const more = end < found.length
-    if (end > skip) revisions.push({ revision: next, changes: found.slice(skip, end).map(ownedChange), more })
-    if (more) return { next, skip: end, revisions }
+    const places = history.placesAt(next)
+    const changes: Change[] = []
+    let [at, matched] = [0, 0]
+    for (; at < places.length; at++) {
+      if (!isInRange(history.keyOf(places[at]!)) || matched++ < skip) continue
+      if (bytes >= ANSWER_BYTES) break
+      const change = history.changeOf(places[at]!)
+      bytes += weightOfChange(change)
+      changes.push(ownedChange(change))
+    }
+    const more = at < places.length
+    if (changes.length > 0) revisions.push({ revision: next, changes, more })
+    if (more) return { next, skip: skip + changes.length, revisions }
   }
   return { next, skip: 0, revisions }
 }

@@ -3,8 +3,9 @@
  * so a transaction is done as a whole or not at all.
  */
 import { unreachable } from '../../base/assert.ts'
+import type { Steps } from '../../base/steps.ts'
 import { type History, owned, rangeEnd } from './history.ts'
-import { checkRange, readRange } from './range.ts'
+import { checkRange, rangeInSteps, readRange } from './range.ts'
 import { refuseIf } from './refusal.ts'
 import {
   type Compare,
@@ -17,6 +18,7 @@ import {
   type Put,
   type Remove,
   type Txn,
+  type TxnDone,
   type TxnResult,
 } from './store-types.ts'
 import { weightOf, weightOfAll } from './weight.ts'
@@ -31,6 +33,8 @@ export interface LeaseBook {
   has(lease: bigint): boolean
   /** A key's lease changed. 0n is none. */
   move(key: string, from: bigint, to: bigint): void
+  /** Whether {@link isClaimed} can be true for any key. */
+  readonly hasClaims: boolean
   /** Whether another lease than `by` may have to give this key back what it was. */
   isClaimed(key: string, by: bigint): boolean
 }
@@ -49,6 +53,31 @@ export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n):
   const plan = planOf(history, txn, DEPTH_MAX)
   checkChanges(history, leases, plan, by)
   return run(history, leases, plan)
+}
+
+/** Answers a transaction that only reads, as of the revision at its first step. Values are views: see {@link rangeInSteps}. */
+export function* readInSteps(history: History, txn: Txn): Steps<TxnDone> {
+  const { revision } = history
+  const plan = planOf(history, txn, DEPTH_MAX)
+  for (const operation of operationsOf(plan))
+    if (operation.kind === OperationKind.RANGE) checkRange(history, operation.range)
+  const release = history.hold()
+  try {
+    return { revision, result: yield* readPlan(history, plan, revision) }
+  } finally {
+    release()
+  }
+}
+
+function* readPlan(history: History, { succeeded, steps }: Plan, revision: bigint): Steps<TxnResult> {
+  const results: OperationResult[] = []
+  for (const { operation, plan } of steps) {
+    if (results.length > 0) yield
+    if (operation.kind === OperationKind.RANGE)
+      results.push({ kind: operation.kind, range: yield* rangeInSteps(history, operation.range, revision) })
+    else results.push({ kind: OperationKind.TXN, txn: yield* readPlan(history, plan!, revision) })
+  }
+  return { succeeded, results }
 }
 
 /** Most transactions put one key, whatever it was. */
@@ -181,10 +210,11 @@ function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigin
     } else if (operation.kind === OperationKind.REMOVE) {
       const { key, end } = operation.remove
       refuseIf(key === '' && end === '', 'key-empty')
-      history.visit(key, end, history.next, found => {
-        refuseIf(leases.isClaimed(found.key, by), 'key-claimed')
-        return true
-      })
+      if (leases.hasClaims)
+        history.visit(key, end, history.next, found => {
+          refuseIf(leases.isClaimed(found.key, by), 'key-claimed')
+          return true
+        })
       removed.push(operation.remove)
     } else if (operation.kind === OperationKind.RANGE) checkRange(history, operation.range)
   for (const { key, end } of removed) {
@@ -201,14 +231,17 @@ function answerBytes(history: History, plan: Plan): number {
   for (const operation of operationsOf(plan))
     if (operation.kind === OperationKind.RANGE) {
       ranges++
-      bytes += weightOfAll(readRange(history, operation.range).values)
+      bytes += weightOfAll(
+        readRange(history, { ...operation.range, bytes: operation.range.bytes || ANSWER_BYTES_MAX + 1 })
+          .values,
+      )
     } else if (operation.kind === OperationKind.PUT) {
       put += weightOf(operation.put)
       const before = operation.put.previous ? history.get(operation.put.key) : null
       if (before !== null) bytes += weightOf(before)
     } else if (operation.kind === OperationKind.REMOVE && operation.remove.previous) {
       const { key, end } = operation.remove
-      history.visit(key, end, history.next, value => (bytes += weightOf(value)) > 0)
+      history.visit(key, end, history.next, value => (bytes += weightOf(value)) <= ANSWER_BYTES_MAX)
     }
   return bytes + ranges * put
 }
@@ -254,10 +287,7 @@ function put(history: History, leases: LeaseBook, request: Put): KeyValue | null
 
 function remove(history: History, leases: LeaseBook, { key, end, previous }: Remove) {
   const found: KeyValue[] = []
-  history.visit(key, end, history.next, value => found.push(value) > 0)
-  for (const value of found) {
-    history.remove(value.key)
-    leases.move(value.key, value.lease, 0n)
-  }
-  return { removed: BigInt(found.length), previous: previous ? found.map(owned) : [] }
+  if (previous) history.visit(key, end, history.next, value => found.push(owned(value)) > 0)
+  const removed = history.removeRange(key, end, (leased, lease) => leases.move(leased, lease, 0n))
+  return { removed: BigInt(removed), previous: found }
 }

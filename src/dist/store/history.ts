@@ -1,5 +1,6 @@
 /** All values that keys had since the last compaction, by revision. */
 import { assert } from '../../base/assert.ts'
+import { RevisionLog } from './revision-log.ts'
 import { type Keyed, SortedKeys } from './sorted-keys.ts'
 import type { KeyValue, SavedOrder } from './store-types.ts'
 import { NOWHERE, type Place, Versions } from './versions.ts'
@@ -20,7 +21,7 @@ interface Key extends Keyed {
 }
 
 const NOTHING = new Uint8Array(0)
-/** Keys that are looked at in one go while all values are taken. */
+/** Versions that are read in one go while all values are taken. */
 const PORTION = 1_000
 
 /** What `end` means in a range: see store.x. */
@@ -50,11 +51,11 @@ export class History {
   private readonly numbered: Key[] = []
   private readonly freeNumbers: number[] = []
   private readonly versions = new Versions()
-  /** What changed at each revision behind `logStart`: mostly one key. */
-  private readonly log: (Place | Place[])[] = []
-  private logStart = 1n
-  /** All values are being taken: what a compaction forgets stays so long. */
-  private isHeld = false
+  private readonly log = new RevisionLog()
+  /** For each reader that holds the history, the compacted revision when it began. Oldest first. */
+  private readonly holds = new Set<{ readonly compacted: bigint }>()
+  /** The compaction that has been carried out: it lags behind `compacted` while the history is held. */
+  private forgotten = 0n
   /** The key that was loaded last: its values come one after the other. */
   private loaded: Key | null = null
   /** Of the transaction that is under way. */
@@ -80,7 +81,8 @@ export class History {
     return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
   }
 
-  private valueOf(place: Place): KeyValue {
+  /** @param place - valid until the next compaction is carried out; the value stays valid */
+  valueOf(place: Place): KeyValue {
     const { versions } = this
     return {
       key: this.numbered[versions.owner(place)]!.key,
@@ -92,28 +94,49 @@ export class History {
     }
   }
 
-  /** What a key was at a revision, or a deletion; null if it was nothing. */
-  private at({ latest }: Key, revision: bigint): KeyValue | null {
+  /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
+  private placeAt({ latest }: Key, revision: number): Place {
     const { versions } = this
-    const last = Number(revision)
     let place = latest
-    if (last <= this.last)
-      while (place !== NOWHERE && versions.modified(place) > last) place = versions.before(place)
-    return this.existing(place)
+    if (revision <= this.last)
+      while (place !== NOWHERE && versions.modified(place) > revision) place = versions.before(place)
+    return place === NOWHERE || versions.changes(place) === 0 ? NOWHERE : place
   }
 
   /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
   visit(key: string, end: string, revision: bigint, visit: (value: KeyValue) => boolean): void {
-    if (end === '') {
-      const found = this.keys.get(key)
-      const value = found === undefined ? null : this.at(found, revision)
-      if (value !== null) visit(value)
-      return
-    }
-    this.keys.visit(key, rangeEnd(key, end), found => {
-      const value = this.at(found, revision)
-      return value === null || visit(value)
+    this.scan(key, end, revision, Number.POSITIVE_INFINITY, place => visit(this.valueOf(place)))
+  }
+
+  /**
+   * Visits a part of a range without making its values: see {@link valueOf}.
+   * @param most - keys that are looked at, deleted ones too
+   * @param visit - returns false to stop
+   * @returns the key at which the next part begins; null if there is none, or `visit` stopped
+   */
+  scan(
+    start: string,
+    end: string,
+    revision: bigint,
+    most: number,
+    visit: (place: Place) => boolean,
+  ): string | null {
+    const last = Number(revision)
+    let next: string | null = null
+    let count = 0
+    this.visitKeys(start, end, found => {
+      if (count++ === most) next = found.key
+      if (next !== null) return false
+      const place = this.placeAt(found, last)
+      return place === NOWHERE || visit(place)
     })
+    return next
+  }
+
+  private visitKeys(key: string, end: string, visit: (found: Key) => boolean): void {
+    if (end !== '') return this.keys.visit(key, rangeEnd(key, end), visit)
+    const found = this.keys.get(key)
+    if (found !== undefined) visit(found)
   }
 
   /**
@@ -153,8 +176,25 @@ export class History {
   remove(key: string): void {
     const known = this.keys.get(key)
     assert(known !== undefined && this.versions.changes(known.latest) > 0, 'only what exists is removed')
+    this.removeKey(known!)
+  }
+
+  /** Removes the keys that exist in a range. @param onLeased - called for each that had a lease @returns how many */
+  removeRange(key: string, end: string, onLeased: (key: string, lease: bigint) => void): number {
+    const { versions, count } = this
+    this.visitKeys(key, end, found => {
+      if (versions.changes(found.latest) === 0) return true
+      const lease = versions.lease(found.latest)
+      this.removeKey(found)
+      if (lease !== 0n) onLeased(found.key, lease)
+      return true
+    })
+    return count - this.count
+  }
+
+  private removeKey(key: Key): void {
     this.count--
-    const made = this.follow(known!, NOTHING)
+    const made = this.follow(key, NOTHING)
     this.changes.push(made)
     this.versions.date(made, 0, this.last + 1, 0, 0n)
   }
@@ -189,17 +229,22 @@ export class History {
     return true
   }
 
-  private placesAt(revision: bigint): readonly Place[] {
-    const places = this.log[Number(revision - this.logStart) - 1] ?? []
-    return typeof places === 'number' ? [places] : places
+  /** The versions that a revision made, in the order of its changes. */
+  placesAt(revision: bigint): readonly Place[] {
+    return this.log.at(Number(revision))
+  }
+
+  keyOf(place: Place): string {
+    return this.numbered[this.versions.owner(place)]!.key
+  }
+
+  changeOf(place: Place): Change {
+    return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
   }
 
   /** What changed at a revision that is not compacted. */
   changesAt(revision: bigint): readonly Change[] {
-    return this.placesAt(revision).map(place => ({
-      now: this.valueOf(place),
-      before: this.existing(this.versions.before(place)),
-    }))
+    return this.placesAt(revision).map(place => this.changeOf(place))
   }
 
   /** Forgets what keys were before `revision`. What they are at it stays. */
@@ -209,28 +254,34 @@ export class History {
       'compaction goes forward, to what is known',
     )
     this.compacted = revision
-    if (!this.isHeld) this.forgetAll()
+    this.forgetAll()
   }
 
-  /** While all values are taken, a compaction forgets nothing. */
-  hold(): void {
-    this.isHeld = true
+  /** Goes on at a later revision, at which nothing changes, and compacts all before it. */
+  jump(revision: bigint): void {
+    assert(revision > this.revision, 'a jump goes forward')
+    this.revision = revision
+    this.last = Number(revision)
+    this.log.continueAt(this.last + 1)
+    this.compact(revision)
   }
 
-  letGo(): void {
-    this.isHeld = false
-    if (this.compacted > 0n) this.forgetAll()
+  /** For a reader that needs several turns: later compactions forget nothing until it is done. @returns ends the hold */
+  hold(): () => void {
+    const hold = { compacted: this.compacted }
+    this.holds.add(hold)
+    return () => {
+      this.holds.delete(hold)
+      this.forgetAll()
+    }
   }
 
   private forgetAll(): void {
-    const revision = this.compacted
-    const start = startBehind(revision)
-    const forgotten = this.log.splice(0, Number(start - this.logStart))
-    this.logStart = start
+    const revision = this.holds.values().next().value?.compacted ?? this.compacted
+    if (revision <= this.forgotten) return
+    this.forgotten = revision
     // Only keys that changed since the last compaction have anything to forget.
-    for (const places of forgotten)
-      if (typeof places === 'number') this.forget(places, true)
-      else for (const place of places) this.forget(place, true)
+    this.log.removeBefore(Number(revision), place => this.forget(place, true))
     for (const place of this.placesAt(revision)) this.forget(place, false)
     this.versions.tidy((from, to) => this.moved(from, to))
   }
@@ -252,36 +303,45 @@ export class History {
   }
 
   private moved(from: Place, to: Place): void {
-    const { versions, log } = this
+    const { versions } = this
     const key = this.numbered[versions.owner(to)]!
     if (key.latest === from) key.latest = to
-    const at = versions.modified(to) - Number(this.logStart) - 1
-    const places = log[at]
-    if (typeof places === 'number') log[at] = to
-    else if (places !== undefined) places[places.indexOf(from)] = to
+    this.log.move(versions.modified(to), from, to)
   }
 
-  /** Every value that is known now, by key, the oldest first. The history may grow while they are taken; {@link hold} it. */
-  *values(revision = this.revision): Generator<KeyValue> {
-    const { versions } = this
-    const last = Number(revision)
+  /** Every value that is not compacted, by key, the oldest first. The history may grow while they are taken; {@link hold} it. */
+  *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
     for (let start: string | null = ''; start !== null; ) {
-      const portion: Key[] = []
-      this.keys.visit(start, null, key => portion.push(key) < PORTION)
-      for (const { latest } of portion) {
-        const places: Place[] = []
-        for (let place = latest; place !== NOWHERE; place = versions.before(place))
-          if (versions.modified(place) <= last) places.push(place)
-        while (places.length > 0) yield this.valueOf(places.pop()!)
-      }
-      start = portion.length < PORTION ? null : `${portion.at(-1)!.key}\0`
+      const portion: KeyValue[] = []
+      const from: string = start
+      start = null
+      this.keys.visit(from, null, key => {
+        if (portion.length >= PORTION) start = key.key
+        else
+          for (const place of this.placesOf(key, Number(revision), Number(compacted)))
+            portion.push(this.valueOf(place))
+        return start === null
+      })
+      yield* portion
     }
   }
 
+  /** The versions of a key up to a revision, the oldest first, without those that are only kept for a hold. */
+  private placesOf({ latest }: Key, last: number, compacted: number): Place[] {
+    const { versions } = this
+    const places: Place[] = []
+    for (let place = latest; place !== NOWHERE; place = versions.before(place)) {
+      const modified = versions.modified(place)
+      if (modified <= last && (modified >= compacted || versions.changes(place) > 0)) places.push(place)
+      if (modified <= compacted && modified <= last) break
+    }
+    return places.reverse()
+  }
+
   /** For revisions whose changes were not made in the order of their keys; taken as {@link values} are. */
-  *orders(last = this.revision): Generator<SavedOrder> {
-    for (let revision = this.logStart + 1n; revision <= last; revision++) {
-      const keys = this.placesAt(revision).map(place => this.numbered[this.versions.owner(place)]!.key)
+  *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
+    for (let revision = firstKept(compacted); revision <= last; revision++) {
+      const keys = this.placesAt(revision).map(place => this.keyOf(place))
       if (keys.every((key, i) => i === 0 || keys[i - 1]! < key)) continue
       const places = Array.from(keys, (_, i) => i)
       places.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
@@ -294,21 +354,22 @@ export class History {
     const changes = this.placesAt(revision)
     const arranged = [...changes]
     for (const [i, place] of places.entries()) arranged[place] = changes[i]!
-    this.log[Number(revision - this.logStart) - 1] = arranged
+    this.log.set(Number(revision), arranged)
   }
 
   /** An empty history begins with what {@link load} is given then: the values of another one, in order. */
   begin(revision: bigint, compacted: bigint): void {
     this.revision = revision
     this.last = Number(revision)
-    this.compacted = compacted
-    this.logStart = startBehind(compacted)
-    for (let i = Number(revision - this.logStart); i > 0; i--) this.log.push(NO_PLACES)
+    this.compacted = this.forgotten = compacted
+    const first = Number(firstKept(compacted))
+    this.log.continueAt(first)
+    for (let i = first; i <= this.last; i++) this.log.push()
   }
 
   /** Copies the value. @returns the lease that the key had before that; 0n for none */
   load(now: KeyValue): bigint {
-    const { versions, log } = this
+    const { versions } = this
     const key = this.loaded?.key === now.key ? this.loaded : this.newKey(now.key)
     const before = key.latest
     this.loaded = key
@@ -322,17 +383,10 @@ export class History {
     )
     const existed = before !== NOWHERE && versions.changes(before) > 0
     this.count += (exists(now) ? 1 : 0) - (existed ? 1 : 0)
-    const at = Number(now.modRevision - this.logStart) - 1
-    const places = log[at]
-    if (places === NO_PLACES) log[at] = key.latest
-    else if (typeof places === 'number') log[at] = [places, key.latest]
-    else places?.push(key.latest)
+    this.log.add(Number(now.modRevision), key.latest)
     return existed ? versions.lease(before) : 0n
   }
 }
 
-/** Of a revision of which nothing is loaded yet. */
-const NO_PLACES: Place[] = []
-
-/** Where the log starts that has the changes of a compacted revision, and later ones. */
-const startBehind = (compacted: bigint): bigint => (compacted > 1n ? compacted - 1n : 1n)
+/** The first revision whose changes are known. An empty store is at 1. */
+const firstKept = (compacted: bigint): bigint => (compacted > 2n ? compacted : 2n)

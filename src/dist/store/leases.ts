@@ -135,6 +135,10 @@ export class Leases implements LeaseBook {
     this.claims.set(key, lease)
   }
 
+  get hasClaims(): boolean {
+    return this.claims.size > 0
+  }
+
   isClaimed(key: string, by: bigint): boolean {
     return this.claims.size > 0 && (this.claims.get(key) ?? by) !== by
   }

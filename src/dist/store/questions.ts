@@ -74,8 +74,9 @@ export class Questions {
       const onChanges = (revision: bigint): void => {
         if (revision >= since) done(revision)
       }
+      const onBehind = (revision: bigint): void => done(revision > since ? revision : since)
       // Whoever is told that nothing has changed asks again, and then the store that was opened anew.
-      const stop = store.watch({ key, end, onChanges, onEnd: leave })
+      const stop = store.watch({ key, end, onChanges, onBehind, onEnd: leave })
       timers.arm(timer, after(clock.now(), milliseconds(Math.min(waitMs, WAIT_MS_MAX))))
       signal?.addEventListener('abort', leave)
     })

@@ -1,11 +1,15 @@
 /** Reads a range of keys, as of a revision, sorted and filtered. */
 import { unreachable } from '../../base/assert.ts'
+import { atOnce, type Steps, sortInSteps } from '../../base/steps.ts'
 import { type History, owned } from './history.ts'
 import { refuseCompacted, refuseIf } from './refusal.ts'
 import { type KeyValue, type Range, type RangeResult, SortOrder, SortTarget } from './store-types.ts'
+import type { Place } from './versions.ts'
 import { weightOf } from './weight.ts'
 
 const NOTHING = new Uint8Array(0)
+/** Keys that are looked at in one step: more if they are only counted. */
+const STEP_KEYS = { read: 4_096, counted: 65_536 } as const
 
 /** @throws StoreRefusal */
 export function checkRange(history: History, range: Range): void {
@@ -16,30 +20,55 @@ export function checkRange(history: History, range: Range): void {
 
 /** @param range - that {@link checkRange} lets pass */
 export function readRange(history: History, range: Range): RangeResult {
-  const revision = range.revision > 0n ? range.revision : history.next
+  const result = atOnce(rangeInSteps(history, range, history.next))
+  return range.keysOnly ? result : { ...result, values: result.values.map(owned) }
+}
+
+/**
+ * The same without copies: values are views of the store's memory. Hold the history if it can change between the steps.
+ * @param present - the revision that is read if the range names none
+ */
+export function* rangeInSteps(history: History, range: Range, present: bigint): Steps<RangeResult> {
+  const revision = range.revision > 0n ? range.revision : present
   const found: KeyValue[] = []
-  let [count, bytes, isFull] = [0n, 0, false]
+  let [count, bytes, isFull] = [0, 0, false]
   // Sorted by keys they come in order, so no more than the limit has to be kept.
   const isInOrder = isByKey(range)
-  const room = range.limit > 0n && isInOrder ? range.limit + 1n : null
-  history.visit(range.key, range.end, revision, value => {
+  const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
+  const room = range.countOnly ? 0 : isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
+  const visit = (place: Place): boolean => {
     count++
-    if (range.countOnly || (room !== null && found.length >= room) || !passes(value, range)) return true
-    found.push(value)
+    if (found.length >= room) return true
+    const value = history.valueOf(place)
+    if (!passes(value, range)) return true
+    found.push(range.keysOnly && range.target !== SortTarget.SORT_VALUE ? withoutValue(value) : value)
     bytes += weightOf(value, range.keysOnly)
-    isFull =
-      isInOrder && range.bytes > 0 && bytes >= range.bytes && (room === null || found.length < room - 1n)
+    isFull = isInOrder && range.bytes > 0 && bytes >= range.bytes && found.length < limit
     return !isFull
-  })
-  if (!isInOrder) sort(found, range)
-  const isCut = range.limit > 0n && found.length > range.limit
-  const values = isCut ? found.slice(0, Number(range.limit)) : found
+  }
+  for (let start: string | null = range.key; start !== null; ) {
+    start = history.scan(
+      start,
+      range.end,
+      revision,
+      STEP_KEYS[found.length < room ? 'read' : 'counted'],
+      visit,
+    )
+    if (start !== null) yield
+  }
+  const sign = range.order === SortOrder.SORT_DESCENDING ? -1 : 1
+  const values = isInOrder ? found : yield* sortInSteps(found, (a, b) => sign * compare(a, b, range.target))
+  const isCut = values.length > limit
+  if (isCut) values.length = limit
+  const wasCompared = range.keysOnly && range.target === SortTarget.SORT_VALUE
   return {
-    values: values.map(range.keysOnly ? value => ({ ...value, value: NOTHING }) : owned),
+    values: wasCompared ? values.map(withoutValue) : values,
     more: isCut || isFull,
-    count,
+    count: BigInt(count),
   }
 }
+
+const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: NOTHING })
 
 /** Whether its values come in the order of their keys. Without an order, what is sorted by something else is ascending, as in etcd. */
 export const isByKey = ({ order, target }: Range): boolean =>
@@ -54,11 +83,6 @@ function passes({ modRevision, createRevision }: KeyValue, range: Range): boolea
 
 const isWithin = (revision: bigint, min: bigint, max: bigint): boolean =>
   revision >= min && (max === 0n || revision <= max)
-
-function sort(values: KeyValue[], { target, order }: Range): void {
-  const sign = order === SortOrder.SORT_DESCENDING ? -1 : 1
-  values.sort((a, b) => sign * compare(a, b, target))
-}
 
 function compare(a: KeyValue, b: KeyValue, target: SortTarget): number {
   switch (target) {

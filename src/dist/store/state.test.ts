@@ -109,7 +109,7 @@ it('a compaction while a snapshot is written takes nothing from it, and answers 
   both(change([remove('k7')]))
   both(change([put('k1', 'last')]))
   const before = textOf(held)
-  held.history.hold()
+  const release = held.history.hold()
   const parts = partsOf(held.save(), null)
   const taken = [parts.next().value!]
   both({ kind: CommandKind.COMPACT, compacted: held.history.revision })
@@ -118,7 +118,7 @@ it('a compaction while a snapshot is written takes nothing from it, and answers 
   const restored = new StoreState()
   for (const part of [...taken, ...parts]) restored.load(part)
   expect(textOf(restored)).toBe(before)
-  held.history.letGo()
+  release()
   expect(textOf(held)).toBe(textOf(other))
 })
 

@@ -207,7 +207,7 @@ export class Store {
   }
 
   /** All that keys were since the last compaction: only to be looked at. */
-  get history(): Omit<History, 'put' | 'remove' | 'commit' | 'compact' | 'load'> {
+  get history(): History {
     return this.state.history
   }
 
@@ -394,12 +394,12 @@ export class Store {
     return this.commands.apply()
   }
 
-  private after(command: Command, { revision, hasChanged }: Applied): void {
+  private after(command: Command, { hasChanged }: Applied): void {
     if (command.kind === CommandKind.GRANT && this.leads) this.clock.start(command.grant)
     if (command.kind === CommandKind.REVOKE) this.leaseEnded(command.revoked)
     if (command.kind === CommandKind.FINISH) this.leaseEnded(command.finished)
     if (FREES_KEYS.has(command.kind)) this.locked.wake()
-    if (hasChanged && this.watches.hasSome) this.watches.publish(revision, this.history.changesAt(revision))
+    if (hasChanged && this.watches.hasSome) this.watches.publish(this.state.history)
   }
 
   private leaseEnded(lease: bigint): void {

@@ -103,11 +103,11 @@ export class Upkeep {
       const members = log.membersAt(info.index)
       const parts = partsOf(state.save(), members)
       this.loggedBytes = this.savedBytes = 0
-      state.history.hold()
+      const release = state.history.hold()
       try {
         await log.journal.saveSnapshot(info, this.encoded(parts))
       } finally {
-        state.history.letGo()
+        release()
       }
       await log.compact()
     })

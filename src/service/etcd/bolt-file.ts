@@ -2,109 +2,140 @@
  * Writes a file as bbolt has it, the format of etcd's snapshots: pages of 4 KiB, of which the first two say where the rest begins. Each bucket is a tree, and
  * so is the list of buckets. Numbers are little-endian.
  */
+import { Budget, type Steps } from '../../base/steps.ts'
 
 export interface BoltEntry {
   readonly key: Uint8Array
   readonly value: Uint8Array
 }
 
+/** Entries in the order of their keys. Each is made when it is needed, twice: for the layout, and for its page. */
+export interface BoltBucket {
+  readonly length: number
+  at(index: number): BoltEntry | undefined
+}
+
+/** A file whose layout is known. */
+export interface BoltFile {
+  readonly size: number
+  /** Each writes one page, or several that belong together. */
+  readonly pages: readonly (() => Buffer)[]
+}
+
 const PAGE_BYTES = 4_096
-const PAGE_HEAD_BYTES = 16
-const BRANCH = 0x01
-const LEAF = 0x02
+export const PAGE_HEAD_BYTES = 16
+export const BRANCH = 0x01
+export const LEAF = 0x02
 const META = 0x04
 const FREELIST = 0x10
 /** Of an element, beside its key and value. */
-const ELEMENT_BYTES = 16
+export const ELEMENT_BYTES = 16
 const IS_BUCKET = 1
-const MAGIC = 0xed0cdaed
-const VERSION = 2
+export const MAGIC = 0xed0cdaed
+export const VERSION = 2
 /** The two that say where all begins, and the list of free pages, which is empty. */
 const FIRST_PAGES = 3
 
+export function* boltFile(buckets: ReadonlyMap<string, BoltBucket>): Steps<BoltFile> {
+  const layout = new Layout()
+  const roots: BoltEntry[] = []
+  for (const name of [...buckets.keys()].sort())
+    roots.push({ key: Buffer.from(name), value: bucketValue(yield* layout.tree(buckets.get(name)!, 0)) })
+  const root = yield* layout.tree(roots, IS_BUCKET)
+  const metas = [0, 1].map(number => () => metaPage(number, root, layout.next))
+  const first = [...metas, () => pageOf(2, FREELIST, 0, PAGE_BYTES)]
+  return { size: layout.size, pages: first.concat(layout.pages) }
+}
+
+/** The first key of a page. */
 interface Child {
   readonly key: Uint8Array
   readonly page: number
 }
 
-/** @param buckets - by name; the entries of each in the order of their keys */
-export function boltFile(buckets: ReadonlyMap<string, readonly BoltEntry[]>): Buffer[] {
-  const pages = new Pages()
-  const names = [...buckets.keys()].sort()
-  const roots = names.map(name => ({
-    key: Buffer.from(name),
-    value: bucketValue(pages.tree(buckets.get(name)!, 0)),
-  }))
-  const root = pages.tree(roots, IS_BUCKET)
-  const metas = [0, 1].map(number => metaPage(number, root, pages.next))
-  return [...metas, pageOf(2, FREELIST, 0, PAGE_BYTES), ...pages.written]
+interface Level<T> {
+  readonly type: number
+  readonly sizeOf: (element: T) => number
+  /** @param at - of the element @param end - where its key goes */
+  readonly write: (page: Buffer, element: T, at: number, end: number) => void
 }
 
-class Pages {
-  readonly written: Buffer[] = []
+const leaves = (flags: number): Level<BoltEntry> => ({
+  type: LEAF,
+  sizeOf: ({ key, value }) => key.length + value.length,
+  write: (page, { key, value }, at, end) => {
+    page.writeUInt32LE(flags, at)
+    page.writeUInt32LE(end - at, at + 4)
+    page.writeUInt32LE(key.length, at + 8)
+    page.writeUInt32LE(value.length, at + 12)
+    page.set(key, end)
+    page.set(value, end + key.length)
+  },
+})
+
+const BRANCHES: Level<Child> = {
+  type: BRANCH,
+  sizeOf: ({ key }) => key.length,
+  write: (page, child, at, end) => {
+    page.writeUInt32LE(end - at, at)
+    page.writeUInt32LE(child.key.length, at + 4)
+    page.writeBigUInt64LE(BigInt(child.page), at + 8)
+    page.set(child.key, end)
+  },
+}
+
+class Layout {
+  readonly pages: (() => Buffer)[] = []
+  private readonly budget = new Budget()
   next = FIRST_PAGES
 
+  /** Of all pages so far. */
+  get size(): number {
+    return this.next * PAGE_BYTES
+  }
+
   /** @returns the page where it begins */
-  tree(entries: readonly BoltEntry[], flags: number): number {
-    let children = this.level(
-      entries,
-      LEAF,
-      ({ key, value }) => key.length + value.length,
-      (page, entry, at, end) => {
-        page.writeUInt32LE(flags, at)
-        page.writeUInt32LE(end - at, at + 4)
-        page.writeUInt32LE(entry.key.length, at + 8)
-        page.writeUInt32LE(entry.value.length, at + 12)
-        page.set(entry.key, end)
-        page.set(entry.value, end + entry.key.length)
-      },
-    )
-    while (children.length > 1)
-      children = this.level(
-        children,
-        BRANCH,
-        ({ key }) => key.length,
-        (page, child, at, end) => {
-          page.writeUInt32LE(end - at, at)
-          page.writeUInt32LE(child.key.length, at + 4)
-          page.writeBigUInt64LE(BigInt(child.page), at + 8)
-          page.set(child.key, end)
-        },
-      )
+  *tree(entries: BoltBucket, flags: number): Steps<number> {
+    let children = yield* this.level(entries, leaves(flags))
+    while (children.length > 1) children = yield* this.level(children, BRANCHES)
     return children[0]!.page
   }
 
-  /** Fills pages with elements. @returns the first key of each page */
-  private level<T extends { readonly key: Uint8Array }>(
-    elements: readonly T[],
-    type: number,
-    sizeOf: (element: T) => number,
-    write: (page: Buffer, element: T, at: number, end: number) => void,
-  ): Child[] {
-    const made: Child[] = []
-    let start = 0
-    do {
-      let bytes = PAGE_HEAD_BYTES
-      let end = start
-      // One that is longer than a page has several for itself. A branch has two, or there would be no end of levels.
-      const least = type === BRANCH ? 2 : 1
-      for (; end < elements.length; end++) {
-        const more = ELEMENT_BYTES + sizeOf(elements[end]!)
-        if (bytes + more > PAGE_BYTES && end - start >= least) break
-        bytes += more
-      }
-      const page = pageOf(this.next, type, end - start, bytes)
-      let place = PAGE_HEAD_BYTES + (end - start) * ELEMENT_BYTES
-      for (const [i, element] of elements.slice(start, end).entries()) {
-        write(page, element, PAGE_HEAD_BYTES + i * ELEMENT_BYTES, place)
-        place += sizeOf(element)
-      }
-      made.push({ key: elements[start]?.key ?? new Uint8Array(0), page: this.next })
-      this.written.push(page)
-      this.next += page.length / PAGE_BYTES
-      start = end
-    } while (start < elements.length)
-    return made
+  /** Divides elements among pages. */
+  private *level<T extends { readonly key: Uint8Array }>(
+    elements: { readonly length: number; at(index: number): T | undefined },
+    { type, sizeOf, write }: Level<T>,
+  ): Steps<Child[]> {
+    const children: Child[] = []
+    let [first, bytes] = [0, PAGE_HEAD_BYTES]
+    let key: Uint8Array = new Uint8Array(0)
+    const endPage = (end: number): void => {
+      const [number, start, size] = [this.next, first, bytes]
+      children.push({ key, page: number })
+      this.pages.push(() => {
+        const page = pageOf(number, type, end - start, size)
+        for (let i = 0, place = PAGE_HEAD_BYTES + (end - start) * ELEMENT_BYTES; start + i < end; i++) {
+          const element = elements.at(start + i)!
+          write(page, element, PAGE_HEAD_BYTES + i * ELEMENT_BYTES, place)
+          place += sizeOf(element)
+        }
+        return page
+      })
+      this.next += Math.ceil(size / PAGE_BYTES)
+      ;[first, bytes] = [end, PAGE_HEAD_BYTES]
+    }
+    // One that is longer than a page has several for itself. A branch has two, or there would be no end of levels.
+    const least = type === BRANCH ? 2 : 1
+    for (let i = 0; i < elements.length; i++) {
+      const element = elements.at(i)!
+      const more = ELEMENT_BYTES + sizeOf(element)
+      if (bytes + more > PAGE_BYTES && i - first >= least) endPage(i)
+      if (i === first) key = element.key
+      bytes += more
+      if (this.budget.spend(more)) yield
+    }
+    endPage(elements.length)
+    return children
   }
 }
 
@@ -138,7 +169,7 @@ function metaPage(number: number, root: number, pageCount: number): Buffer {
   return page
 }
 
-function fnv1a(bytes: Uint8Array): bigint {
+export function fnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf2_9ce4_8422_2325n
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100_0000_01b3n)
   return hash

@@ -29,6 +29,7 @@ const ERRORS = {
   'not-leader': ['FAILED_PRECONDITION', 'not leader'],
   'leader-changed': ['UNAVAILABLE', 'leader changed'],
   'timed-out': ['UNAVAILABLE', 'request timed out'],
+  removed: ['UNAVAILABLE', 'the member has been permanently removed from the cluster'],
   stopped: ['UNAVAILABLE', 'server stopped'],
   'auth-disabled': ['FAILED_PRECONDITION', 'authentication is not enabled'],
   'no-root': ['FAILED_PRECONDITION', 'root user does not exist'],

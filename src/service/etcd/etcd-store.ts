@@ -29,6 +29,11 @@ export interface EtcdMembership {
   lead(member: EtcdMember): Promise<void>
 }
 
+export interface Removal {
+  readonly isRemoved: boolean
+  onRemoved: () => void
+}
+
 /** All may throw `StoreRefusal`. What resolves later is as all members see it; the rest is as this one does. */
 export interface EtcdStore {
   readonly cluster: bigint
@@ -39,11 +44,14 @@ export interface EtcdStore {
   readonly members: readonly EtcdMember[]
   /** Null if one node has the store alone. */
   readonly membership: EtcdMembership | null
+  /** Whether this member was taken out of its store. Null if one node has the store alone. */
+  readonly removal: Removal | null
   readonly revision: bigint
   readonly compactedRevision: bigint
   /** The last command of its log. */
   readonly applied: { readonly index: number; readonly term: number }
-  readonly history: Pick<History, 'revision' | 'compacted' | 'bytes' | 'values' | 'changesAt'>
+  /** Only to be read. */
+  readonly history: History
   txn(txn: Txn): Promise<TxnDone>
   /** Reads what this member has. */
   read(txn: Txn): TxnDone
@@ -68,6 +76,7 @@ const ONLY_MEMBER = 1n
 /** A store of one node as etcd's interface sees it. */
 export class SingleStore implements EtcdStore {
   readonly membership: EtcdMembership | null = null
+  readonly removal: Removal | null = null
   protected readonly current: () => Store
   private readonly name: string
   private readonly clientUrls: () => readonly string[]

@@ -1,16 +1,22 @@
 /** The same calls as JSON over HTTP/1.1: a POST for each method. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
+import type { Pacer, Steps } from '../../base/steps.ts'
+import { AnswerQueue, type AnswerSink } from '../grpc/answer-queue.ts'
 import type { CallContext, Exchange, Served } from '../grpc/exchange.ts'
 import { asGrpcError } from '../grpc/server-call.ts'
 import { GrpcError, type GrpcStatus, statusNumber } from '../grpc/status.ts'
+import { jsonInSteps } from '../protobuf/in-steps.ts'
 import { fromJson, JsonFault, toJson } from '../protobuf/json.ts'
-import { ETCD_VERSION } from './maintenance-service.ts'
+import { jsonPage, type StatusPage, textPage } from './status-pages.ts'
 
 export interface GatewayOptions {
   /** Of a request. */
   readonly maxBytes: number
-  /** Whether the store answers. */
-  readonly isHealthy: () => boolean
+  readonly pacer: Pacer
+  /** Answers requests that are not calls. */
+  readonly statusPage: (target: string) => Promise<StatusPage>
+  /** The error that every request gets; null while the member serves clients. */
+  readonly refusal: () => GrpcError | null
 }
 
 /** In front of the name of a header that is for the call, and not for its way. */
@@ -40,53 +46,125 @@ export function createGateway(served: readonly Served[], options: GatewayOptions
   for (const one of served)
     for (const path of one.method.httpPaths ?? []) if (!calls.has(path)) calls.set(path, one)
   return createServer((request, response) => {
-    const path = (request.url ?? '').split('?', 1)[0]!
+    const target = request.url ?? ''
+    const path = target.split('?', 1)[0]!
     const call = calls.get(path)
-    if (call !== undefined && request.method === 'POST')
-      void answer(call, request, response, options.maxBytes)
+    const refusal = options.refusal()
+    if (refusal !== null) reply(response, errorPage(refusal))
+    else if (call !== undefined && request.method === 'POST')
+      void new JsonCall(call, request, response, options.pacer).run(options.maxBytes)
     else if (path.startsWith('/v3/'))
-      plain(response, call === undefined ? 404 : 405, call === undefined ? 'Not Found' : 'Method Not Allowed')
-    else if (path === '/version') json(response, 200, { etcdserver: ETCD_VERSION, etcdcluster: '3.4.0' })
-    else if (path === '/health') {
-      const isHealthy = options.isHealthy()
-      json(response, isHealthy ? 200 : 503, { health: String(isHealthy) })
-    } else plain(response, 404, '404 page not found')
+      reply(response, call === undefined ? textPage(404, 'Not Found') : textPage(405, 'Method Not Allowed'))
+    else
+      void options
+        .statusPage(target)
+        .catch(error => textPage(503, asGrpcError(error).message))
+        .then(page => reply(response, page))
   })
 }
 
-function plain(response: ServerResponse, status: number, text: string): void {
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`)
+function reply(response: ServerResponse, { status, type, body }: StatusPage): void {
+  response.writeHead(status, { 'content-type': type }).end(body)
 }
 
-function json(response: ServerResponse, status: number, value: unknown): void {
-  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value))
-}
+const errorPage = ({ status, message }: GrpcError): StatusPage =>
+  jsonPage(httpStatus(status), { error: message, message, code: statusNumber(status) })
 
-async function answer(
-  served: Served,
-  request: IncomingMessage,
-  response: ServerResponse,
-  maxBytes: number,
-): Promise<void> {
-  const header = (name: string): string => [request.headers[`${OF_CALL}${name}`] ?? []].flat()[0] ?? ''
-  const context = { onGone: null as (() => void) | null, requestBytes: 0, header }
-  response.on('close', () => {
-    if (!response.writableFinished) context.onGone?.()
-  })
-  try {
-    const body = await bodyOf(request, maxBytes)
-    context.requestBytes = body.length
-    const asked = requestOf(served, body)
-    if (served.kind === 'many') return begin(served, asked, response, context)
-    const value = await served.answer(asked, context)
-    json(
-      response,
-      200,
-      toJson(served.method.response, { ...(served.method.response.none as object), ...(value as object) }),
-    )
-  } catch (error) {
-    const { status, message } = asGrpcError(error)
-    json(response, httpStatus(status), { error: message, message, code: statusNumber(status) })
+const JSON_TYPE = { 'content-type': 'application/json' }
+
+/** Of a call with many answers, each is a line. */
+class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
+  onRequest: (request: unknown) => void = () => {}
+  onRequestsEnd: () => void = () => {}
+  onGone: () => void = () => {}
+  onDrain: () => void = () => {}
+  requestBytes = 0
+  private readonly served: Served
+  private readonly request: IncomingMessage
+  private readonly response: ServerResponse
+  private readonly answers: AnswerQueue
+  private readonly around: readonly [before: string, behind: string]
+  private isEnded = false
+
+  constructor(served: Served, request: IncomingMessage, response: ServerResponse, pacer: Pacer) {
+    this.served = served
+    this.request = request
+    this.response = response
+    this.answers = new AnswerQueue(served.method.response, this, pacer)
+    this.around = served.kind === 'many' ? ['{"result":', '}\n'] : ['', '']
+    response.on('drain', () => this.onDrain())
+    response.on('close', () => {
+      // A handler of a single answer may set it to null.
+      if (!response.writableFinished) this.onGone?.()
+    })
+  }
+
+  async run(maxBytes: number): Promise<void> {
+    const { served } = this
+    try {
+      const body = await bodyOf(this.request, maxBytes)
+      this.requestBytes = body.length
+      const asked = requestOf(served, body)
+      if (served.kind === 'one') {
+        this.send((await served.answer(asked, this)) as object)
+        return this.end(null)
+      }
+      served.begin(this)
+      if (this.isOver) return
+      this.onRequest(asked)
+      this.onRequestsEnd()
+    } catch (error) {
+      if (this.response.headersSent) this.end(asGrpcError(error))
+      else reply(this.response, errorPage(asGrpcError(error)))
+    }
+  }
+
+  header(name: string): string {
+    return [this.request.headers[`${OF_CALL}${name}`] ?? []].flat()[0] ?? ''
+  }
+
+  get isBehind(): boolean {
+    return this.answers.isBusy || this.response.writableNeedDrain
+  }
+
+  get isGone(): boolean {
+    return this.response.destroyed
+  }
+
+  get isOver(): boolean {
+    return this.isEnded || this.isGone
+  }
+
+  send(answer: object): void {
+    if (this.isOver) return
+    if (!this.response.headersSent) this.response.writeHead(200, JSON_TYPE)
+    this.answers.send(answer)
+  }
+
+  write(answer: object): void {
+    const [before, behind] = this.around
+    this.response.write(before + JSON.stringify(toJson(this.served.method.response, answer)) + behind)
+  }
+
+  *writeInSteps(answer: object): Steps<void> {
+    // Text that waits for the socket would be converted later, all in one turn.
+    const write = (text: string): void => void this.response.write(Buffer.from(text))
+    write(this.around[0])
+    yield* jsonInSteps(this.served.method.response, answer, write)
+    write(this.around[1])
+  }
+
+  end(error: GrpcError | null): void {
+    if (this.isOver) return
+    this.isEnded = true
+    this.answers.end(error)
+  }
+
+  finish(error: GrpcError | null): void {
+    const { response } = this
+    if (error === null) return void response.end()
+    if (!response.headersSent) response.writeHead(httpStatus(error.status), JSON_TYPE)
+    response.end(`${JSON.stringify({ error: streamError(error) })}\n`)
   }
 }
 
@@ -111,47 +189,6 @@ function requestOf(served: Served, text: string): unknown {
     const isOurs = error instanceof JsonFault || error instanceof SyntaxError
     throw isOurs ? new GrpcError('INVALID_ARGUMENT', error.message) : error
   }
-}
-
-/** Each answer is a line. */
-function begin(
-  served: Extract<Served, { kind: 'many' }>,
-  asked: unknown,
-  response: ServerResponse,
-  context: CallContext,
-): void {
-  const { response: type } = served.method
-  const exchange: Exchange<unknown, unknown> = {
-    onRequest: () => {},
-    onRequestsEnd: () => {},
-    onGone: () => {},
-    onDrain: () => {},
-    header: context.header,
-    get isBehind() {
-      return response.writableNeedDrain
-    },
-    get isOver() {
-      return response.writableEnded || response.destroyed
-    },
-    send: value => {
-      if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/json' })
-      const result = toJson(type, { ...(type.none as object), ...(value as object) })
-      response.write(`${JSON.stringify({ result })}\n`)
-    },
-    end: error => {
-      if (error !== null) {
-        const type = { 'content-type': 'application/json' }
-        if (!response.headersSent) response.writeHead(httpStatus(error.status), type)
-        response.write(`${JSON.stringify({ error: streamError(error) })}\n`)
-      }
-      response.end()
-    },
-  }
-  context.onGone = () => exchange.onGone()
-  response.on('drain', () => exchange.onDrain())
-  served.begin(exchange)
-  exchange.onRequest(asked)
-  exchange.onRequestsEnd()
 }
 
 function streamError({ status, message }: GrpcError): object {

@@ -13,7 +13,7 @@ const PATIENCE_MS = 4_000
 const LOOK_MS = 20
 
 /** Resolves when this member knows members for which `is` holds, or it takes too long. */
-type Known = (is: (members: readonly EtcdMember[]) => boolean) => Promise<boolean> | true
+type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
 
 export class GroupMembership implements EtcdMembership {
   private readonly time: LeaseTime
@@ -41,7 +41,8 @@ export class GroupMembership implements EtcdMembership {
 
   async remove({ id, name }: EtcdMember): Promise<void> {
     await this.change(group => group.remove(name))
-    await this.known(members => members.every(one => one.id !== id))
+    // The member that is removed is not sent that entry.
+    await this.known((members, self) => id === self || members.every(one => one.id !== id))
   }
 
   lead({ name }: EtcdMember): Promise<void> {

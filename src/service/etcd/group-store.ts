@@ -14,6 +14,7 @@ import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
 import { LeaderWay } from './leader-way.ts'
+import { RemovalCheck } from './removal.ts'
 
 export interface GroupStoreOptions {
   readonly host: SocketHost
@@ -31,6 +32,7 @@ const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 
 export class GroupStore extends SingleStore {
   override readonly membership: EtcdMembership
+  override readonly removal: RemovalCheck
   private readonly options: GroupStoreOptions
   private readonly way: LeaderWay
   private readonly catchingUp: CatchingUp
@@ -50,9 +52,10 @@ export class GroupStore extends SingleStore {
       const { address, port, members } = this.told
       return { address, port, others: members.map(one => one.address).filter(one => one !== address) }
     })
+    this.removal = new RemovalCheck(host, () => this.told)
     this.catchingUp = new CatchingUp(host.runtime)
     this.membership = new GroupMembership(host.runtime, this.way, is =>
-      this.catchingUp.until(() => is(this.members)),
+      this.catchingUp.until(() => is(this.members, this.member)),
     )
   }
 
@@ -205,6 +208,7 @@ export class GroupStore extends SingleStore {
   }
 
   override close(): void {
+    this.removal.close()
     this.way.close()
     this.catchingUp.close()
   }

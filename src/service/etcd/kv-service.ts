@@ -1,30 +1,38 @@
 /** Keys: reads, changes and transactions. */
-import { OperationKind, type OperationResult, type Txn } from '../../dist/store/store-types.ts'
+import type { Pacer } from '../../base/steps.ts'
+import { isReadOnly } from '../../dist/store/execute.ts'
+import { OperationKind, type OperationResult, type Txn, type TxnDone } from '../../dist/store/store-types.ts'
 import { answers, type CallContext, type Served } from '../grpc/exchange.ts'
 import { headerOf, messageOf, rangeResponse, txnResponse } from './answers.ts'
 import { asEtcdError, refuseIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
+import { hasRanges, LargeReads } from './large-reads.ts'
 import { kvMethods, type ResponseHeader } from './messages/kv.ts'
-import { putOperation, rangeOperation, removeOperation, single, txnOf } from './requests.ts'
+import { putOperation, rangeOperation, single, txnOf } from './requests.ts'
 
 export interface KvLimits {
   /** Of each list in a transaction. */
   readonly maxTxnOperations: number
   /** Of a change. */
   readonly maxRequestBytes: number
+  readonly pacer: Pacer
 }
 
-export function kvService(store: EtcdStore, { maxTxnOperations, maxRequestBytes }: KvLimits): Served[] {
+export function kvService(
+  store: EtcdStore,
+  { maxTxnOperations, maxRequestBytes, pacer }: KvLimits,
+): Served[] {
+  const large = new LargeReads(store, pacer)
+  const first = ({ revision, result }: TxnDone): { header: ResponseHeader; result: OperationResult } => ({
+    header: headerOf(store, revision),
+    result: result.results[0]!,
+  })
   /** Does a transaction of one operation. */
-  const one = async (txn: Txn): Promise<{ header: ResponseHeader; result: OperationResult }> => {
-    const { revision, result } = await done(store, txn)
-    return { header: headerOf(store, revision), result: result.results[0]! }
-  }
+  const one = async (txn: Txn): Promise<ReturnType<typeof first>> => first(await done(store, txn))
   /** Reads what this member has, though the others may have more, or nobody leads. */
-  const oneHere = (txn: Txn): { header: ResponseHeader; result: OperationResult } => {
+  const oneHere = (txn: Txn): ReturnType<typeof first> => {
     try {
-      const { revision, result } = store.read(txn)
-      return { header: headerOf(store, revision), result: result.results[0]! }
+      return first(store.read(txn))
     } catch (error) {
       throw asEtcdError(error)
     }
@@ -32,9 +40,14 @@ export function kvService(store: EtcdStore, { maxTxnOperations, maxRequestBytes 
   const checkSize = ({ requestBytes }: CallContext): void =>
     refuseIf(requestBytes > maxRequestBytes, 'too-large')
   return [
-    answers(kvMethods.range, async request => {
+    answers(kvMethods.range, async (request, context) => {
       const txn = single(rangeOperation(request))
-      const { header, result } = request.serializable ? oneHere(txn) : await one(txn)
+      const { header, result } =
+        request.rangeEnd !== ''
+          ? first(await large.read(txn, request.serializable, context).catch(rethrow))
+          : request.serializable
+            ? oneHere(txn)
+            : await one(txn)
       return result.kind === OperationKind.RANGE ? rangeResponse(result.range, header) : {}
     }),
     answers(kvMethods.put, async (request, context) => {
@@ -45,14 +58,17 @@ export function kvService(store: EtcdStore, { maxTxnOperations, maxRequestBytes 
     }),
     answers(kvMethods.deleteRange, async (request, context) => {
       checkSize(context)
-      const { header, result } = await one(single(removeOperation(request)))
+      const { header, result } = first(await large.remove(request, context).catch(rethrow))
       if (result.kind !== OperationKind.REMOVE) return {}
       const { removed: deleted, previous } = result.remove
       return { header, deleted, prevKvs: previous.map(messageOf) }
     }),
     answers(kvMethods.txn, async (request, context) => {
       checkSize(context)
-      const { revision, result } = await done(store, txnOf(request, maxTxnOperations))
+      const txn = txnOf(request, maxTxnOperations)
+      const { revision, result } = await (hasRanges(txn) && isReadOnly(txn)
+        ? large.read(txn, false, context).catch(rethrow)
+        : done(store, txn))
       return txnResponse(result, headerOf(store, revision))
     }),
     answers(kvMethods.compact, async ({ revision }) => {

@@ -1,21 +1,21 @@
 /** What an operator asks of a member. */
 import { createHash } from 'node:crypto'
+import { Budget, type Pacer, type Steps } from '../../base/steps.ts'
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
+import type { BoltFile } from './bolt-file.ts'
 import { membersChanged } from './cluster-service.ts'
 import { asEtcdError, refuseIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { maintenanceMethods, type snapshotResponse } from './messages/cluster.ts'
+import { ETCD_VERSION } from './settings.ts'
 import { snapshotOf } from './snapshot.ts'
 import { hashOf } from './stored-revisions.ts'
 
-/** Whose behaviour clients find here. */
-export const ETCD_VERSION = '3.4.23'
+/** Of a snapshot, in one message, as etcd sends it. */
+const BLOB_BYTES = 32 * 1024
 
-/** Of a snapshot, in one message: 32 KiB, if none is longer. */
-const PAGES_AT_ONCE = 8
-
-export function maintenanceService(store: EtcdStore): Served[] {
+export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
   return [
     answers(maintenanceMethods.status, () => {
       const { leader, applied, history } = store
@@ -40,22 +40,25 @@ export function maintenanceService(store: EtcdStore): Served[] {
       }
       return {}
     }),
-    answers(maintenanceMethods.hash, () => ({
+    answers(maintenanceMethods.hash, async (_, context) => ({
       header: headerOf(store),
-      hash: hashOf(store.history, store.revision),
+      hash: await pacer.run(hashOf(store.history, store.revision), () => context.isGone),
     })),
-    answers(maintenanceMethods.hashKv, ({ revision: asked }) => {
+    answers(maintenanceMethods.hashKv, async ({ revision: asked }, context) => {
       const { revision, compactedRevision, history } = store
       refuseIf(asked > 0n && asked <= compactedRevision, 'compacted')
       refuseIf(asked > revision, 'future')
       return {
         header: headerOf(store),
-        hash: hashOf(history, asked > 0n ? asked : revision),
+        hash: await pacer.run(hashOf(history, asked > 0n ? asked : revision), () => context.isGone),
         compactRevision: compactedRevision === 0n ? -1n : compactedRevision,
       }
     }),
     exchanges(maintenanceMethods.snapshot, exchange => {
-      exchange.onRequest = () => sendSnapshot(store, exchange)
+      exchange.onRequest = () => {
+        exchange.onRequest = () => {}
+        sendSnapshot(store, exchange, pacer).catch(error => exchange.end(asEtcdError(error)))
+      }
     }),
     answers(maintenanceMethods.moveLeader, async ({ targetId }) => {
       refuseIf(store.leader !== store.member, 'not-leader')
@@ -67,29 +70,42 @@ export function maintenanceService(store: EtcdStore): Served[] {
   ]
 }
 
-/** Sends a file, and what its bytes hash to behind it, as fast as the client takes it. */
-function sendSnapshot(store: EtcdStore, exchange: Exchange<object, typeof snapshotResponse.none>): void {
-  let pages: Buffer[]
-  try {
-    pages = snapshotOf(store)
-  } catch (error) {
-    return exchange.end(asEtcdError(error))
-  }
-  const hash = createHash('sha256')
-  let left = pages.reduce((sum, { length }) => sum + length, 0)
-  let next = 0
-  const send = (): void => {
-    while (next < pages.length && !exchange.isBehind) {
-      const blob = Buffer.concat(pages.slice(next, next + PAGES_AT_ONCE))
-      next += PAGES_AT_ONCE
-      left -= blob.length
-      hash.update(blob)
-      exchange.send({ remainingBytes: BigInt(left), blob })
-      if (next < pages.length) continue
-      exchange.send({ blob: hash.digest() })
-      exchange.end(null)
+type SnapshotCall = Exchange<object, typeof snapshotResponse.none>
+
+/** Makes the pages of the file as fast as the client reads them. */
+async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pacer): Promise<void> {
+  const isOver = (): boolean => exchange.isOver
+  const messages = messagesOf(await pacer.run(snapshotOf(store), isOver))
+  const budget = new Budget()
+  function* sendSome(): Steps<void> {
+    while (!exchange.isBehind) {
+      const { done, value } = messages.next()
+      if (done === true) return exchange.end(null)
+      exchange.send(value)
+      if (budget.spend(value.blob.length)) yield
     }
   }
-  exchange.onDrain = send
-  send()
+  while (!exchange.isOver) {
+    await pacer.runLater(sendSome(), isOver)
+    if (exchange.isBehind && !exchange.isOver)
+      await new Promise<void>(resolve => {
+        exchange.onDrain = exchange.onGone = resolve
+      })
+  }
+}
+
+/** The file, and behind it the hash of its bytes. */
+function* messagesOf({ size, pages }: BoltFile): Generator<typeof snapshotResponse.none> {
+  const hash = createHash('sha256')
+  let left = size
+  for (let next = 0; next < pages.length; ) {
+    const some: Buffer[] = []
+    for (let bytes = 0; bytes < BLOB_BYTES && next < pages.length; bytes += some.at(-1)!.length)
+      some.push(pages[next++]!())
+    const blob = some.length === 1 ? some[0]! : Buffer.concat(some)
+    left -= blob.length
+    hash.update(blob)
+    yield { header: null, remainingBytes: BigInt(left), blob }
+  }
+  yield { header: null, remainingBytes: 0n, blob: hash.digest() }
 }

@@ -1,6 +1,7 @@
 /** etcd's interface of a store: gRPC, and JSON over HTTP/1.1, on one port. */
 import type { Server } from 'node:http'
 import type { StackError } from '../../base/errors.ts'
+import { Pacer } from '../../base/steps.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { ELECTION_MS } from '../../dist/store/replica.ts'
@@ -13,15 +14,17 @@ import { ServiceLimit, type TellLimit } from '../service-limit.ts'
 import { authService } from './auth-service.ts'
 import { clusterService } from './cluster-service.ts'
 import { electionService } from './election-service.ts'
+import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { hearFirstWords } from './first-words.ts'
 import { createGateway } from './gateway.ts'
 import { kvService } from './kv-service.ts'
-import { hasLeader, LeaderWanted } from './leader-wanted.ts'
+import { LeaderWanted } from './leader-wanted.ts'
 import { leaseService } from './lease-service.ts'
 import { lockService } from './lock-service.ts'
 import { maintenanceService } from './maintenance-service.ts'
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './settings.ts'
+import { statusPage } from './status-pages.ts'
 import { watchService } from './watch-service.ts'
 
 export interface EtcdServerOptions {
@@ -59,11 +62,17 @@ export class EtcdServer {
     this.store = store
     const every = repeating(host)
     this.leaderWanted = new LeaderWanted(store, act => every(options.electionMs ?? ELECTION_MS, act))
-    const served = servicesOf(store, options, every).map(one => this.leaderWanted.guard(one))
+    const pacer = Pacer.of(host.runtime)
+    const served = servicesOf(store, options, every, pacer).map(one => this.leaderWanted.guard(one))
     const maxBytes = maxRequestBytes + OVERHEAD_BYTES
     this.host = host
     this.grpc = new GrpcServer(served, { maxBytes })
-    this.gateway = createGateway(served, { maxBytes, isHealthy: () => hasLeader(store) })
+    this.gateway = createGateway(served, {
+      ...{ maxBytes, pacer },
+      statusPage: target => statusPage(store, target),
+      refusal: () => (this.isRemoved ? etcdError('removed') : null),
+    })
+    if (store.removal !== null) store.removal.onRemoved = () => this.removed()
     const text = `${CONNECTIONS_MAX} connections to port ${port} are open, which is the most; others are refused`
     this.limit = new ServiceLimit(tellLimit, 'etcd.full', text)
     this.listener = TcpListener.open(host.runtime, { port, ...(address === undefined ? {} : { address }) })
@@ -89,6 +98,23 @@ export class EtcdServer {
     return this.listener.local.port
   }
 
+  private get isRemoved(): boolean {
+    return this.store.removal?.isRemoved === true
+  }
+
+  /** Clients of gRPC turn to another member only when the connection ends: an error would make them fail each call that comes here. */
+  private removed(): void {
+    const text =
+      'this member was removed from its store, and refuses clients of etcd. To add it again, start it with a new directory'
+    this.host.runtime.event('warn', 'etcd.removed', text)
+    this.endConnections()
+  }
+
+  private endConnections(): void {
+    this.grpc.close()
+    for (const socket of [...this.sockets]) socket.destroy()
+  }
+
   private take(tcp: TcpConnection): void {
     if (this.silent.size + this.sockets.size + this.grpc.connectionCount >= CONNECTIONS_MAX) {
       this.limit.refuse()
@@ -97,7 +123,8 @@ export class EtcdServer {
     tcp.set({ noDelay: true, keepAlive: true })
     const giveUp = hearFirstWords(tcp, speech => {
       this.silent.delete(giveUp)
-      if (speech === 'http2') this.grpc.serve(tcp)
+      if (speech === 'http2' && this.isRemoved) tcp.abort()
+      else if (speech === 'http2') this.grpc.serve(tcp)
       else if (speech === 'http1') this.serveHttp1(tcp)
     })
     this.silent.add(giveUp)
@@ -117,9 +144,8 @@ export class EtcdServer {
   close(): void {
     this.listener.close()
     for (const giveUp of [...this.silent]) giveUp()
-    this.grpc.close()
     this.gateway.close()
-    for (const socket of [...this.sockets]) socket.destroy()
+    this.endConnections()
     this.leaderWanted.close()
     this.store.close()
   }
@@ -141,16 +167,16 @@ function repeating({ runtime }: SocketHost): Every {
   }
 }
 
-function servicesOf(store: EtcdStore, options: EtcdServerOptions, every: Every): Served[] {
+function servicesOf(store: EtcdStore, options: EtcdServerOptions, every: Every, pacer: Pacer): Served[] {
   const { maxRequestBytes = REQUEST_BYTES_MAX, maxTxnOps: maxTxnOperations = TXN_OPERATIONS_MAX } = options
   return [
-    ...kvService(store, { maxTxnOperations, maxRequestBytes }),
-    ...watchService(store, { fragmentBytes: maxRequestBytes, every }),
+    ...kvService(store, { maxTxnOperations, maxRequestBytes, pacer }),
+    ...watchService(store, { fragmentBytes: maxRequestBytes, every, pacer }),
     ...leaseService(store),
     ...lockService(store),
     ...electionService(store),
     ...clusterService(store),
-    ...maintenanceService(store),
+    ...maintenanceService(store, pacer),
     ...authService(store),
   ]
 }

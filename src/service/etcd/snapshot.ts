@@ -1,8 +1,9 @@
 /** A snapshot that etcd's own tools read, and restore a cluster from. */
 
+import type { Steps } from '../../base/steps.ts'
 import { Encoder } from '../protobuf/encode.ts'
 import { int64, messageType } from '../protobuf/fields.ts'
-import { type BoltEntry, boltFile } from './bolt-file.ts'
+import { type BoltBucket, type BoltFile, boltFile } from './bolt-file.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { revisionKey, storedRevisions } from './stored-revisions.ts'
 
@@ -12,28 +13,30 @@ const encoder = new Encoder()
 /** What etcd looks for, though there is nothing in it. */
 const EMPTY = ['alarm', 'auth', 'authRoles', 'authUsers', 'cluster', 'members', 'members_removed']
 
-export function snapshotOf(store: EtcdStore): Buffer[] {
+/** As of the first step. */
+export function* snapshotOf(store: EtcdStore): Steps<BoltFile> {
   const { history, compactedRevision, applied } = store
-  const buckets = new Map<string, readonly BoltEntry[]>(EMPTY.map(name => [name, []]))
-  buckets.set('key', storedRevisions(history, store.revision))
+  const buckets = new Map<string, BoltBucket>(EMPTY.map(name => [name, []]))
   buckets.set('lease', leasesOf(store))
+  buckets.set('key', yield* storedRevisions(history, store.revision))
   const meta = [{ key: Buffer.from('consistent_index'), value: uint64(BigInt(applied.index)) }]
   if (compactedRevision > 0n)
     for (const name of ['finishedCompactRev', 'scheduledCompactRev'])
       meta.push({ key: Buffer.from(name), value: revisionKey(compactedRevision, 0) })
   buckets.set('meta', meta)
-  return boltFile(buckets)
+  return yield* boltFile(buckets)
 }
 
-function leasesOf(store: EtcdStore): BoltEntry[] {
-  return [...store.leases]
-    .sort((a, b) => (a < b ? -1 : 1))
-    .flatMap(id => {
-      const logged = store.logged(id)
-      if (logged === null) return []
-      const ttl = BigInt(Math.ceil(logged.ttlMs / 1_000))
-      return [{ key: uint64(id), value: encoder.encode(storedLease, { id, ttl }) }]
-    })
+function leasesOf(store: EtcdStore): BoltBucket {
+  const ids = BigUint64Array.from(store.leases).sort()
+  const ttlsMs = Array.from(ids, id => store.logged(BigInt.asIntN(64, id))!.ttlMs)
+  return {
+    length: ids.length,
+    at: i => {
+      const lease = { id: ids[i]!, ttl: BigInt(Math.ceil(ttlsMs[i]! / 1_000)) }
+      return { key: uint64(lease.id), value: encoder.encode(storedLease, lease) }
+    },
+  }
 }
 
 function uint64(value: bigint): Buffer {

@@ -1,20 +1,23 @@
 /**
- * One watch: a place in the history that moves on. While its client takes what it is told, changes are told as they happen; else they wait in the history
- * and not here.
+ * One watch: a position in the history. While its client keeps up, changes are sent as they happen. Otherwise they wait in the history, not here.
+ * The changes of one revision are never split over answers, except into fragments: a client that reconnects goes on with the next revision.
  */
+import type { Budget, Steps } from '../../base/steps.ts'
 import type { Change } from '../../dist/store/history.ts'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { refuseCompacted, StoreRefusal } from '../../dist/store/refusal.ts'
+import { rangeTest } from '../../dist/store/watches.ts'
 import { weightOf } from '../../dist/store/weight.ts'
 import { eventOf, headerOf } from './answers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
+import type { EventMessage } from './messages/kv.ts'
 import { FILTER_DELETE, FILTER_PUT, type WatchCreateRequest, type WatchResponse } from './messages/watch.ts'
 
 export interface WatchListener {
   readonly send: (answer: Partial<WatchResponse>) => void
-  /** The client does not take what was sent before. */
+  /** The client has not read what was sent before. */
   readonly isBehind: () => boolean
-  /** So this watch waits: it is to catch up when the client has taken that. */
+  /** This watch needs a call of `catchUp`. */
   readonly onLate: () => void
   readonly fragmentBytes: number
   /** It asks for what is forgotten; it has ended. */
@@ -23,38 +26,66 @@ export interface WatchListener {
   readonly onEnd: (error: unknown) => void
 }
 
-/** Of an event, beside its keys and values. */
-const EVENT_BYTES = 64
+/** An answer from the history ends with the revision that takes it beyond this size. */
+const ANSWER_BYTES = 256 * 1024
+
+/** The events of one answer, in fragments if the watch allows them. */
+class Events {
+  readonly fragments: EventMessage[][] = []
+  bytes = 0
+  private readonly request: WatchCreateRequest
+  private readonly fragmentBytes: number
+  private room = 0
+
+  constructor(request: WatchCreateRequest, fragmentBytes: number) {
+    this.request = request
+    this.fragmentBytes = request.fragment ? fragmentBytes : Number.POSITIVE_INFINITY
+  }
+
+  add(change: Change): void {
+    const { filters, prevKv } = this.request
+    const { now, before } = change
+    if (filters.includes(now.changes > 0n ? FILTER_PUT : FILTER_DELETE)) return
+    const bytes = weightOf(now) + (prevKv && before !== null ? weightOf(before) : 0)
+    if (bytes > this.room) {
+      this.fragments.push([])
+      this.room = this.fragmentBytes
+    }
+    this.fragments.at(-1)!.push(eventOf(change, prevKv))
+    this.room -= bytes
+    this.bytes += bytes
+  }
+}
 
 export class WatchCursor {
   private readonly store: EtcdStore
   private readonly request: WatchCreateRequest
   private readonly listener: WatchListener
-  private readonly range: { readonly key: string; readonly end: string }
-  /** The first revision to tell, and how many of its changes were told. */
+  /** The first revision that may have changes that were not sent. */
   private next: bigint
-  private skip = 0
-  /** All up to now is told, so what happens is told at once. */
+  /** All changes so far are sent, so new ones are sent at once. */
   private isLive = false
   private stop: (() => void) | null = null
-  private hasTold = false
+  private hasSent = false
 
   constructor(store: EtcdStore, request: WatchCreateRequest, listener: WatchListener) {
     this.store = store
     this.request = request
     this.listener = listener
-    this.range = { key: request.key, end: request.rangeEnd }
     this.next = request.startRevision > 0n ? request.startRevision : store.revision + 1n
   }
 
   begin(): void {
+    const { key, rangeEnd: end } = this.request
     this.stop = this.store.watch({
-      ...this.range,
+      ...{ key, end },
       onChanges: (revision, changes) => this.changed(revision, changes),
+      onBehind: revision => this.fallBehind(revision),
       // Its client asks again, from where it is.
       onEnd: () => this.listener.onEnd(etcdError('leader-changed')),
     })
-    this.catchUp()
+    this.isLive = this.next > this.store.revision
+    if (!this.isLive) this.listener.onLate()
   }
 
   end(): void {
@@ -62,70 +93,80 @@ export class WatchCursor {
     this.stop = null
   }
 
-  /** Whether nothing was told since the last time that somebody asked, though all is told. */
-  isQuiet(): boolean {
-    const isQuiet = this.isLive && !this.hasTold
-    this.hasTold = false
-    return isQuiet
+  /**
+   * Whether its client may hear that it has all changes up to the store's revision. Not if the watch begins further in the future: a client that
+   * reconnects goes on behind the revision that it heard.
+   */
+  get isCurrent(): boolean {
+    return this.isLive && this.next <= this.store.revision + 1n
+  }
+
+  /** Whether it asked for regular progress notifications, and was sent nothing since the last call. */
+  isProgressDue(): boolean {
+    const isDue = this.request.progressNotify && !this.hasSent && this.isCurrent
+    this.hasSent = false
+    return isDue
   }
 
   private changed(revision: bigint, changes: readonly Change[]): void {
     if (!this.isLive || revision < this.next) return
-    this.next = revision
-    this.isLive = !this.listener.isBehind()
-    if (!this.isLive) return this.listener.onLate()
-    this.next++
-    this.tell(changes, revision)
+    if (this.listener.isBehind()) return this.fallBehind(revision)
+    this.next = revision + 1n
+    const events = new Events(this.request, this.listener.fragmentBytes)
+    for (const change of changes) events.add(change)
+    this.send(events, revision)
   }
 
-  /** Tells what is in the history, as far as the client takes it. */
-  catchUp(): void {
-    if (this.isLive) return
+  private fallBehind(revision: bigint): void {
+    if (!this.isLive) return
+    if (revision > this.next) this.next = revision
+    this.isLive = false
+    this.listener.onLate()
+  }
+
+  /** Sends one answer from the history. */
+  *catchUp(budget: Budget): Steps<void> {
     try {
-      while (this.stop !== null && !this.listener.isBehind()) {
-        this.isLive = this.next > this.store.revision
-        if (this.isLive) return
-        const told = this.store.changesFrom({ ...this.range, since: this.next, skip: this.skip })
-        this.next = told.next
-        this.skip = told.skip
-        const changes = told.revisions.flatMap(one => one.changes)
-        if (changes.length > 0) this.tell(changes, this.store.revision)
-      }
-      if (this.stop !== null) this.listener.onLate()
+      const events = yield* this.read(budget)
+      if (this.stop === null) return
+      const { revision } = this.store
+      this.send(events, revision)
+      this.isLive = this.next > revision
+      if (!this.isLive) this.listener.onLate()
+      if (budget.spend(events.bytes)) yield
     } catch (error) {
+      if (this.stop === null) return
       this.end()
       if (error instanceof StoreRefusal && error.revision !== null) this.listener.onCompacted(error.revision)
       else this.listener.onEnd(error)
     }
   }
 
-  private tell(changes: readonly Change[], revision: bigint): void {
-    const { filters, prevKv, fragment } = this.request
-    const told = changes.filter(({ now }) => !filters.includes(now.changes > 0n ? FILTER_PUT : FILTER_DELETE))
-    if (told.length === 0) return
-    this.hasTold = true
-    const header = headerOf(this.store, revision)
-    const parts = fragment ? this.partsOf(told) : [told]
-    for (const [i, part] of parts.entries())
-      this.listener.send({
-        header,
-        events: part.map(change => eventOf(change, prevKv)),
-        fragment: i < parts.length - 1,
-      })
+  private *read(budget: Budget): Steps<Events> {
+    const { history } = this.store
+    refuseCompacted(this.next < history.compacted, history.compacted)
+    const isInRange = rangeTest({ key: this.request.key, end: this.request.rangeEnd })
+    const events = new Events(this.request, this.listener.fragmentBytes)
+    const last = history.revision
+    const release = history.hold()
+    try {
+      for (; this.next <= last && events.bytes < ANSWER_BYTES && this.stop !== null; this.next++) {
+        for (const place of history.placesAt(this.next)) {
+          if (isInRange(history.keyOf(place))) events.add(history.changeOf(place))
+          if (budget.spend()) yield
+        }
+      }
+      return events
+    } finally {
+      release()
+    }
   }
 
-  private partsOf(changes: readonly Change[]): Change[][] {
-    const parts: Change[][] = [[]]
-    let bytes = 0
-    for (const change of changes) {
-      const more = EVENT_BYTES + weightOf(change.now) + (change.before === null ? 0 : weightOf(change.before))
-      if (bytes > 0 && bytes + more > this.listener.fragmentBytes) {
-        parts.push([])
-        bytes = 0
-      }
-      parts.at(-1)!.push(change)
-      bytes += more
-    }
-    return parts
+  private send({ fragments }: Events, revision: bigint): void {
+    if (fragments.length === 0) return
+    this.hasSent = true
+    const header = headerOf(this.store, revision)
+    for (const [i, events] of fragments.entries())
+      this.listener.send({ header, events, fragment: i < fragments.length - 1 })
   }
 }

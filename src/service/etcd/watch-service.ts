@@ -1,4 +1,5 @@
 /** Watches: a call has many, each with a range, filters and a place in the history. */
+import { Budget, type Pacer, type Steps } from '../../base/steps.ts'
 import { type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
 import { asEtcdError } from './errors.ts'
@@ -14,6 +15,7 @@ import { WatchCursor } from './watch-cursor.ts'
 export interface WatchLimits {
   /** Of an answer, where a client takes them in pieces. */
   readonly fragmentBytes: number
+  readonly pacer: Pacer
   /** Calls a function every so often, until what it returns is called. */
   readonly every: (ms: number, act: () => void) => () => void
 }
@@ -22,6 +24,8 @@ export interface WatchLimits {
 const WATCHES_MAX = 100_000
 /** How often a quiet watch that wants to know hears how far it is. */
 const PROGRESS_MS = 10 * 60 * 1_000
+/** That wait in one call; more share their answers. */
+const PROGRESS_REQUESTS_MAX = 100
 /** Of an answer that is for no watch in particular. */
 const NO_WATCH = -1n
 
@@ -38,6 +42,10 @@ class WatchCall {
   private readonly watches = new Map<bigint, WatchCursor>()
   /** Those that wait for the client to take what it was sent, in this order. */
   private readonly late = new Set<WatchCursor>()
+  private readonly budget = new Budget()
+  private isCatchingUp = false
+  /** Progress requests that wait until all watches have caught up. */
+  private progressRequests = 0
   private nextId = 0n
   private stopTelling: (() => void) | null = null
 
@@ -49,13 +57,27 @@ class WatchCall {
     // As in etcd, a client that asks for nothing more still hears what it asked for.
     exchange.onRequestsEnd = () => {}
     exchange.onGone = () => this.stop()
-    exchange.onDrain = () => this.catchUp()
+    exchange.onDrain = () => this.catchUpLater()
   }
 
   private request({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
     if (createRequest !== null) this.create(createRequest)
     else if (cancelRequest !== null) this.cancel(cancelRequest.watchId)
-    else if (progressRequest !== null) this.send({ watchId: NO_WATCH })
+    else if (progressRequest !== null)
+      this.progressRequests = Math.min(this.progressRequests + 1, PROGRESS_REQUESTS_MAX)
+    this.answerProgress()
+    this.catchUpLater()
+  }
+
+  /** The answer says that every watch of the call has been sent all changes up to its revision. */
+  private answerProgress(): void {
+    if (this.progressRequests === 0 || this.late.size > 0 || this.exchange.isBehind) return
+    try {
+      for (const watch of this.watches.values()) if (!watch.isCurrent) return
+    } catch (error) {
+      return this.end(error)
+    }
+    for (; this.progressRequests > 0; this.progressRequests--) this.send({ watchId: NO_WATCH })
   }
 
   private create(request: WatchCreateRequest): void {
@@ -66,7 +88,10 @@ class WatchCall {
     const watch = new WatchCursor(this.store, request, {
       send: answer => this.exchange.send({ ...answer, watchId }),
       isBehind: () => this.exchange.isBehind,
-      onLate: () => this.late.add(watch),
+      onLate: () => {
+        this.late.add(watch)
+        this.catchUpLater()
+      },
       fragmentBytes: this.limits.fragmentBytes,
       onCompacted: compactRevision => {
         this.watches.delete(watchId)
@@ -109,7 +134,7 @@ class WatchCall {
 
   private tellProgress(): void {
     this.stopTelling ??= this.limits.every(PROGRESS_MS, () => {
-      for (const [watchId, watch] of this.watches) if (watch.isQuiet()) this.send({ watchId })
+      for (const [watchId, watch] of this.watches) if (watch.isProgressDue()) this.send({ watchId })
     })
   }
 
@@ -121,13 +146,22 @@ class WatchCall {
     }
   }
 
-  private catchUp(): void {
+  /** Never at once: the store may be in the middle of reporting a revision, which some watches have not been sent yet. */
+  private catchUpLater(): void {
+    if (this.isCatchingUp || this.exchange.isBehind || this.late.size + this.progressRequests === 0) return
+    this.isCatchingUp = true
+    this.limits.pacer.runLater(this.catchUp()).catch(error => this.end(error))
+  }
+
+  private *catchUp(): Steps<void> {
     for (const watch of this.late) {
-      if (this.exchange.isBehind) return
+      if (this.exchange.isBehind) break
       // It may be late again, behind all others.
       this.late.delete(watch)
-      watch.catchUp()
+      yield* watch.catchUp(this.budget)
     }
+    this.isCatchingUp = false
+    this.answerProgress()
   }
 
   private end(error: unknown): void {
@@ -140,5 +174,6 @@ class WatchCall {
     for (const watch of this.watches.values()) watch.end()
     this.watches.clear()
     this.late.clear()
+    this.progressRequests = 0
   }
 }

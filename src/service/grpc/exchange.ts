@@ -31,6 +31,8 @@ export interface Exchange<Q, A> extends CallHeaders {
 export interface CallContext extends CallHeaders {
   /** Of the request, as it came. */
   readonly requestBytes: number
+  /** Its client is gone. */
+  readonly isGone: boolean
   /** Called once if the client is gone before it has its answer. */
   onGone: (() => void) | null
 }

@@ -14,6 +14,13 @@ export function framed<T>(type: MessageType<T>, message: Partial<T>): Buffer {
   return bytes
 }
 
+/** What stands in front of a message that is sent in pieces. */
+export function frameHead(size: number): Buffer {
+  const head = Buffer.alloc(MESSAGE_HEAD_BYTES)
+  head.writeUInt32BE(size, 1)
+  return head
+}
+
 export class MessageReader {
   private readonly maxBytes: number
   private readonly head = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES)

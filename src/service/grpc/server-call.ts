@@ -1,11 +1,14 @@
 /** Answers one call over a stream of HTTP/2. */
+import type { Pacer, Steps } from '../../base/steps.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
 import { fieldOf } from '../http2/malformed.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import { decode } from '../protobuf/decode.ts'
+import { encodeInSteps } from '../protobuf/in-steps.ts'
+import { AnswerQueue, type AnswerSink } from './answer-queue.ts'
 import type { CallContext, Exchange, Served } from './exchange.ts'
-import { framed, MessageReader } from './message-reader.ts'
+import { framed, frameHead, MessageReader } from './message-reader.ts'
 import { encodeMessage, GrpcError, statusNumber } from './status.ts'
 
 const ANSWER: readonly HeaderField[] = [
@@ -17,7 +20,7 @@ const DONE = encodeHeaders([['grpc-status', '0']])
 /** More wait: a call that sends many answers is told to pause. */
 const BEHIND_BYTES = 64 * 1024
 
-export class ServerCall implements Exchange<unknown, unknown>, CallContext {
+export class ServerCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
   onGone: () => void = () => {}
@@ -26,12 +29,20 @@ export class ServerCall implements Exchange<unknown, unknown>, CallContext {
   private readonly stream: Http2Stream
   private readonly served: Served
   private readonly reader: MessageReader
+  private readonly answers: AnswerQueue
   private hasRequest = false
   private hasHeaders = false
   private readonly headers: readonly HeaderField[]
   isOver = false
 
-  constructor(stream: Http2Stream, served: Served, headers: readonly HeaderField[], maxBytes: number) {
+  constructor(
+    stream: Http2Stream,
+    served: Served,
+    headers: readonly HeaderField[],
+    maxBytes: number,
+    pacer: Pacer,
+  ) {
+    this.answers = new AnswerQueue(served.method.response, this, pacer)
     this.stream = stream
     this.served = served
     this.headers = headers
@@ -51,7 +62,11 @@ export class ServerCall implements Exchange<unknown, unknown>, CallContext {
   }
 
   get isBehind(): boolean {
-    return this.stream.waitingBytes > BEHIND_BYTES
+    return this.answers.isBusy || this.stream.waitingBytes > BEHIND_BYTES
+  }
+
+  get isGone(): boolean {
+    return this.stream.isOver
   }
 
   private data(bytes: Buffer, isEnd: boolean): void {
@@ -99,13 +114,27 @@ export class ServerCall implements Exchange<unknown, unknown>, CallContext {
     if (this.isOver) return
     if (!this.hasHeaders) this.stream.sendHeaders(ANSWER_HEADERS, false)
     this.hasHeaders = true
+    this.answers.send(answer)
+  }
+
+  write(answer: object): void {
     this.stream.sendData(framed(this.served.method.response, answer), false)
+  }
+
+  *writeInSteps(answer: object): Steps<void> {
+    const { pieces, size } = yield* encodeInSteps(this.served.method.response, answer)
+    this.stream.sendData(frameHead(size), false)
+    for (const piece of pieces) this.stream.sendData(piece, false)
+  }
+
+  finish(error: GrpcError | null): void {
+    endCall(this.stream, error, this.hasHeaders)
   }
 
   end(error: GrpcError | null): void {
     if (this.isOver) return
     this.isOver = true
-    endCall(this.stream, error, this.hasHeaders)
+    this.answers.end(error)
   }
 }
 

@@ -1,4 +1,5 @@
 /** A server of gRPC over connections of HTTP/2. */
+import { Pacer } from '../../base/steps.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
@@ -36,8 +37,9 @@ export class GrpcServer {
 
   /** Serves a connection whose client speaks HTTP/2. @param tcp - is the server's from now on */
   serve(tcp: TcpConnection): void {
+    const pacer = Pacer.of(tcp.stream.runtime)
     const connection = new Http2OverTcp(tcp, 'server', {
-      onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd),
+      onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd, pacer),
       onEnd: () => this.connections.delete(connection),
     })
     this.connections.add(connection)
@@ -47,7 +49,7 @@ export class GrpcServer {
     return this.connections.size
   }
 
-  private begin(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean): void {
+  private begin(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean, pacer: Pacer): void {
     const path = fieldOf(fields, ':path')
     const isGrpc = /^application\/grpc($|[+;])/.test(fieldOf(fields, 'content-type'))
     if (!isGrpc || fieldOf(fields, ':method') !== 'POST') {
@@ -62,7 +64,7 @@ export class GrpcServer {
         stream,
         new GrpcError('UNIMPLEMENTED', `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`),
       )
-    const call = new ServerCall(stream, served, fields, this.options.maxBytes)
+    const call = new ServerCall(stream, served, fields, this.options.maxBytes, pacer)
     if (isEnd) call.requestsEnd()
   }
 

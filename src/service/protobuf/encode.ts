@@ -25,6 +25,14 @@ export class Encoder {
     return done
   }
 
+  /** The tag and length in front of a field whose content has `size` bytes. */
+  head(field: NamedField, size: number): Buffer {
+    this.at = this.buffer.length
+    this.number(size)
+    this.number((field.number << 3) | DELIMITED)
+    return Buffer.from(this.buffer.subarray(this.at))
+  }
+
   /** Bytes that are written. */
   private get size(): number {
     return this.buffer.length - this.at

@@ -145,6 +145,24 @@ describe.skipIf(reason !== '')(titled('interop/etcd/clients', reason), () => {
     expect(await ask(ours)).toEqual(await ask(theirs))
   })
 
+  it('version, health checks and metrics, as etcd 3.5 has them', async () => {
+    const get = async (path: string): Promise<string> => {
+      const response = await fetch(`http://${ours}${path}`)
+      return `${response.status} ${await response.text()}`
+    }
+    expect(await get('/version')).toBe('200 {"etcdserver":"3.5.24","etcdcluster":"3.5.0"}')
+    expect(await get('/health')).toBe('200 {"health":"true","reason":""}')
+    for (const path of ['/livez', '/readyz', '/readyz/linearizable_read'])
+      expect(await get(path)).toBe('200 ok\n')
+    expect(await get('/readyz?verbose&exclude=data_corruption')).toBe(
+      '200 [+]serializable_read ok\n[+]linearizable_read ok\nok\n',
+    )
+    expect(await get('/livez/linearizable_read')).toMatch(/^404/)
+    expect(await get('/metrics')).toContain(
+      `\netcd_debugging_mvcc_current_revision ${loopback.store.revision}\n`,
+    )
+  })
+
   it('etcd goes on with a snapshot: the same keys, with the same history', async () => {
     const etcdctl = (...args: string[]): Promise<string> =>
       new Promise((resolve, reject) =>

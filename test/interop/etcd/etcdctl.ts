@@ -28,7 +28,9 @@ export class Etcdctl {
   async end(program: Program): Promise<string> {
     program.kill('SIGINT')
     const { code, stdout, stderr } = await program.ended
-    return this.neutral(`${stdout}${stderr}exit ${code}`)
+    // The signal may meet a call that is under way.
+    const complaints = stderr.replace(/^\{.*desc = context canceled"\}\n/gm, '')
+    return this.neutral(`${stdout}${complaints}exit ${code}`)
   }
 
   /** @returns its output, what it complains about, and its exit code, as text */
@@ -73,6 +75,8 @@ export class Etcdctl {
         // In etcd they have no order.
         .replace(/keys\(\[(.*)\]\)/, (_, keys: string) => `keys ${keys.split(' ').sort().join(' ')}`)
         .replace(/"keys":\[(.*?)\]/, (_, keys: string) => `"keys":[${keys.split(',').sort().join()}]`)
+        // Debian's etcd is older than the one whose interface we have.
+        .replace(/\b3\.[45]\.\d+\b/g, 'VERSION')
         .replace(/took = [\d.]+\w+/g, 'took')
         .replace(/([ /])[\da-f]{12,16}\b/g, '$1ID')
         .replace(/\d+(\.\d+)? [kM]?B, true/g, 'SIZE, true')

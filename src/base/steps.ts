@@ -1,0 +1,123 @@
+/** Long computations that must not stop a node: they run in steps, and the event loop has a turn between two steps. */
+import { after, type Clock, milliseconds } from './time.ts'
+import { Timer, type Timers } from './timers.ts'
+
+/** A computation that yields wherever it may be interrupted. */
+export type Steps<T> = Generator<void, T, void>
+
+/** Work of one step, in bytes that are read or written: a few milliseconds. */
+const STEP_BYTES = 1024 * 1024
+/** Cost of handling one item beside its bytes, in the same unit. */
+export const ITEM_BYTES = 256
+/** A timer that is due at once could run before any packet is read. */
+const PAUSE = milliseconds(1)
+/** No further step begins in a turn after this time. */
+const TURN = milliseconds(2)
+
+/** Counts the work of a step. */
+export class Budget {
+  private bytes = 0
+
+  /** Counts one item. @returns whether it is time to yield */
+  spend(bytes = 0): boolean {
+    this.bytes += ITEM_BYTES + bytes
+    if (this.bytes < STEP_BYTES) return false
+    this.bytes = 0
+    return true
+  }
+}
+
+interface Time {
+  readonly clock: Clock
+  readonly timers: Timers
+}
+
+/** Runs the computations of one node in turn, so that many together delay it no longer than one does. */
+export class Pacer {
+  private static readonly ofNodes = new WeakMap<Timers, Pacer>()
+  private readonly time: Time
+  /** Each does one step, and returns whether more follow. */
+  private readonly tasks = new Set<() => boolean>()
+  private readonly timer = new Timer(() => this.turn())
+
+  private constructor(time: Time) {
+    this.time = time
+  }
+
+  static of(time: Time): Pacer {
+    const pacer = Pacer.ofNodes.get(time.timers) ?? new Pacer(time)
+    Pacer.ofNodes.set(time.timers, pacer)
+    return pacer
+  }
+
+  /**
+   * Does the first step at once: most computations have no other.
+   * @param isCancelled - checked before each later step; if true, `finally` blocks run and the promise is rejected
+   */
+  run<T>(steps: Steps<T>, isCancelled?: () => boolean): T | Promise<T> {
+    const first = steps.next()
+    return first.done === true ? first.value : this.runLater(steps, isCancelled)
+  }
+
+  /** As {@link run}, but the first step waits for its turn, too. */
+  runLater<T>(steps: Steps<T>, isCancelled?: () => boolean): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.tasks.add(() => {
+        try {
+          const step = isCancelled?.() === true ? steps.throw(new Error('context canceled')) : steps.next()
+          if (step.done !== true) return true
+          resolve(step.value)
+        } catch (error) {
+          reject(error)
+        }
+        return false
+      })
+      this.arm()
+    })
+  }
+
+  private arm(): void {
+    const { clock, timers } = this.time
+    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), PAUSE))
+  }
+
+  private turn(): void {
+    const { clock, timers } = this.time
+    const end = after(clock.now(), TURN)
+    for (const task of [...this.tasks]) {
+      this.tasks.delete(task)
+      if (task()) this.tasks.add(task)
+      if (clock.now() >= end) break
+    }
+    timers.cancel(this.timer)
+    if (this.tasks.size > 0) this.arm()
+  }
+}
+
+/** Runs all steps now. */
+export function atOnce<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
+
+/** Items that are sorted in one step. */
+const RUN_ITEMS = 4_096
+/** Items that are merged in one step. */
+const MERGED_ITEMS = 16_384
+
+/** A stable merge sort. @returns a new list */
+export function* sortInSteps<T>(items: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
+  if (items.length <= RUN_ITEMS) return [...items].sort(compare)
+  const middle = items.length >>> 1
+  const left = yield* sortInSteps(items.slice(0, middle), compare)
+  yield
+  const right = yield* sortInSteps(items.slice(middle), compare)
+  const merged: T[] = []
+  for (let l = 0, r = 0; merged.length < items.length; ) {
+    const isLeft = r === right.length || (l < left.length && compare(left[l]!, right[r]!) <= 0)
+    if (merged.push(isLeft ? left[l++]! : right[r++]!) % MERGED_ITEMS === 0) yield
+  }
+  return merged
+}

@@ -1,0 +1,73 @@
+/** Requests whose answers can have any size. They are read from this member's history in steps, all as of one revision. */
+import type { Pacer } from '../../base/steps.ts'
+import { readInSteps } from '../../dist/store/execute.ts'
+import { rangeInSteps } from '../../dist/store/range.ts'
+import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { EVERYTHING } from '../../dist/store/requests.ts'
+import { type Operation, OperationKind, type Txn, type TxnDone } from '../../dist/store/store-types.ts'
+import type { CallContext } from '../grpc/exchange.ts'
+import { refuseIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import type { DeleteRangeRequest } from './messages/kv.ts'
+import { removeOperation, single } from './requests.ts'
+
+/** With more operations, even single keys can make a large answer. */
+const SMALL_OPERATIONS = 8
+
+const isLarge = (operation: Operation): boolean =>
+  operation.kind === OperationKind.TXN
+    ? hasRanges(operation.txn)
+    : operation.kind === OperationKind.RANGE && operation.range.end !== ''
+
+/** Whether a transaction may read more than a few keys. */
+export const hasRanges = ({ success, failure }: Txn): boolean =>
+  success.length + failure.length > SMALL_OPERATIONS || success.some(isLarge) || failure.some(isLarge)
+
+export class LargeReads {
+  private readonly store: EtcdStore
+  private readonly pacer: Pacer
+
+  constructor(store: EtcdStore, pacer: Pacer) {
+    this.store = store
+    this.pacer = pacer
+  }
+
+  /** @param txn - changes nothing @throws StoreRefusal */
+  async read(txn: Txn, isSerializable: boolean, context: CallContext): Promise<TxnDone> {
+    // This branch is never taken. So the store reads nothing, but waits as for the read: for the leader's revision, and for locked keys.
+    const barrier = { compares: [], success: [], failure: [{ kind: OperationKind.TXN, txn } as const] }
+    if (isSerializable) this.store.read(barrier)
+    else await this.store.txn(barrier)
+    return this.pacer.run(readInSteps(this.store.history, txn), () => context.isGone)
+  }
+
+  /** If the store cannot answer with all previous values, they are read afterwards from the revision before. @throws StoreRefusal */
+  async remove(request: DeleteRangeRequest, context: CallContext): Promise<TxnDone> {
+    const { store } = this
+    try {
+      return await store.txn(single(removeOperation(request)))
+    } catch (error) {
+      if (!(error instanceof StoreRefusal && error.reason === 'answer-too-long')) throw error
+    }
+    const { history } = store
+    const release = history.hold()
+    try {
+      const done = await store.txn(single(removeOperation({ ...request, prevKv: false })))
+      const { revision, result } = done
+      const [removal] = result.results
+      if (removal?.kind !== OperationKind.REMOVE || removal.remove.removed === 0n) return done
+      refuseIf(history.revision < revision, 'timed-out')
+      const range = { ...EVERYTHING, key: request.key, end: request.rangeEnd }
+      const { values } = await this.pacer.run(
+        rangeInSteps(history, range, revision - 1n),
+        () => context.isGone,
+      )
+      return {
+        revision,
+        result: { ...result, results: [{ ...removal, remove: { ...removal.remove, previous: values } }] },
+      }
+    } finally {
+      release()
+    }
+  }
+}

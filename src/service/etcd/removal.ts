@@ -1,0 +1,91 @@
+/** Finds out that this member was removed from its store. No leader sends it anything then, so it has to ask. */
+import { after, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import { StoreV1Client } from '../../dist/store/store-client.ts'
+import { MemberStage, type MembersTold, type MemberTold } from '../../dist/store/store-types.ts'
+import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+
+/** Between two checks whether this member has a leader. */
+const CHECK_MS = 200
+/** Longest wait for another member. */
+const ASK_MS = 1_000
+
+export class RemovalCheck {
+  /** False again once the member hears of a leader: the entry that removed it may never have been committed. */
+  isRemoved = false
+  onRemoved: () => void = () => {}
+  private readonly host: SocketHost
+  private readonly members: () => MembersTold
+  private readonly timer = new Timer(() => this.check())
+  private readonly asked = new Set<bigint>()
+  private wasLeaderless = false
+
+  /** @param members - as this member knows them; throws while its store is opened anew */
+  constructor(host: SocketHost, members: () => MembersTold) {
+    this.host = host
+    this.members = members
+    this.arm()
+  }
+
+  private arm(): void {
+    const { clock, timers } = this.host.runtime
+    timers.arm(this.timer, after(clock.now(), milliseconds(CHECK_MS)))
+  }
+
+  /** @returns null unless this member is known to have no leader */
+  private withoutLeader(): MembersTold | null {
+    try {
+      const own = this.members()
+      if (!own.members.some(({ leads }) => leads)) return own
+      this.isRemoved = false
+    } catch {
+      // Its store is opened anew.
+    }
+    return null
+  }
+
+  private check(): void {
+    this.arm()
+    const own = this.withoutLeader()
+    // Not at the first check: most elections are over by the next, and a leader that removed itself has answered.
+    if (own !== null && this.wasLeaderless && !this.isRemoved)
+      for (const other of own.members)
+        if (other.id !== own.self && !this.asked.has(other.id)) void this.ask(other)
+    this.wasLeaderless = own !== null
+  }
+
+  private async ask({ id, address, port }: MemberTold): Promise<void> {
+    this.asked.add(id)
+    let client: RpcClient | null = null
+    try {
+      const place = { address, port, timeoutMs: ASK_MS }
+      client = await RpcClient.connect(this.host, {
+        ...place,
+        transport: 'tcp',
+        lazy: true,
+        persistent: false,
+      })
+      this.judge(await new StoreV1Client(client).members())
+    } catch {
+      // Asked again at the next check.
+    } finally {
+      client?.close()
+      this.asked.delete(id)
+    }
+  }
+
+  /** A follower, or the leader of an earlier term, may not know yet that this member was added. */
+  private judge({ stage, cluster, term, members }: MembersTold): void {
+    const own = this.withoutLeader()
+    if (own === null || this.isRemoved || !this.timer.armed) return
+    // After a restart without a leader, it may not know its cluster.
+    const isSameStore = own.cluster === 0n || own.cluster === cluster
+    if (stage !== MemberStage.LEADING || !isSameStore || term < own.term) return
+    this.isRemoved = members.every(({ id }) => id !== own.self)
+    if (this.isRemoved) this.onRemoved()
+  }
+
+  close(): void {
+    this.host.runtime.timers.cancel(this.timer)
+  }
+}
