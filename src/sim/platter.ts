@@ -10,7 +10,8 @@ const ROOTS: readonly string[] = ['/', '.']
 /** What a sync has been asked to keep. */
 export interface Asked {
   readonly size: number
-  readonly sectors: ReadonlyMap<number, Uint8Array>
+  /** Runs of adjacent sectors, by position. A new segment of a journal is one run of 32,768. */
+  readonly runs: ReadonlyMap<number, Uint8Array>
 }
 
 export class Inode {
@@ -49,19 +50,34 @@ export class Inode {
 
   /** What a sync that begins now has to keep, of a range or of all. */
   begin(start = 0, end = Number.POSITIVE_INFINITY): Asked {
-    const sectors = new Map<number, Uint8Array>()
-    for (const at of this.dirty)
-      if (at + SECTOR_BYTES > start && at < end) sectors.set(at, this.bytes.slice(at, at + SECTOR_BYTES))
-    return { size: this.size, sectors }
+    const bounds: { from: number; to: number }[] = []
+    for (const at of this.dirty) {
+      if (at + SECTOR_BYTES <= start || at >= end) continue
+      const last = bounds.at(-1)
+      if (last?.to === at) last.to += SECTOR_BYTES
+      else bounds.push({ from: at, to: at + SECTOR_BYTES })
+    }
+    return {
+      size: this.size,
+      runs: new Map(bounds.map(({ from, to }) => [from, this.bytes.slice(from, to)])),
+    }
   }
 
-  keep({ size, sectors }: Asked): void {
+  keep({ size, runs }: Asked): void {
     this.stable = withRoom(this.stable, size)
-    for (const [at, data] of sectors) {
-      this.stable.set(data.subarray(0, Math.max(0, this.stable.length - at)), at)
-      if (Buffer.compare(data, this.bytes.subarray(at, at + data.length)) === 0) this.dirty.delete(at)
+    for (const [from, run] of runs) {
+      this.stable.set(run.subarray(0, Math.max(0, this.stable.length - from)), from)
+      // A sector that was written again during the sync stays dirty.
+      const isUnchanged = this.shows(run, from)
+      for (let at = 0; at < run.length; at += SECTOR_BYTES)
+        if (isUnchanged || this.shows(run.subarray(at, at + SECTOR_BYTES), from + at))
+          this.dirty.delete(from + at)
     }
     this.stableSize = size
+  }
+
+  private shows(data: Uint8Array, position: number): boolean {
+    return Buffer.compare(data, this.bytes.subarray(position, position + data.length)) === 0
   }
 
   /** The sync failed: the host takes its pages for clean, and shows what the disk does not have. */
