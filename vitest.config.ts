@@ -1,5 +1,4 @@
 import { defineConfig } from 'vitest/config'
-import { bundledTests } from './scripts/project/bundled-tests.mjs'
 
 /** Long campaigns: a process that has seen nothing else optimizes best for them, and some measure its heap. */
 const CAMPAIGNS = [
@@ -37,6 +36,14 @@ export default defineConfig({
     pool: 'forks',
     // CI and every developer's machine have two cores.
     maxWorkers: 2,
+    setupFiles: ['scripts/project/native-imports.mjs'],
+    server: {
+      deps: {
+        external: [/native-imports\.mjs$/, /(?<!\.test)\.ts$/],
+        // Their tests load them again, or replace what they import. Only vitest can do that.
+        inline: [/\/(net-memory|host-port)\.ts$/],
+      },
+    },
     projects: [
       {
         extends: true,
@@ -51,12 +58,10 @@ export default defineConfig({
       },
       {
         extends: true,
-        plugins: [bundledTests()],
         test: { name: 'unit-campaigns', include: CAMPAIGNS, exclude: MISTAKES, ...LIMITS },
       },
       {
         extends: true,
-        plugins: [bundledTests()],
         test: { name: 'mistakes', include: MISTAKES, ...LIMITS },
       },
       {
