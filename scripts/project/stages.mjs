@@ -8,7 +8,7 @@
  * @property {readonly string[]} command
  * @property {readonly string[]} [after] stages that must have ended, beside setup
  * @property {boolean} [slow] left out by --quick
- * @property {boolean} [byName] runs only when it is named
+ * @property {boolean} [nightly] runs only with --nightly, or when it is named
  * @property {boolean} [counts] a vitest run, whose tests are counted
  */
 
@@ -104,9 +104,9 @@ export const STAGES = [
   { name: 'shim', title: 'native shim under the sanitizers', command: ['scripts/build-shim', '--sanitize'] },
   {
     name: 'mistakes',
-    title: 'campaigns find the mistakes that are put into the code; only when it is named',
+    title: 'campaigns find the mistakes that are put into the code; with --nightly',
     command: vitest('mistakes'),
-    byName: true,
+    nightly: true,
     counts: true,
     slow: true,
   },

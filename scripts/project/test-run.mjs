@@ -5,6 +5,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { STAGES } from './stages.mjs'
+import { findDoubled, keepTimes, keptTimes, TIMES } from './test-times.mjs'
 
 const FOLDER = 'build/test'
 
@@ -26,17 +27,19 @@ const REPEATED_MAX = 5
  * @typedef {{ stage: Stage, ok: boolean, seconds: number, counts: Counts, disturbed?: readonly string[] }} Outcome
  */
 
-const HELP = `usage: scripts/test [--quick] [STAGE...]
+const HELP = `usage: scripts/test [--quick | --nightly] [--keep-times] [STAGE...]
 
 Runs everything that CI runs, or only the stages named. Installs and builds what is missing; asks nothing.
 Stages run beside each other. The output of each comes in one piece when it ends, and of those that fail behind all others.
 Tests that failed beside other stages run once more, alone. Those that pass then are listed as disturbed.
 Ends with the commands that repeat what failed, what was skipped and why, and a line "N passed, N failed, N skipped".
 
-  --quick   leave out the slow stages: ${STAGES.filter(stage => stage.slow)
+  --quick        leave out the slow stages: ${STAGES.filter(stage => stage.slow)
     .map(stage => stage.name)
     .join(', ')}
-  --help    this text
+  --nightly      all seeds of the campaigns, not a quarter of them, and the planted mistakes
+  --keep-times   write the time of each file to ${TIMES}; later runs name a file whose time has doubled
+  --help         this text
 
 Stages:
 ${STAGES.map(stage => `  ${stage.name.padEnd(9)} ${stage.title}`).join('\n')}
@@ -45,11 +48,11 @@ ${STAGES.map(stage => `  ${stage.name.padEnd(9)} ${stage.title}`).join('\n')}
 /** @param {string[]} args @returns {readonly Stage[] | string} the stages to run, or what is wrong */
 function choose(args) {
   const quick = args.includes('--quick')
-  const names = args.filter(arg => arg !== '--quick')
+  const names = args.filter(arg => !['--quick', '--nightly', '--keep-times'].includes(arg))
   const unknown = names.find(name => !STAGES.some(stage => stage.name === name))
   if (unknown !== undefined) return `no stage or option is called ${unknown}`
   if (names.length > 0) return STAGES.filter(stage => stage.name === 'setup' || names.includes(stage.name))
-  return STAGES.filter(stage => !stage.byName && !(quick && stage.slow))
+  return STAGES.filter(stage => (!stage.nightly || args.includes('--nightly')) && !(quick && stage.slow))
 }
 
 /** @type {Set<import('node:child_process').ChildProcess>} */
@@ -180,6 +183,8 @@ function sumUp(outcomes, seconds) {
   const files = outcomes.flatMap(({ counts }) => counts.files ?? []).sort((a, b) => b.seconds - a.seconds)
   for (const { name, seconds } of files.slice(0, SLOWEST))
     console.log(`slow: ${seconds.toFixed(1)} s ${name}`)
+  for (const { name, seconds, before } of findDoubled(files, keptTimes()))
+    console.log(`doubled: ${name} took ${seconds.toFixed(0)} s, and ${before} s before`)
   const skipped = outcomes.flatMap(({ counts }) => counts.skipped)
   const failures = outcomes.flatMap(({ counts }) => counts.failures)
   for (const { name, reason } of skipped) console.log(`skipped: ${name} (${reason})`)
@@ -201,6 +206,7 @@ async function main() {
     process.exitCode = 2
     return
   }
+  if (args.includes('--nightly')) process.env['PUTNEXT_NIGHTLY'] = '1'
   mkdirSync(FOLDER, { recursive: true })
   const [setup, ...others] = stages
   const outcomes = [await runStage(/** @type {Stage} */ (setup), true)]
@@ -213,6 +219,7 @@ async function main() {
       outcomes[at] = await repeatAlone(outcome)
     }
   sumUp(outcomes, performance.now() / 1_000)
+  if (args.includes('--keep-times')) keepTimes(outcomes.flatMap(({ counts }) => counts.files ?? []))
   if (outcomes.some(outcome => !outcome.ok)) process.exitCode = 1
 }
 

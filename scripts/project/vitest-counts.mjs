@@ -45,11 +45,11 @@ export default class CountsReporter {
       if (module.state() === 'failed' && counts.failures.length === before)
         counts.failures.push({ name: file, again: `${VITEST} ${file}` })
     }
-    for (const error of errors)
-      counts.failures.push({
-        name: `outside of any test: ${/** @type {Error} */ (error).message}`,
-        again: VITEST,
-      })
+    for (const error of errors) {
+      const { message, VITEST_TEST_PATH: file } = /** @type {Error & { VITEST_TEST_PATH?: string }} */ (error)
+      const again = file === undefined ? VITEST : `${VITEST} ${relative('', file)}`
+      counts.failures.push({ name: `outside of any test: ${message}`, again })
+    }
     const path = process.env['PUTNEXT_TEST_COUNTS']
     if (path !== undefined) writeFileSync(path, JSON.stringify(counts, null, 2))
   }

@@ -11,12 +11,8 @@ export const LAB = labOf('stores')
 /** Virtual time with faults. */
 const SECONDS = 2
 
-/** Expects that all is well with the seeds from one to another. */
-export async function expectWell(from: number, to: number, lab = 'stores', seconds = SECONDS): Promise<void> {
-  const topology = labOf(lab)
-  for (let seed = from; seed <= to; seed++) {
-    const { problems } = await runCampaign(topology, seed, { seconds })
-    const again = `again: putnext sim replay ${fileOf(lab)} ${seed} --seconds ${seconds}`
-    expect(problems.length === 0 ? [] : [`seed ${seed}`, ...problems, again]).toEqual([])
-  }
+/** Expects that the run of a seed finds no problem. */
+export async function expectWell(seed: number, lab = 'stores', seconds = SECONDS): Promise<void> {
+  const { problems } = await runCampaign(labOf(lab), seed, { seconds })
+  expect(problems, `again: putnext sim replay ${fileOf(lab)} ${seed} --seconds ${seconds}`).toEqual([])
 }

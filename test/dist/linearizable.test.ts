@@ -6,11 +6,12 @@ import { formatHistory, operationsOf } from '../../src/sim/checkers/history.ts'
 import { findNoOrder, REGISTER } from '../../src/sim/checkers/linearizable.ts'
 import { Recorder } from '../../src/sim/checkers/recorder.ts'
 import { World } from '../../src/sim/world.ts'
+import { seedsOf } from '../support/nightly.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 const CLIENTS = 4
 
-it.each([1, 2, 3, 4])('seed %i: linearizable', async seed => {
+it.each(seedsOf(4))('seed %i: linearizable', async seed => {
   const world = new World({ seed })
   const random = new Prng(seed)
   await world.start(storeConfig(1))

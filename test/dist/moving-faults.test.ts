@@ -13,6 +13,7 @@ import { HostedService } from '../../src/service/moving/hosted-service.ts'
 import { listServices, moveService } from '../../src/service/moving/move.ts'
 import type { ServiceModule } from '../../src/service/moving/service.ts'
 import { Simulation } from '../../src/sim/lab.ts'
+import { seedsOf } from '../support/nightly.ts'
 
 const NODES = ['a', 'b', 'c'] as const
 type Name = (typeof NODES)[number]
@@ -220,7 +221,7 @@ describe('services that move, and faults', () => {
     expect((await until(listServices(store)))[0]).toMatchObject({ node: 'a', candidates: ['a', 'b'] })
   })
 
-  it.each([1, 2, 3, 4, 5, 6])(
+  it.each(seedsOf(6))(
     'whatever happens, calls run once, and by one instance after the other (seed %i)',
     async seed => {
       const random = new Prng(seed)

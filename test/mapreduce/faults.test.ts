@@ -20,6 +20,7 @@ import { splitsOf } from '../../src/service/mapreduce/splits.ts'
 import { removeJob, submitJob, watchJob } from '../../src/service/mapreduce/submit.ts'
 import { runMap, runReduce, type Steps, stepsOf } from '../../src/service/mapreduce/task.ts'
 import { Simulation } from '../../src/sim/lab.ts'
+import { seedsOf } from '../support/nightly.ts'
 import { MemoryPlace, MemorySink, SharedFolder } from './memory-place.ts'
 
 const NODES = ['n1', 'n2', 'n3', 'n4']
@@ -294,7 +295,7 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
     await check(world, state)
   })
 
-  it.each(Array.from({ length: 12 }, (_, at) => at + 1))('anything, again and again: seed %i', async seed => {
+  it.each(seedsOf(12))('anything, again and again: seed %i', async seed => {
     const world = await JobWorld.open(seed, words, 2_000)
     load(world)
     const { random, simulation } = world

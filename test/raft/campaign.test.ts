@@ -1,8 +1,9 @@
 /** Groups of one to seven members under drawn faults: elections, logs, reads and changes of members keep what Raft promises, and recover. */
 import { describe, expect, it } from 'vitest'
+import { repeats } from '../support/nightly.ts'
 import { runCampaign } from './campaign.ts'
 
-const SEEDS = 2_400
+const SEEDS = repeats(2_400)
 /** So that one that fails says at once which part it is. */
 const PARTS = 6
 

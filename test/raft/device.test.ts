@@ -1,12 +1,13 @@
 /** Groups of two and four voters with a quorum device. */
 import { describe, expect, it } from 'vitest'
 import { NOTHING } from '../../src/dist/device/rule.ts'
+import { repeats } from '../support/nightly.ts'
 import { withMistake } from '../support/sim/mistaken.ts'
 import { runCampaign } from './campaign.ts'
 import { DEVICE } from './device.ts'
 import { DeviceGroup } from './device-group.ts'
 
-const SEEDS = 1_200
+const SEEDS = repeats(1_200)
 
 describe('raft with a quorum device', () => {
   it(`keeps its promises in ${SEEDS} campaigns`, { timeout: 120_000 }, () => {

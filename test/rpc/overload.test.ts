@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seedsOf } from '../support/nightly.ts'
 import { MIB } from './heap.ts'
 import { type OverloadOptions, type OverloadResult, overload, type PhaseResult } from './overload.ts'
 
@@ -66,7 +67,7 @@ function run(options: Pick<OverloadOptions, 'seed' | 'transport' | 'session'> & 
   return overload({ ...CAPACITY, timeoutMs: TIMEOUT_MS, phases: PHASES, ...options })
 }
 
-const SEEDS = [1, 2]
+const SEEDS = seedsOf(2)
 
 describe('ten times capacity: bounded memory, SYSTEM_ERR for what is too much, the rest in its time', () => {
   it.each(SEEDS)('TCP with sessions: the server knows each deadline (seed %i)', async seed => {

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { repeats, seedsOf } from '../../../test/support/nightly.ts'
 import { replayHint, type SoakResult, soak } from './run.ts'
 import { drawScenario } from './scenario.ts'
 
-const SEEDS = 100
+const SEEDS = repeats(100)
 const PART = 25
 
 /** What is wrong with a run, with the command that shows it again. */
@@ -21,7 +22,7 @@ describe('sim/soak: two stacks over a bad link, in virtual time', () => {
     expect(told(soak(Date.now() % 1_000_000_000))).toEqual([])
   })
 
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])('the same seed gives the same packets at the same times: %i', seed => {
+  it.each(seedsOf(8))('the same seed gives the same packets at the same times: %i', seed => {
     const [one, two] = [soak(seed), soak(seed)]
     expect(two).toEqual(one)
     expect(one.packets).toBeGreaterThan(0)
