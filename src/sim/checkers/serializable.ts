@@ -31,6 +31,10 @@ interface List {
 /** @param operations - their arguments and results are lists of {@link Step} @returns null if there is an order */
 export function findDisorder(operations: readonly Operation[]): Disorder | null {
   const txns = operations.map(operation => ({ operation, after: new Map<Txn, string>() }))
+  for (const txn of txns) {
+    const disorder = disorderWithin(txn)
+    if (disorder !== null) return disorder
+  }
   const lists = new Map<string, List>()
   for (const key of new Set(txns.flatMap(txn => stepsOf(txn).map(([, name]) => name)))) {
     const list = listOf(key, txns)
@@ -50,6 +54,29 @@ export function findDisorder(operations: readonly Operation[]): Disorder | null 
 /** What it did; if nobody knows that, what it was to do. */
 const stepsOf = ({ operation: { argument, result } }: Txn): readonly Step[] =>
   (result?.value ?? argument) as readonly Step[]
+
+/** The elements that these steps append to a list, in order. */
+const appendsTo = (key: string, steps: readonly Step[]): unknown[] =>
+  steps.flatMap(([f, name, value]) => (f === 'append' && name === key ? [value] : []))
+
+/** A read must end with exactly the appends that its transaction has made so far, and contain none of its later ones. */
+function disorderWithin(txn: Txn): Disorder | null {
+  if (txn.operation.result === undefined) return null
+  const steps = stepsOf(txn)
+  for (const [at, [f, key, value]] of steps.entries()) {
+    if (f !== 'r') continue
+    const read = (value ?? []) as readonly unknown[]
+    const earlier = appendsTo(key, steps.slice(0, at))
+    const early = appendsTo(key, steps.slice(at)).filter(element => read.includes(element))
+    const endsWithOwn = earlier.every((element, i) => element === read[read.length - earlier.length + i])
+    if (endsWithOwn && early.length === 0) continue
+    const what = endsWithOwn
+      ? `reads ${early[0]} before it appends it`
+      : `reads [${read}], which does not end with its own appends [${earlier}]`
+    return { text: `${key}: ${JSON.stringify(steps)} ${what}`, transactions: [txn.operation] }
+  }
+  return null
+}
 
 /** What a transaction read, without what it had appended itself. */
 function readsOf(txn: Txn): { key: string; elements: readonly unknown[] }[] {
@@ -87,6 +114,13 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
   if (twice !== undefined) return problem(`${twice} was appended once, and is there twice`, longest!)
   const unknown = elements.find(element => !writers.has(element))
   if (unknown !== undefined) return problem(`nobody has appended ${unknown}`, longest!)
+  for (const [at, element] of elements.entries()) {
+    const writer = writers.get(element)!
+    const own = appendsTo(key, stepsOf(writer))
+    const nth = own.indexOf(element)
+    if (nth > 0 && elements.lastIndexOf(own[nth - 1], at) < 0)
+      return problem(`one transaction appended [${own}] in this order, but the list is [${elements}]`, writer)
+  }
   return { key, elements, writers }
 }
 
