@@ -26,12 +26,17 @@ describe('the fallacies of distributed computing', () => {
     expect(labs).toEqual(Object.keys(FALLACIES))
   })
 
-  it('shows teachers the naive programs as they are', () => {
+  it('shows teachers both programs as they are', () => {
     expect(PAGES.size).toBe(8)
+    const unindented = (code: string): string => code.replace(/^ +/gm, '').trim()
     for (const [name, page] of PAGES) {
-      const shown = /src\/sim\/fallacies\/(\w+\.ts)\), with ours[^`]*```ts\n([^`]*)```/.exec(page)
-      expect(shown?.[1]).toBe(name.replace(/^\d-(.*)$/, '$1.ts'))
-      expect(readFileSync(new URL(shown![1]!, import.meta.url), 'utf8')).toContain(shown![2])
+      const file = name.replace(/^\d-(.*)$/, '$1.ts')
+      expect(page).toContain(`src/sim/fallacies/${file})`)
+      const source = unindented(readFileSync(new URL(file, import.meta.url), 'utf8'))
+      const programs = [...page.matchAll(/```ts\n([^`]*)```/g)].map(([, code]) => code!)
+      expect(programs).toHaveLength(2)
+      for (const part of programs.flatMap(code => code.split('\n\n')))
+        expect(source).toContain(unindented(part))
     }
   })
 

@@ -17,7 +17,9 @@ async function addNaively(counter: RpcClient): Promise<void> {
 }
 
 /** One call, which its client repeats under the same number until the answer is there. */
-const addOnce = (counter: RpcClient): Promise<void> => counter.call(ADD, 1, { timeoutMs: 60_000 })
+function addOnce(counter: RpcClient): Promise<void> {
+  return counter.call(ADD, 1, { timeoutMs: 60_000 })
+}
 
 const AT_MOST_ONCE = { atMostOnce: true, retransmitMs: 300, retransmitMaxMs: 1_000 }
 
