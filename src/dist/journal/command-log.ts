@@ -11,6 +11,11 @@ export interface CommandLog {
   append(data: Uint8Array): number
   /** Asks for what was appended to be decided soon. Whoever made the log hears when {@link committedIndex} has grown. */
   decide(): void
+  /**
+   * Sends the commit index to the followers now. Otherwise it waits some milliseconds for a message that is sent anyway.
+   * @param caller - an address: nothing is sent unless a member has it
+   */
+  announceCommit(caller?: string): void
   /** A committed command that came from another member; null if the entry is none. */
   commandAt(index: number): Uint8Array | null
   /** Whether nobody else can lead now, as long as no two clocks drift apart by more than 1 %. Look at it after what depends on it. */
@@ -73,6 +78,8 @@ export class OwnLog implements CommandLog {
     this.flush = flush
     flush.then(this.events.onCommitted, this.events.onEnded)
   }
+
+  announceCommit(): void {}
 
   commandAt(): null {
     return null

@@ -369,6 +369,10 @@ export class Raft {
     return this.part.role === 'leader' ? this.part.confirm(now) : null
   }
 
+  announceCommit(): void {
+    if (this.part.role === 'leader') this.part.announceCommit()
+  }
+
   /** @returns `void` if this member does not lead any more: the read has to be asked for again. Reads are confirmed in order. */
   stateOf(read: ReadPoint): 'waiting' | 'confirmed' | 'void' {
     if (this.part.role !== 'leader' || read.term !== this.term) return 'void'

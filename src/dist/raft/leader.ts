@@ -20,7 +20,7 @@ const QUIET_TIMEOUTS = 2
 const ANSWER_TIMEOUTS = 0.5
 /** Who has not answered for so long is shown as silent: a busy machine is late at times. */
 const SILENT_TIMEOUTS = 1
-/** If there is nothing else to say, the others hear so much later what is committed. */
+/** Longest wait for a message that takes the commit index along to the followers. */
 const COMMIT_NEWS: Duration = milliseconds(10)
 /** Entries that a member may lack when it gets a vote: it would hold up the others. */
 const PROMOTE_LAG = 10_000
@@ -111,6 +111,11 @@ export class Leader {
     this.countRounds()
     this.commit(now)
     this.witness.ask(now)
+  }
+
+  /** The next {@link act} sends the commit index to the followers that lack it. */
+  announceCommit(): void {
+    this.isCommitNewsDue = true
   }
 
   /** Sends what there is to say. */

@@ -162,6 +162,12 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
+  announceCommit(caller?: string): void {
+    if (caller !== undefined && !this.core.members.all.some(({ address }) => address === caller)) return
+    this.core.announceCommit()
+    this.soon()
+  }
+
   /** Resolves when all that was appended is committed. @throws LeaderLost it may be all the same */
   private flushed(): Promise<void> {
     if (this.isClosed || !this.leads) return Promise.reject(new LeaderLost())

@@ -1,6 +1,7 @@
 /** A store's service for other nodes: as for programs of its own, within what one client may ask. */
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import type { ClientLimits, ClientQuotas } from './client-limits.ts'
+import { StoreRefusal } from './refusal.ts'
 import { StoreService } from './service.ts'
 import {
   type Change,
@@ -56,7 +57,9 @@ export class ServedStore extends StoreService {
     }
     const end = (): void => {
       this.quotas.giveRequest(client, bytes)
-      if (request !== null) this.answered(request)
+      if (request === null) return
+      this.answered(request)
+      this.announceTo(client)
     }
     reply.then(end, end)
     return reply
@@ -89,6 +92,7 @@ export class ServedStore extends StoreService {
     } finally {
       this.groups.delete(group)
       for (const bytes of taken) this.quotas.giveRequest(client, bytes)
+      this.announceTo(client)
     }
   }
 
@@ -165,6 +169,27 @@ export class ServedStore extends StoreService {
       if (reply?.isGranted === true && !this.quotas.isHeld(reply.grant.lease))
         this.quotas.holds(client, reply.grant.lease)
       else this.quotas.give(client, { leases: 1 })
+      this.announceTo(client)
+    }
+  }
+
+  override revoke(lease: bigint, context?: RpcContext): Promise<string> {
+    const client = this.clientOf(context)
+    return super.revoke(lease).finally(() => this.announceTo(client))
+  }
+
+  override compact(revision: bigint, context?: RpcContext): Promise<string> {
+    const client = this.clientOf(context)
+    return super.compact(revision).finally(() => this.announceTo(client))
+  }
+
+  /** A follower that passes a change on answers its own client only after it has applied the change itself. */
+  private announceTo(client: string): void {
+    try {
+      this.current().announceCommit(client.startsWith('[') ? client.slice(1, -1) : client)
+    } catch (error) {
+      // This member no longer leads.
+      if (!(error instanceof StoreRefusal)) throw error
     }
   }
 

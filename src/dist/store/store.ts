@@ -96,6 +96,8 @@ export class Store {
   /** How often this member has begun to lead. */
   leadership = 0
   private readonly locked: LockWaits
+  /** Called after each batch of commands was applied. */
+  onApplied: (() => void) | null = null
 
   private constructor(options: StoreOptions, log: CommandLog, { state, applied }: Restored) {
     const { journal } = log
@@ -110,6 +112,7 @@ export class Store {
       onLook: bytes => {
         this.upkeep.logged(bytes)
         if (!this.isEnded) this.upkeep.look()
+        this.onApplied?.()
       },
       onRefused: (command, refusal) =>
         command.kind === CommandKind.CHANGE && isLocked(refusal)
@@ -347,6 +350,11 @@ export class Store {
   confirm(): Promise<void> | null {
     const confirmed = this.log.confirm()
     return confirmed?.catch(refuseToAnswer) ?? null
+  }
+
+  /** See {@link CommandLog.announceCommit}. */
+  announceCommit(caller?: string): void {
+    this.log.announceCommit(caller)
   }
 
   /** Forgets what keys were before `revision`. */

@@ -1,8 +1,9 @@
-/** Waits until this member has what the leader has answered: it hears of it about a millisecond later. */
+/** Waits until this member has applied what the leader has answered. */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { LeaseTime } from '../../dist/lease/lease.ts'
 
+/** Between checks for what no applied command announces: new members, or a store that was opened anew. */
 const LOOK_MS = 1
 /** A member that needs longer is cut off, or gets the whole store. */
 const PATIENCE_MS = 1_000
@@ -16,15 +17,20 @@ interface Waiting {
 export class CatchingUp {
   private readonly time: LeaseTime
   private waiting: Waiting[] = []
-  private readonly timer = new Timer(() => this.look())
+  private readonly check = (): void => this.look()
+  private readonly timer = new Timer(this.check)
+  private readonly onApplied: (check: () => void) => void
 
-  constructor(time: LeaseTime) {
+  /** @param onApplied - makes the store call `check` whenever it has applied commands */
+  constructor(time: LeaseTime, onApplied: (check: () => void) => void) {
+    this.onApplied = onApplied
     this.time = time
   }
 
   /** @returns false if it took too long */
   until(isThere: () => boolean): Promise<boolean> | true {
     if (isThere()) return true
+    this.onApplied(this.check)
     const until = after(this.time.clock.now(), milliseconds(PATIENCE_MS))
     return new Promise(settle => {
       this.waiting.push({ isThere, until, settle })
@@ -38,6 +44,7 @@ export class CatchingUp {
   }
 
   private look(): void {
+    if (this.waiting.length === 0) return
     const now = this.time.clock.now()
     this.waiting = this.waiting.filter(({ isThere, until, settle }) => {
       const isDone = isThere()

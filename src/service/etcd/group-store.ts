@@ -53,7 +53,14 @@ export class GroupStore extends SingleStore {
       return { address, port, others: members.map(one => one.address).filter(one => one !== address) }
     })
     this.removal = new RemovalCheck(host, () => this.told)
-    this.catchingUp = new CatchingUp(host.runtime)
+    this.catchingUp = new CatchingUp(host.runtime, check => {
+      try {
+        server.own().onApplied = check
+      } catch (error) {
+        // It is being opened anew.
+        if (!(error instanceof StoreRefusal)) throw error
+      }
+    })
     this.membership = new GroupMembership(host.runtime, this.way, is =>
       this.catchingUp.until(() => is(this.members, this.member)),
     )
@@ -95,7 +102,12 @@ export class GroupStore extends SingleStore {
   override txn(txn: Txn): Promise<TxnDone> {
     if (isReadOnly(txn)) return this.readAsLeader(txn)
     return this.led(
-      () => super.txn(txn),
+      async store => {
+        const done = await super.txn(txn)
+        // Clients of the followers may be watching.
+        store.announceCommit()
+        return done
+      },
       async () => {
         const done = await this.way.ask(({ client }) => client.txn(txn))
         await this.reaches(done.revision)
