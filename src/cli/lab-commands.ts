@@ -61,7 +61,11 @@ const up: CommandSpec = {
       type: 'flag',
       summary: 'the file has changed: make a lab that is up like it, and leave alone what did not change',
     },
-    'dry-run': { type: 'flag', summary: 'only check the file and say what would be made' },
+    'dry-run': {
+      type: 'flag',
+      summary:
+        'only check the file and say what would be made; with --reconfigure, which nodes would start again',
+    },
   },
   examples: [
     { command: 'lab up docs/examples/labs/pair.yaml', text: 'two nodes and a kernel host, in namespaces' },

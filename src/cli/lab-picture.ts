@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
 import { loadShim } from '../host/shim.ts'
+import { similarFileHint } from '../host/text-file.ts'
 import { type AskedLab, pingAllPairs, type Reached } from '../lab/all-pairs.ts'
 import { drawLab } from '../lab/drawing.ts'
 import { LabDirectory } from '../lab/lab-directory.ts'
@@ -52,7 +53,11 @@ export const labDraw: CommandRun = async ({ args, out }) => {
   const word = args.required('LAB')
   const topology =
     new LabDirectory(labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
-  if (topology === null) throw noSuchLab(word)
+  if (topology === null) {
+    const similar = similarFileHint(word)
+    if (similar.hint === undefined) throw noSuchLab(word)
+    throw new StackError('ERR_NOT_FOUND', `there is no lab or file ${word}`, similar)
+  }
   const picture = drawLab(topology)
   const file = args.string('output')
   if (file === undefined) return out.report({ name: topology.name, picture }, picture.trimEnd())

@@ -10,7 +10,7 @@ import { checkModuleFiles } from '../lab/module-files.ts'
 import { namespacesOf } from '../lab/namespaces.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../lab/privileges.ts'
 import { pruneLabs } from '../lab/prune.ts'
-import { reconfigure } from '../lab/reconfigure.ts'
+import { previewChange, reconfigure } from '../lab/reconfigure.ts'
 import { removeLab } from '../lab/remove.ts'
 import { noSuchLab, RunningLab } from '../lab/running-lab.ts'
 import { isHealthy, labStatus } from '../lab/status.ts'
@@ -55,7 +55,14 @@ export const labUp: CommandRun = async invocation => {
   })
   if (args.flag('dry-run')) {
     await checkModuleFiles(topology, topology.nodes)
-    out.report(describe(topology), () => JSON.stringify(describe(topology), null, 2))
+    const isChange = args.flag('reconfigure') && topology.mode === 'netns'
+    const isUp = isChange && new LabDirectory(topology.name).exists
+    const change = isUp ? previewChange(new RunningLab(topology.name, loadShim()), topology) : null
+    const result = { ...(describe(topology) as object), ...(change === null ? {} : { change: change.nodes }) }
+    out.report(result, () => JSON.stringify(result, null, 2))
+    if (isChange)
+      for (const line of change?.lines ?? [`the lab ${topology.name} is not up: all its nodes are new`])
+        out.note(`dry run: ${line}`)
     return
   }
   if (topology.mode !== 'sim' && topology.events !== undefined)

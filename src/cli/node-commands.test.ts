@@ -175,6 +175,22 @@ describe('cli/plumb', () => {
     expect((await run('plumb n1 modules')).stdout.split('\n')).toContain('hop')
   })
 
+  it('fits its lines to a terminal, and loses nothing by that', async () => {
+    await start()
+    await run('plumb n1 push w0 impair delay=1ms')
+    const env = { PUTNEXT_STATE_DIR: directory, NO_COLOR: '1' }
+    const bare = (text: string): string => text.replace(/[\s│]/g, '')
+    for (const line of ['plumb n1 --verbose', 'plumb n1 --all', 'plumb n1 set tcp']) {
+      const narrow = await runLine({ commands: COMMANDS, groups: GROUPS }, line, {
+        env,
+        tty: true,
+        columns: 60,
+      })
+      expect(narrow.stdout.split('\n').filter(text => text.length > 60)).toEqual([])
+      expect(bare(narrow.stdout)).toBe(bare((await run(line)).stdout))
+    }
+  })
+
   it('a module that throws at once was not pushed', async () => {
     await start()
     const path = join(directory, 'boom.mjs')

@@ -69,6 +69,12 @@ export class Output {
     this.live = host.stderr.isTTY === true && host.env['TERM'] !== 'dumb' && (host.env['CI'] ?? '') === ''
   }
 
+  /** Width of the terminal on stdout, in characters; infinite for a pipe or file. */
+  get columns(): number {
+    const { isTTY, columns = 0 } = this.host.stdout
+    return isTTY === true && columns > 0 ? columns : Infinity
+  }
+
   // ---- data
 
   /** Data for people; nothing with `--json`. */

@@ -81,8 +81,12 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
   const positionals: string[] = []
   const rest: string[] = []
   let terminated = false
-  for (const token of tokens) {
-    if (token.kind === 'option-terminator') terminated = true
+  const numbers = negativeNumbers(args, tokens, specs, command)
+  for (const [at, token] of tokens.entries()) {
+    if (numbers.has(token.index)) {
+      // parseArgs makes an option of each digit.
+      if (tokens[at - 1]?.index !== token.index) positionals.push(args[token.index]!)
+    } else if (token.kind === 'option-terminator') terminated = true
     else if (token.kind === 'positional')
       (terminated && command?.passThrough !== undefined ? rest : positionals).push(token.value)
     else takeOption(specs, values, token, command?.passThrough)
@@ -90,6 +94,24 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
   // Asking for help must work without the arguments that the command needs otherwise.
   const named = values.get('help') === true ? new Map() : namePositionals(command, positionals)
   return new Arguments(named, values, rest)
+}
+
+/** Indexes of words such as `-5` that are arguments: the command has no such option, and has room for them. */
+function negativeNumbers(
+  args: readonly string[],
+  tokens: readonly { readonly kind: string; readonly index: number }[],
+  specs: Readonly<Record<string, OptionSpec>>,
+  command: CommandSpec | null,
+): ReadonlySet<number> {
+  const isNumber = (word: string): boolean =>
+    /^-\d*\.?\d+$/.test(word) && !Object.values(specs).some(({ short }) => short === word[1])
+  const found = new Set(
+    tokens.flatMap(({ kind, index }) => (kind === 'option' && isNumber(args[index]!) ? [index] : [])),
+  )
+  const taken = command?.arguments ?? []
+  const room = taken.some(({ repeat }) => repeat === true) ? Infinity : taken.length
+  const others = tokens.filter(({ kind }) => kind === 'positional').length
+  return command?.passThrough === undefined && others + found.size <= room ? found : new Set()
 }
 
 interface OptionToken {
@@ -109,9 +131,14 @@ function takeOption(
   if (spec === undefined) {
     const known = Object.keys(specs).map(name => `--${name}`)
     const hint = didYouMean(token.rawName, known)
+    const asArgument = token.rawName.startsWith('--')
+      ? ''
+      : '; write -- before an argument that begins with a dash'
     throw new UsageError(
       `there is no option ${token.rawName}`,
-      passThrough === undefined ? hint : `write -- before ${passThrough} if it belongs there; ${hint}`,
+      passThrough === undefined
+        ? hint + asArgument
+        : `write -- before ${passThrough} if it belongs there; ${hint}`,
     )
   }
   if (spec.type === 'flag') {

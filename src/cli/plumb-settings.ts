@@ -3,6 +3,7 @@ import type { ControlClient } from '../node/control-client.ts'
 import { type SettingRange, TCP_SETTING_RANGES } from '../transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../transport/settings.ts'
 import { type Output, tableText } from './output.ts'
+import { wrapLine } from './wrap.ts'
 
 /** The stream that has them. */
 export const TCP_STREAM = 'tcp'
@@ -31,7 +32,8 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
       rangeText(TCP_SETTING_RANGES[name]),
       out.style('dim', TCP_SETTING_RANGES[name].text),
     ])
-    return tableText(rows)
+    const lines = tableText(rows).split('\n')
+    return lines.flatMap(line => wrapLine(line, '    ', out.columns)).join('\n')
   })
 }
 

@@ -12,6 +12,7 @@ import { nodeClient } from './node-target.ts'
 import type { Output } from './output.ts'
 import { reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
+import { wrapLine } from './wrap.ts'
 
 /** Characters of a module's settings that a line of the tree shows. */
 const SETTINGS_MAX = 100
@@ -224,7 +225,7 @@ async function show(
       const about = link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
       const isPlain = all && wanted === undefined && !out.verbose && about === null && stream.error === null
       return isPlain && stream.instances.length === 2
-        ? plainLine(out, stream, told)
+        ? wrapLine(plainLine(out, stream, told), '  ', out.columns)
         : streamLines(out, stream, about)
     })
     if (wanted === TCP_STREAM && shown.length > 0)
@@ -250,11 +251,12 @@ export function streamLines(out: Output, stream: StreamView, about: string | nul
   const nameOf = ({ kind, label }: InstanceView): string =>
     kind === 'head' ? (stream.under ?? label) : label
   const width = Math.max(...stream.instances.map(instance => nameOf(instance).length))
-  const rows = stream.instances.map((instance, i) => {
-    const branch = i === stream.instances.length - 1 ? '└─' : '├─'
-    return `${branch} ${nameOf(instance).padEnd(width)}  ${instanceText(out, instance)}`.trimEnd()
+  const rows = stream.instances.flatMap((instance, i) => {
+    const [branch, trunk] = i === stream.instances.length - 1 ? ['└─', ' '] : ['├─', '│']
+    const head = `${branch} ${nameOf(instance).padEnd(width)}  `
+    return wrapLine(head + instanceText(out, instance), trunk.padEnd(head.length), out.columns)
   })
-  return [title, ...trouble, ...rows]
+  return [...[title, ...trouble].flatMap(line => wrapLine(line, '  ', out.columns)), ...rows]
 }
 
 function instanceText(out: Output, instance: InstanceView): string {

@@ -163,6 +163,15 @@ describe('cli/parse', () => {
     expect(() => parseArguments(['x', '--at', '-f'], TABLE.commands[0]!)).toThrow(UsageError)
   })
 
+  it('takes a negative number as an argument, where the command has room for one', async () => {
+    const command = { ...TABLE.commands[0]!, passThrough: undefined } as never
+    const args = parseArguments(['-5', '-c', '3', '-0.25', 'x'], command)
+    expect([args.required('WHERE'), ...args.list('MORE')]).toEqual(['-5', '-0.25', 'x'])
+    expect((await run('fail with A -4')).stderr).toMatch(
+      /there is no option -4\n.*write -- before an argument/,
+    )
+  })
+
   it('durations', () => {
     expect(['2', '500ms', '1.5s', '2m', '10us'].map(parseDuration)).toEqual([
       2_000, 500, 1_500, 120_000, 0.01,

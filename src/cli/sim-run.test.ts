@@ -36,6 +36,11 @@ describe('cli/sim-lab', () => {
     const replay = await runLine(PROGRAM, `sim replay ${lab} 5 --seconds 1`)
     expect(replay.code).toBe(3)
     expect(replay.stdout).toBe(run.stdout)
+    expect(replay.stderr).toMatch(/^0\.000 s: a: node\.\w+: /m)
+    for (const words of ['sim run', 'lab up', 'lab draw', 'node run'])
+      expect((await runLine(PROGRAM, `${words} ${join(folder, 'broken')}`)).stderr).toContain(
+        `did you mean "${lab}"?`,
+      )
     const shrunk = await runLine(PROGRAM, `sim shrink ${lab} 5 --seconds 1 --json`)
     expect(shrunk.code).toBe(3)
     expect(JSON.parse(shrunk.stdout)).toMatchObject({ ok: false, result: { seed: 5, faults: [] } })

@@ -1,6 +1,8 @@
 /** `putnext sim run`: simulations by their seeds. */
+
 import { existsSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
+import { similarFileHint } from '../host/text-file.ts'
 import { decodePacket } from '../sim/script/packet-decode.ts'
 import type { TcpFields } from '../sim/script/packet-fields.ts'
 import { soak } from '../sim/soak/run.ts'
@@ -15,7 +17,10 @@ export const simRun: CommandRun = async invocation => {
   const [from, to] = seedsOf(args.string('seeds') ?? '1-20')
   if (scenario !== 'tcp') {
     if (!existsSync(scenario))
-      throw new UsageError(`there is no scenario "${scenario}"`, 'known: tcp, and the path of a lab file')
+      throw new UsageError(
+        `there is no scenario "${scenario}"`,
+        similarFileHint(scenario).hint ?? 'known: tcp, and the path of a lab file',
+      )
     return (await import('./sim-lab.ts')).runLab(invocation, scenario, [from, to])
   }
   let failed = 0

@@ -44,14 +44,25 @@ export function readTextFile(file: string, options: TextFileOptions = {}): strin
     if (code === 'ENOENT' || code === 'ENOTDIR') {
       // The examples are named as they are in a clone.
       const brought = !isAbsolute(file) && existsSync(`${PACKAGE_ROOT}${file}`)
-      const hint = brought ? { hint: `the package brings ${packagePath(file)}` } : {}
+      const hint = brought ? { hint: `the package brings ${packagePath(file)}` } : similarFileHint(file)
       throw new StackError('ERR_NOT_FOUND', `there is no file ${file}`, { cause, ...hint })
     }
-    if (code === 'EISDIR') throw new StackError('ERR_NOT_FOUND', `${file} is a directory`, { cause })
+    if (code === 'EISDIR')
+      throw new StackError('ERR_NOT_FOUND', `${file} is a directory`, { cause, ...similarFileHint(file) })
     throw new StackError('ERR_ACCESS', `cannot read ${file} (${code})`, { cause })
   }
   if (bytes !== null) return decodeText(bytes)
   throw new StackError('ERR_BAD_CONFIG', `${file} is too long: at most ${sizeText(maxBytes)} may be`)
+}
+
+/** Endings of the files that users write for us. */
+const ENDINGS = ['.yaml', '.yml', '.json', '.jsonl', '.x']
+
+/** Names a file that differs from `file` only in its ending, as `shop.yaml` for `shop` or `shop.yml`, if there is one. */
+export function similarFileHint(file: string): { readonly hint?: string } {
+  const stem = file.replace(/\.\w*$|\/$/, '')
+  const found = ENDINGS.map(ending => stem + ending).find(name => name !== file && existsSync(name))
+  return found === undefined ? {} : { hint: `did you mean "${found}"?` }
 }
 
 /**

@@ -73,7 +73,7 @@ export async function changeLab(
 ): Promise<void> {
   const { shim, signal, state } = options
   const say = options.say ?? (() => {})
-  announce(lab, plan, say)
+  for (const line of changeLines(nodeChanges(lab, plan))) say(line)
   await endNodes(lab, plan)
   await removeGone(lab, plan, journal, signal)
   for (const node of topology.nodes)
@@ -94,21 +94,23 @@ export async function changeLab(
   await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
 }
 
-function announce(
-  { name: lab }: RunningLab,
-  { gone, starting, summary }: ChangePlan,
-  say: (text: string) => void,
-): void {
+/** Names of the nodes that a change ends, restarts and adds. */
+export interface NodeChanges {
+  readonly ending: readonly string[]
+  readonly restarting: readonly string[]
+  readonly added: readonly string[]
+}
+
+export function nodeChanges({ name: lab }: RunningLab, { gone, starting, summary }: ChangePlan): NodeChanges {
   const wasThere = (name: string): boolean => summary.pieces.has(`namespace ${namespaceName(lab, name)}`)
-  const tell = (what: string, names: readonly string[]): void => {
-    if (names.length > 0) say(`${what}: ${names.join(', ')}`)
-  }
   const names = starting.map(({ name }) => name)
-  tell('these nodes end', gone)
-  tell('these nodes start again', names.filter(wasThere))
-  tell(
-    'these nodes are new',
-    names.filter(name => !wasThere(name)),
+  return { ending: gone, restarting: names.filter(wasThere), added: names.filter(name => !wasThere(name)) }
+}
+
+export function changeLines({ ending, restarting, added }: NodeChanges): string[] {
+  const groups = { end: ending, 'start again': restarting, 'are new': added }
+  return Object.entries(groups).flatMap(([what, names]) =>
+    names.length === 0 ? [] : [`these nodes ${what}: ${names.join(', ')}`],
   )
 }
 

@@ -1,6 +1,6 @@
 /** What happens in a lab and when, as its file says it: `at 5s: cut n1--n2`. */
 import { parseImpairOptions } from '../driver/impair-options.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
+import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
@@ -138,7 +138,9 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   const known = (kind === 'link' ? topology.links : topology.nodes).map(({ name }) => name)
   for (const name of targets.flatMap(target => (kind === 'groups' ? target.split(',') : [target])))
     if (!known.includes(name))
-      throw new RangeError(`${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"`)
+      throw new RangeError(
+        `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
+      )
   const idle = targets.find(name => OF_PROGRAMS.includes(action) && nodeOf(topology, name).kind === 'switch')
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
   if (action === 'iperf' && !nodeOf(topology, targets[1]!).services['iperf'])
@@ -154,13 +156,18 @@ function checkOptions({ action, targets, options }: LabEvent, topology: Topology
     throw new RangeError(`"${options['every']}" is no time: write "every=200ms"`)
   const { from, by, as, device } = options
   if (action === 'believe') checkBelief(targets, options)
-  if (device !== undefined && !topology.nodes.some(({ name }) => name === device))
-    throw new RangeError(`${action}: there is no node "${device}"`)
+  const nodes = topology.nodes.map(({ name }) => name)
+  if (device !== undefined && !nodes.includes(device))
+    throw new RangeError(`${action}: there is no node "${device}"${suggestion(device, nodes)}`)
   if (as !== undefined && as !== 'master') throw new RangeError(`nobody holds "as=${as}"; write "as=master"`)
   if (by !== undefined && !(COMMIT_PROTOCOLS as readonly string[]).includes(by))
     throw new RangeError(`nothing commits by "${by}"; ${didYouMean(by, COMMIT_PROTOCOLS)}`)
-  if (from !== undefined && !targets[0]!.split('--').includes(from))
-    throw new RangeError(`"${from}" is no end of ${targets[0]}`)
+  if (from !== undefined) {
+    const link = findLink(topology, targets[0]!)!
+    const ends = link.kind === 'pair' ? link.ends.map(({ node }) => node) : []
+    if (!ends.includes(from))
+      throw new RangeError(`"${from}" is no end of ${link.name}${suggestion(from, ends)}`)
+  }
   const forms: Partial<Record<LabAction, Readonly<Record<string, RegExp>>>> = {
     clock: CLOCK,
     disk: DISK,

@@ -1,5 +1,5 @@
 /** The links of a lab file: what is written short or left out, as interfaces, subnets and addresses. */
-import { didYouMean } from '../node/did-you-mean.ts'
+import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { DEFAULT_POOLS, hostAt, type Pool, type PoolName, readableV6Subnet, subnetAt } from './addressing.ts'
 import { attempt, type Complain, type FilePath } from './complaints.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'
@@ -144,7 +144,10 @@ function readEndpoint(
   const interfaces = known.get(node)
   if (interfaces === undefined) {
     const names = [...known.keys()]
-    const help = names.length <= NAMED_MAX ? ` (nodes: ${names.join(', ')})` : `; ${didYouMean(node, names)}`
+    const help =
+      names.length <= NAMED_MAX
+        ? ` (nodes: ${names.join(', ')})${suggestion(node, names)}`
+        : `; ${didYouMean(node, names)}`
     complain(path, `${JSON.stringify(node)} is no node of this lab${help}`)
     return null
   }

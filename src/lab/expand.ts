@@ -1,6 +1,7 @@
 /** Fills in what a lab file leaves open (addresses, interface names, defaults) and refuses what does not fit together. */
 
 import { parseImpairOptions } from '../driver/impair-options.ts'
+import { suggestion } from '../node/did-you-mean.ts'
 import {
   asHostRoute,
   familyOf,
@@ -88,7 +89,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   const topology =
     ethernet === true ? placeAddresses(drawn, numbers, node => input.nodes[node]?.addresses, refuse) : drawn
   if (uplink !== undefined && !nodes.some(node => node.name === uplink))
-    complain(['uplink'], `there is no node ${uplink}`)
+    complain(['uplink'], `there is no node ${uplink}${suggestion(uplink, Object.keys(input.nodes))}`)
   if (nodes.some(({ name, kind }) => name === uplink && kind === 'switch'))
     complain(
       ['uplink'],
@@ -164,7 +165,8 @@ function checkNodes(topology: Topology, complain: Complain): void {
     const path: FilePath = ['nodes', node.name]
     if (node.name === FABRIC) complain(path, `${FABRIC} is the name of the lab's own namespace`)
     for (const { node: on } of node.dependsOn)
-      if (!names.has(on)) complain([...path, 'depends_on', on], `there is no node ${on}`)
+      if (!names.has(on))
+        complain([...path, 'depends_on', on], `there is no node ${on}${suggestion(on, [...names])}`)
     if (node.forward !== undefined && (node.kind !== 'stack' || topology.ethernet !== true))
       complain([...path, 'forward'], 'forward is for nodes of kind stack, in labs with "ethernet: true"')
     if (node.forward === false && node.name === topology.uplink)

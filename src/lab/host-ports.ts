@@ -1,7 +1,8 @@
 /**
- * Ports of this host that lead into a lab. Sockets belong to the namespace that they were opened in, so the host's command opens them and the node's process
- * inherits them.
+ * Ports of this host that lead into a lab. A socket belongs to the namespace that it was opened in, so the command opens
+ * it and the node's process inherits it. A command inside a lab's user namespace gets it from its parent outside.
  */
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
@@ -13,7 +14,7 @@ const TRIES = 20
 
 export interface HostPorts {
   /** Open sockets, and the ports of the node that they lead to. */
-  readonly published: readonly { readonly descriptor: number; readonly to: number }[]
+  readonly published: readonly { readonly server: Server; readonly descriptor: number; readonly to: number }[]
   /** As soon as the node's process has them. */
   readonly close: () => void
 }
@@ -25,9 +26,7 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
     for (const { server } of open) server.close()
   }
   const openAt = async (at: PortOnHost): Promise<void> => {
-    const server = createServer()
-    await listen(server, at)
-    open.push({ server, to: at.to })
+    open.push({ server: await (hasParentOutside() ? listenOutside(at) : listen(at)), to: at.to })
   }
   try {
     for (const at of ports) await openAt(at)
@@ -43,6 +42,7 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
     })
   }
   const published = open.map(({ server, to }) => ({
+    server,
     descriptor: (server as unknown as Listening)._handle.fd,
     to,
   }))
@@ -50,15 +50,60 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
 }
 
 /** A process that was killed lets go of its ports a moment after it has ended. */
-async function listen(server: Server, { address, port }: PortOnHost): Promise<void> {
+async function listen({ address, port }: PortOnHost): Promise<Server> {
+  const server = createServer({ allowHalfOpen: true })
   for (let left = TRIES; ; left--)
     try {
       server.listen({ host: address, port, exclusive: true })
-      return void (await once(server, 'listening'))
+      await once(server, 'listening')
+      return server
     } catch (error) {
       if (left === 0 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
       await setTimeout(RETRY_MS)
     }
+}
+
+/** Set for a command whose parent runs {@link listenFor}. */
+export const PARENT_LISTENS_VARIABLE = 'PUTNEXT_PARENT_LISTENS'
+
+const hasParentOutside = (): boolean =>
+  process.env[PARENT_LISTENS_VARIABLE] === '1' && process.connected === true
+
+/** The parent's answer. It comes with the server, unless `code` says why there is none. */
+interface ListenAnswer {
+  readonly code?: string
+}
+
+/** Opens the ports that a child in another network namespace asks for, and sends it the sockets. */
+export function listenFor(child: ChildProcess): void {
+  child.on('message', (at: PortOnHost) => {
+    listen(at).then(
+      server => {
+        server.on('connection', socket => socket.destroy())
+        child.send({} satisfies ListenAnswer, server, () => server.close())
+      },
+      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ListenAnswer, () => {}),
+    )
+  })
+}
+
+/** The last request to the parent: there is one at a time, so that answers need no numbers. */
+let lastRequest: Promise<unknown> = Promise.resolve()
+
+function listenOutside(at: PortOnHost): Promise<Server> {
+  const request = lastRequest.then(async () => {
+    const done = new AbortController()
+    const gone = once(process, 'disconnect', done).then(() => [{ code: 'EPIPE' }])
+    process.send!(at, () => {})
+    const [answer, server] = await Promise.race([once(process, 'message', done), gone]).finally(() =>
+      done.abort(),
+    )
+    const { code } = answer as ListenAnswer
+    if (code !== undefined) throw Object.assign(new Error(code), at, { code })
+    return server as Server
+  })
+  lastRequest = request.catch(() => {})
+  return request
 }
 
 interface Listening {

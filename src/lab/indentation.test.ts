@@ -54,3 +54,32 @@ describe('lab and node files: entries that are not indented', () => {
     ])
   })
 })
+
+describe('lab and node files: common typing mistakes get their correction', () => {
+  it.each([
+    ['mode:sim\nnodes: {a: }', '3:1: a space is missing after the colon: write "mode: sim"'],
+    ['nodes: {a: }\nmode:sim', '4:1: a space is missing after the colon: write "mode: sim"'],
+    ['nodes: {a: {mtu:1400}}', 'write "mtu: 1400"'],
+    ['nodes:\n  a:\n    mtu:1400', 'write "mtu: 1400"'],
+    ['nodes: {a: }\nseed = 2', 'write "seed: 2"'],
+    ['nodes:\n  a:\n  b\nlinks: []', '5:3: a colon is missing: write "b:"'],
+    ['nodes: {a: , b: }\nlinks:\n  - a -- b\n  -b -- a', '6:3: a space is missing after the dash'],
+    ['nodes: {a: , b: }\nlinks:\n  a -- b', 'must be a list, not "a -- b"; write [a -- b]'],
+    ['nodes:\n  - a\n  - b', '4:3: nodes: must be a mapping, not a list: write each entry as "a:"'],
+    ['nodes:\n  a:\n    - mtu: 1400', 'nodes.a: must be a mapping, not a list: write each entry as "mtu:"'],
+    ['nodes: {a: {mtu: -5}}', 'must be at least 1280, not -5'],
+    ['nodes: {a: {kind: swich}}', 'did you mean "switch"?'],
+    ['nodes: {al: , bob: }\nlinks: [al -- bop]', 'did you mean "bob"?'],
+    ['nodes: {al: {depends_on: {bop: healthy}}, bob: }', 'did you mean "bob"?'],
+    ['nodes: {bob: }\nuplink: bop', 'did you mean "bob"?'],
+    ['nodes: {bob: }\nevents:\n  - at 1s: kill bop', 'did you mean "bob"?'],
+  ])('%j', (text, correction) => {
+    expect(ofLab(text)).toEqual([expect.stringContaining(correction)])
+  })
+
+  it('in a node file', () => {
+    expect(ofNode('links:', '  - name:eth0', '    driver: tun')).toEqual([
+      '4:3: a space is missing after the colon: write "name: eth0"',
+    ])
+  })
+})

@@ -3,13 +3,16 @@ import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { StackError } from '../base/errors.ts'
 import { Uncaught } from '../host/uncaught.ts'
+import type { Node } from '../node/node.ts'
+import { forwardConnections } from '../node/publish.ts'
 import { blameModules } from '../node/stray-faults.ts'
+import { type HostPorts, openHostPorts } from './host-ports.ts'
 import { InprocLab, type InprocOptions } from './inproc-lab.ts'
 import { Journal, readJournal, summarize } from './journal.ts'
 import { LabDirectory } from './lab-directory.ts'
 import { type LiveLab, openLabPort, WHOLE_LAB } from './lab-port.ts'
 import { isAlive, recordOf } from './marks.ts'
-import { isInOneProcess, type Topology } from './topology.ts'
+import { isInOneProcess, type LabNode, type Topology } from './topology.ts'
 
 export interface ForegroundOptions {
   readonly say: (text: string) => void
@@ -34,12 +37,29 @@ export function runInForeground(topology: Topology, options: ForegroundOptions):
   const { say, signal } = options
   return withSite(topology, options, async site => {
     const lab = await InprocLab.start(topology, { say, sockets: site.sockets })
-    await site.up(lab)
-    await untilAborted(signal)
+    const opened: HostPorts[] = []
+    try {
+      for (const node of topology.nodes) opened.push(await forwardPorts(lab, node))
+      await site.up(lab)
+      await untilAborted(signal)
+    } catch (error) {
+      await lab.close()
+      throw error
+    } finally {
+      for (const ports of opened) ports.close()
+    }
     const whole = await lab.close()
     say(`the lab ${topology.name} is gone${whole ? '' : '; not all of its memory came home'}`)
     return whole
   })
+}
+
+/** The ports stay open while their node is stopped, and lead to it again when it has started. */
+async function forwardPorts(lab: InprocLab, node: LabNode): Promise<HostPorts> {
+  const ports = await openHostPorts(node)
+  const target = (): Node | null => (lab.names.includes(node.name) ? lab.node(node.name) : null)
+  for (const { server, to } of ports.published) forwardConnections(server, target, to)
+  return ports
 }
 
 /**

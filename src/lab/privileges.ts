@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process'
 import { StackError } from '../base/errors.ts'
 import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../host/privilege.ts'
 import { stateDirectory } from '../node/state-dir.ts'
+import { listenFor, PARENT_LISTENS_VARIABLE } from './host-ports.ts'
 import { holderOf, LabDirectory } from './lab-directory.ts'
 import { isAlive } from './marks.ts'
 import type { Topology } from './topology.ts'
@@ -78,9 +79,15 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
   const [program, ...args] = [...before, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   return new Promise((resolve, reject) => {
     const child = spawn(program!, args, {
-      stdio: 'inherit',
-      env: { ...process.env, [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: stateDirectory() },
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      env: {
+        ...process.env,
+        [INSIDE_VARIABLE]: '1',
+        [PARENT_LISTENS_VARIABLE]: '1',
+        PUTNEXT_STATE_DIR: stateDirectory(),
+      },
     })
+    listenFor(child)
     // A terminal tells the whole group, but a lone SIGTERM would stop here.
     const stop = (): boolean => child.kill('SIGTERM')
     signal.addEventListener('abort', stop, { once: true })

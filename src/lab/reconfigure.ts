@@ -1,7 +1,14 @@
 /** A lab that is up becomes that of a changed file. What did not change goes on meanwhile, with its connections. */
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../base/errors.ts'
-import { type ChangePlan, changeLab, planChange } from './change.ts'
+import {
+  type ChangePlan,
+  changeLab,
+  changeLines,
+  type NodeChanges,
+  nodeChanges,
+  planChange,
+} from './change.ts'
 import { Journal, readJournal } from './journal.ts'
 import { isAlive, isPaused, recordOf } from './marks.ts'
 import { checkModuleFiles } from './module-files.ts'
@@ -45,6 +52,26 @@ export async function reconfigure(
   } finally {
     journal.close()
   }
+}
+
+/** What {@link reconfigure} would do, as names and as lines for people. It changes nothing. */
+export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeChanges; lines: string[] } {
+  const topology = forThisKernel(asked)
+  const plan = planChange(lab, topology)
+  const reason = wholeReason(lab.topology, topology, plan)
+  const nodes = nodeChanges(lab, reason === null ? plan : { ...plan, starting: topology.nodes })
+  const lines = changeLines(nodes)
+  if (reason !== null) return { nodes, lines: [`${reason}: the whole lab starts again`, ...lines] }
+  const before = new Map(lab.topology.links.map(link => [link.name, link]))
+  for (const link of topology.links) {
+    if (!isDeepStrictEqual(before.get(link.name), link))
+      lines.push(`the link ${link.name} ${before.has(link.name) ? 'changes' : 'is new'}`)
+    before.delete(link.name)
+  }
+  for (const name of before.keys()) lines.push(`the link ${name} is removed`)
+  if (nodes.restarting.length === 0)
+    lines.push(lines.length === 0 ? 'nothing changes' : 'no node starts again')
+  return { nodes, lines }
 }
 
 const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')

@@ -4,7 +4,7 @@ import { StackError } from '../base/errors.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 import { readLab } from './lab-file.ts'
-import type { Topology } from './topology.ts'
+import { findLink, type Topology } from './topology.ts'
 
 function looksLikeFile(word: string): boolean {
   return word.includes('/') || /\.ya?ml$/.test(word)
@@ -23,6 +23,7 @@ export interface Target {
 /**
  * @param word - `LAB/NAME`, or `NAME` if only one lab has it
  * @param namesIn - the names that a lab has
+ * @param hasAlias - whether a lab accepts the name although it is not among those
  * @throws StackError `ERR_NOT_FOUND`, naming what there is
  */
 function resolve(
@@ -30,13 +31,16 @@ function resolve(
   what: string,
   namesIn: (topology: Topology) => string[],
   state?: string,
+  hasAlias: (topology: Topology, name: string) => boolean = () => false,
 ): Target {
   const slash = word.indexOf('/')
   const name = word.slice(slash + 1)
   const labs = slash < 0 ? knownLabs(state) : [word.slice(0, slash)]
   const known = labs.flatMap(lab => {
     const topology = new LabDirectory(lab, state).readTopology()
-    return topology === null ? [] : namesIn(topology).map(one => ({ lab, name: one }))
+    if (topology === null) return []
+    const names = new Set([...namesIn(topology), ...(hasAlias(topology, name) ? [name] : [])])
+    return [...names].map(one => ({ lab, name: one }))
   })
   const found = known.filter(one => one.name === name)
   if (found.length === 1) return found[0]!
@@ -61,12 +65,8 @@ export function resolveLabNode(word: string, state?: string): Target {
   return resolve(word, 'node', topology => topology.nodes.map(node => node.name), state)
 }
 
-/** A pair is also found with its ends turned round. @throws StackError `ERR_NOT_FOUND` */
+/** Accepts the names that {@link findLink} does. @throws StackError `ERR_NOT_FOUND` */
 export function resolveLabLink(word: string, state?: string): Target {
-  const names = (topology: Topology): string[] =>
-    topology.links.flatMap(link => {
-      const turned = link.name.split('--').reverse().join('--')
-      return link.kind === 'pair' && turned !== link.name ? [link.name, turned] : [link.name]
-    })
-  return resolve(word, 'link', names, state)
+  const names = (topology: Topology): string[] => topology.links.map(link => link.name)
+  return resolve(word, 'link', names, state, (topology, name) => findLink(topology, name) !== undefined)
 }

@@ -143,10 +143,17 @@ export function isInOneProcess(topology: Topology | null): boolean {
   return topology !== null && topology.mode !== 'netns'
 }
 
-/** A pair is also found with its ends turned round. */
+/** Finds a link by its name. Only if no link has that name, `b--a` means `a--b`, and `b--a-2` means `a--b-2`. */
 export function findLink({ links }: Topology, name: string): LabLink | undefined {
-  const turned = name.split('--').reverse().join('--')
-  return links.find(link => link.name === name) ?? links.find(link => link.name === turned)
+  return links.find(link => link.name === name) ?? links.find(link => reversedName(link) === name)
+}
+
+function reversedName({ kind, name, ends }: LabLink): string {
+  const reversed = ends
+    .map(end => end.node)
+    .reverse()
+    .join('--')
+  return kind === 'pair' ? reversed + name.slice(reversed.length) : name
 }
 
 /** @throws RangeError for a name that the lab does not have */

@@ -24,7 +24,11 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
     ['3:11: services.etcd: it is the interface of a store: add {store: {directory: PATH}}'],
   ],
   ['a key twice', `${HEAD}seed: 1\nseed: 2\n`, ['4:1: keys must be unique: "seed" is here already']],
-  ['no mapping', 'just words\n', ['1:1: must be Object, not "just words"']],
+  [
+    'no mapping',
+    'just words\n',
+    ['1:1: must be a mapping, not "just words"; write each entry as "KEY: VALUE", or as "KEY:" alone'],
+  ],
   [
     'an upper-case name',
     'version: 1\nname: N1\n',
@@ -33,7 +37,7 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
   [
     'an unknown driver',
     `${HEAD}links:\n  - name: a\n    driver: tunn\n`,
-    ['5:13: links[0].driver: must be ("tun" | "tap" | "ethernet" | "wire"), not "tunn"'],
+    ['5:13: links[0].driver: must be ("tun" | "tap" | "ethernet" | "wire"), not "tunn"; did you mean "tun"?'],
   ],
   [
     'an unknown key deep inside',

@@ -39,3 +39,9 @@ export function didYouMean(word: string, known: readonly string[]): string {
   if (near !== null) return `did you mean "${near}"?`
   return known.length === 0 ? 'none is known here' : `known: ${known.join(', ')}`
 }
+
+/** The end of a message: `; did you mean "bob"?`, or '' if no known word is near enough. */
+export function suggestion(word: string, known: readonly string[]): string {
+  const near = nearest(word, known)
+  return near === null ? '' : `; did you mean "${near}"?`
+}

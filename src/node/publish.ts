@@ -10,18 +10,26 @@ import type { Node } from './node.ts'
 const CONNECTIONS_MAX = 1_024
 
 /**
- * @param fd - of a socket that listens: whoever started this process opened it, perhaps in another namespace
+ * @param fd - of a listening socket that the parent process opened, perhaps in another namespace
  * @param port - of the node
  */
 export function publish(node: Node, fd: number, port: number): Server {
-  const server = createServer({ allowHalfOpen: true }, socket => {
+  return forwardConnections(createServer({ allowHalfOpen: true }), () => node, port).listen({ fd })
+}
+
+/**
+ * Passes the connections of a server on to a port of a node. A client that cannot be served gets a reset.
+ * @param target - the node, or null while it does not run
+ */
+export function forwardConnections(server: Server, target: () => Node | null, port: number): Server {
+  server.maxConnections = CONNECTIONS_MAX
+  return server.on('connection', socket => {
+    const node = target()
+    if (node === null) return resetSocket(socket)
     const there = connect(node, { host: hostOf(node, port), port, allowHalfOpen: true })
-    // Who cannot be served hears a reset, as if the port were closed.
     there.on('error', () => resetSocket(socket))
     void Promise.allSettled([pipeline(socket, there), pipeline(there, socket)])
   })
-  server.maxConnections = CONNECTIONS_MAX
-  return server.listen({ fd })
 }
 
 /**

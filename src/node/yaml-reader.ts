@@ -5,9 +5,9 @@
 import * as v from 'valibot'
 import { isMap, isPair, isScalar, isSeq, type LineCounter, type Node } from 'yaml'
 import { StackError } from '../base/errors.ts'
-import { didYouMean } from './did-you-mean.ts'
+import { didYouMean, suggestion } from './did-you-mean.ts'
 import { type KeyPath as ConfigPath, findMisplaced, knownKeys } from './schema-keys.ts'
-import { PROBLEMS_MAX, parseYaml, type YamlFault } from './yaml-syntax.ts'
+import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
 import { readValues } from './yaml-values.ts'
 
 export { EXTENSION_PREFIX } from './yaml-values.ts'
@@ -115,11 +115,9 @@ export class ConfigFile {
     const result = v.safeParse(schema, this.value)
     if (result.success) return result.output
     const told = result.issues.slice(0, PROBLEMS_MAX)
-    throw new ConfigError(
-      this.name,
-      told.flatMap(issue => this.problemsOf(issue, schema)),
-      result.issues.length - told.length,
-    )
+    const problems = told.flatMap(issue => this.problemsOf(issue, schema))
+    const distinct = new Map(problems.map(problem => [problemText('', problem), problem]))
+    throw new ConfigError(this.name, [...distinct.values()], result.issues.length - told.length)
   }
 
   private problemsOf(
@@ -135,9 +133,20 @@ export class ConfigFile {
       const message = `"${misplaced.below}" above it is empty: indent what belongs to it`
       return [this.problem(misplaced.path, message, true)]
     }
+    // valibot reads a list as a mapping with the keys 0, 1, ..., and would complain about those.
+    const list = issue.path?.find(({ type, input }) => type === 'object' && Array.isArray(input))
+    if (list !== undefined) {
+      const depth = above.length + issue.path!.indexOf(list)
+      return [this.problem(path.slice(0, depth), notAListText(list.input as unknown[]))]
+    }
     const isKey = issue.path?.at(-1)?.origin === 'key'
     return [this.problem(path, messageOf(issue, path, isKey, schema), isKey)]
   }
+}
+
+function notAListText([first]: readonly unknown[]): string {
+  const [key = 'KEY'] = typeof first === 'string' ? [first] : Object.keys(first ?? {})
+  return `must be a mapping, not a list: write each entry as "${key}:" on a line of its own, without a dash`
 }
 
 function emptyText(text: string): string {
@@ -184,18 +193,45 @@ function messageOf(
   if (issue.kind === 'schema' && isKey) {
     const key = String(path.at(-1))
     if (issue.expected !== 'never') return `the key ${key} is missing`
-    const guess = didYouMean(key, knownKeys(schema, path.slice(0, -1)))
+    const guess = slipIn(key) ?? didYouMean(key, knownKeys(schema, path.slice(0, -1)))
     return `unknown key ${JSON.stringify(key)}; ${guess}`
   }
   if (issue.kind === 'schema' && issue.received === 'undefined') return `the key ${path.at(-1)} is missing`
   if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
     return 'is empty: write its entries below it, indented, or leave it out'
   if (issue.kind === 'schema' && issue.expected !== null) {
-    const message = isStandard(issue) ? `must be ${issue.expected}` : issue.message
-    const is = issue.received === 'null' ? 'but is empty' : `not ${issue.received}`
-    return message.startsWith('must be ') ? `${message}, ${is}` : message
+    const message = isStandard(issue) ? `must be ${inYamlWords(issue.expected)}` : issue.message
+    const is = issue.received === 'null' ? 'but is empty' : `not ${inYamlWords(issue.received)}`
+    return message.startsWith('must be ') ? `${message}, ${is}${adviceFor(issue)}` : message
   }
-  return tooManyText(issue) ?? issue.message
+  return tooManyText(issue) ?? rangeText(issue) ?? issue.message
+}
+
+/** Renames valibot's types, but not quoted values. */
+const inYamlWords = (types: string): string =>
+  types.replace(/".*"|Object|Array/gs, word =>
+    word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,
+  )
+
+/** The end of a message about text that stands where a mapping, a list or one of some words belongs. */
+function adviceFor({ input, expected }: v.BaseIssue<unknown>): string {
+  if (typeof input !== 'string' || expected === null) return ''
+  const slip = /Object|Array/.test(expected) ? slipIn(input) : null
+  if (slip !== null) return `; ${slip}`
+  if (expected === 'Array') return `; write [${input}], or begin each entry with "- "`
+  if (expected === 'Object') return '; write each entry as "KEY: VALUE", or as "KEY:" alone'
+  return suggestion(
+    input,
+    [...expected.matchAll(/"([^"]*)"/g)].map(([, word]) => word!),
+  )
+}
+
+/** For schemas that have a bound on a number and no message of their own. */
+function rangeText({ type, message, requirement, received }: v.BaseIssue<unknown>): string | null {
+  if (!message.startsWith('Invalid ')) return null
+  if (type === 'integer' || type === 'safe_integer') return `must be a whole number, not ${received}`
+  if (type !== 'min_value' && type !== 'max_value') return null
+  return `must be at ${type === 'min_value' ? 'least' : 'most'} ${String(requirement)}, not ${received}`
 }
 
 /** For schemas that name a limit and no message. */

@@ -64,7 +64,50 @@ export function parseYaml(text: string): YamlSyntax {
     return { document: null, faults: [error], lines }
   }
   if (faults.length === 0) return { document, faults, lines }
-  return { document: null, faults: withCauses(likelyCauses(text), faults, lines), lines }
+  return {
+    document: null,
+    faults: withCauses(likelyCauses(text), explained(text, faults, lines), lines),
+    lines,
+  }
+}
+
+/** Common typing mistakes at the start of a line or value, each with its correction. */
+const SLIPS: readonly (readonly [RegExp, (first: string, second: string) => string])[] = [
+  [
+    /^(?:- +)?([a-z_][\w-]*):([^\s:/]\S{0,40})/i,
+    (key, value) => `a space is missing after the colon: write "${key}: ${value}"`,
+  ],
+  [/^-([a-z{[]\S{0,40})/i, entry => `a space is missing after the dash: write "- ${entry}"`],
+  [
+    /^(?:- +)?([a-z_][\w-]*) *= *(\S{1,40})/i,
+    (key, value) => `YAML has a colon where this has "=": write "${key}: ${value}"`,
+  ],
+]
+
+/** @returns how to correct text that was meant as a key or a list entry; null if it has none of the common mistakes */
+export function slipIn(text: string): string | null {
+  for (const [pattern, correction] of SLIPS) {
+    const match = pattern.exec(text)
+    if (match !== null) return correction(match[1]!, match[2] ?? '')
+  }
+  return null
+}
+
+/** Replaces the parser's messages about a line by one correction, where the mistake is a common one. */
+function explained(text: string, faults: readonly YamlFault[], lines: LineCounter): YamlFault[] {
+  const corrected = new Set<number>()
+  return faults.flatMap(fault => {
+    const { line } = lines.linePos(fault.offset)
+    const start = lines.lineStarts[line - 1] ?? 0
+    const whole = text.slice(start, lines.lineStarts[line])
+    const written = whole.trim()
+    const isBareKey = /^[\w-]{1,40}$/.test(written) && fault.message.startsWith('Implicit')
+    const message = slipIn(written) ?? (isBareKey ? `a colon is missing: write "${written}:"` : null)
+    if (message === null) return [fault]
+    if (corrected.has(line)) return []
+    corrected.add(line)
+    return [{ offset: start + whole.indexOf(written), message }]
+  })
 }
 
 /** What editors, browsers and chat programs put into text, and people do not see. */

@@ -97,6 +97,8 @@ export async function simulateLab(
 /** Every node has an rpcbind, so that it can be called. */
 function simulated(node: LabNode, say: (text: string) => void): LabNode {
   if (node.kind === 'switch') return node
+  if (node.ports !== undefined && node.ports.length > 0)
+    say(`${node.name}: its "ports" are not forwarded in virtual time; --mode inproc forwards them`)
   const services = { ...node.services }
   for (const name of NOT_SIMULATED) {
     if (services[name] === undefined) continue

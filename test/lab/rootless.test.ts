@@ -2,13 +2,17 @@
  * Labs of an ordinary user, in a user namespace. The device may be opened by root only on many machines: in a mount namespace
  * of the test's own, a copy that everybody may open is bound over it; the machine's own is not touched.
  */
+
+import { once } from 'node:events'
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
 import { isAlive, recordOf } from '../../src/lab/marks.ts'
+import { freePort } from '../support/free-port.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -82,7 +86,15 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     return run('unshare', ['-m', 'sh', '-c', script, 'sh', 'setpriv', ...asUser(), ...environment(), ...args])
   }
 
-  it('comes up in a user namespace, is found by later commands, and leaves nothing', () => {
+  it('comes up in a user namespace, is found by later commands, and leaves nothing', async () => {
+    const port = await freePort()
+    const text = TEXT.replace('[echo]', `[echo], ports: ["${port}:7"]`)
+    writeFileSync(file(), text)
+    const echo = async (): Promise<string> => {
+      const socket = connect(port, '127.0.0.1')
+      socket.write('hello')
+      return `${await once(socket, 'data').finally(() => socket.destroy())}`
+    }
     expect(putnextWithDevice('lab', 'up', file())).toMatchObject({ code: 0 })
     expect(hostState(shim!, 'pnuser', state).namespaces).toEqual([])
     const status = JSON.parse(putnext('lab', 'status', '--json').text)
@@ -90,13 +102,19 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
       true,
       true,
     ])
+    expect(await echo()).toBe('hello')
+    expect(putnext('lab', 'fault', 'restart', 'n1')).toMatchObject({ code: 0 })
+    expect(await echo()).toBe('hello')
     const forwarding = ['lab', 'exec', 'host', '--', 'cat', '/proc/sys/net/ipv4/ip_forward']
     expect(putnext(...forwarding)).toEqual({ code: 0, text: '1\n' })
     expect(putnext('lab', 'exec', 'host', '--', 'pwd')).toEqual({ code: 0, text: `${process.cwd()}\n` })
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'fault', 'down', 'n1--host')).toMatchObject({ code: 0 })
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '200ms')).toMatchObject({ code: 1 })
-    const more = TEXT.replace('nodes:', 'nodes:\n  n2:').replace('[n1', '[n2 -- host, n1')
+    const more = text.replace('nodes:', 'nodes:\n  n2:').replace('[n1', '[n2 -- host, n1')
+    writeFileSync(file(), more.replace('[echo]', '[echo, discard]'))
+    const preview = putnext('lab', 'up', '--reconfigure', '--dry-run', '--json', file()).text
+    expect(preview).toContain('"change":{"ending":[],"restarting":["n1"],"added":["n2"]}')
     writeFileSync(file(), more)
     expect(putnext('lab', 'up', '--reconfigure', file())).toMatchObject({ code: 0 })
     expect(putnext('ping', 'pnuser/n2', 'host', '-c', '1')).toMatchObject({ code: 0 })

@@ -83,7 +83,8 @@ export async function runCampaign(
   const faults = options.faults ?? drawFaults(topology, seed, seconds * 1_000)
   const world: World = new World({
     seed,
-    onEvent: (name, event) => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${name}: ${event.text}`),
+    onEvent: (name, event) =>
+      say(`${(world.nowMs / 1_000).toFixed(3)} s: ${name}: ${event.name}: ${event.text}`),
   })
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
   const stores = storesOf(topology)

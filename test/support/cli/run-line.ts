@@ -16,6 +16,8 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string | undefined>>
   readonly stdin?: string
   readonly tty?: boolean
+  /** Width of the terminal. */
+  readonly columns?: number
   readonly signal?: AbortSignal
 }
 
@@ -28,6 +30,7 @@ export async function runLine(
   const stdin = new PassThrough()
   stdin.end(options.stdin ?? '')
   const host = { stdin, ...gather(options.tty === true), env: options.env ?? {} }
+  Object.assign(host.stdout, { columns: options.columns })
   const words = typeof line === 'string' ? line.split(' ').filter(word => word !== '') : line
   const code = await runProgram(program, words, host, options.signal ?? new AbortController().signal)
   const { text, chunks } = host.stdout

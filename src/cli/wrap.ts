@@ -1,0 +1,22 @@
+/** Breaks long lines so that they fit a terminal. */
+import { stripVTControlCharacters } from 'node:util'
+
+const widthOf = (text: string): number => stripVTControlCharacters(text.trimEnd()).length
+
+/** Between the items of a list, also of one in JSON, and between columns. */
+const BETWEEN_ITEMS = /(?<=, | {2}|,(?="))(?! )/
+
+/**
+ * Breaks between items where it can, else between words. A word that is wider than a line stays whole.
+ * @param indent - begins each line but the first
+ */
+export function wrapLine(line: string, indent: string, columns: number): string[] {
+  const pieces = line
+    .split(BETWEEN_ITEMS)
+    .flatMap(item => (indent.length + widthOf(item) > columns ? item.split(/(?<= )/) : [item]))
+  const lines = [pieces.shift()!]
+  for (const piece of pieces)
+    if (widthOf(lines.at(-1) + piece) > columns) lines.push(indent + piece)
+    else lines[lines.length - 1] += piece
+  return lines.map(one => one.trimEnd())
+}
