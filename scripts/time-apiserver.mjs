@@ -3,7 +3,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,23 +11,26 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
-const USAGE = `usage: scripts/time-apiserver.mjs [--members 1,3] [--rounds 10] [--clients 1] [--etcd FILE] [--apiserver FILE] [--putnext FILE]
+const USAGE = `usage: scripts/time-apiserver.mjs [--members 1,3] [--rounds 9] [--clients 1] [--etcd FILE] [--apiserver FILE] [--putnext FILE]
 
 Starts our store and etcd, each with a kube-apiserver. In each round, both create, change, read, list and delete
 ConfigMaps. Prints ms for a request, and ours divided by etcd's. Needs root and a build; runs in a network namespace of
 its own, with its data in TMPDIR.`
-const text = value => ({ type: 'string', default: value })
 const { values: options } = parseArgs({
   options: {
-    ...{ members: text('1,3'), rounds: text('10'), clients: text('1'), help: { type: 'boolean' } },
-    ...{ etcd: text('etcd'), apiserver: text('kube-apiserver') },
-    putnext: text(fileURLToPath(new URL('../dist/cli/main.js', import.meta.url))),
+    members: { type: 'string', default: '1,3' },
+    rounds: { type: 'string', default: '9' },
+    clients: { type: 'string', default: '1' },
+    etcd: { type: 'string', default: 'etcd' },
+    apiserver: { type: 'string', default: 'kube-apiserver' },
+    putnext: { type: 'string', default: fileURLToPath(new URL('../dist/cli/main.js', import.meta.url)) },
+    help: { type: 'boolean' },
   },
 })
 const sizes = options.members.split(',').map(Number)
 const [rounds, clients] = [Number(options.rounds), Number(options.clients)]
 /** ConfigMaps of one round. One list follows every tenth. */
-const OBJECTS = 60
+const OBJECTS = 50
 /** Rounds that are not counted: V8 compiles meanwhile. */
 const WARM_ROUNDS = 4
 const START_MS = 180_000
@@ -36,22 +39,31 @@ if (options.help || !sizes.every(size => size === 1 || size === 3) || !(rounds >
   console.log(USAGE)
   process.exit(options.help ? 0 : 2)
 }
-if (process.env.TIME_APISERVER_INSIDE === undefined) {
+if (process.env['TIME_APISERVER_INSIDE'] === undefined) {
   const env = { ...process.env, TIME_APISERVER_INSIDE: '1' }
   // Ctrl-C reaches the child too, which cleans up.
   process.on('SIGINT', () => {})
   process.exit(spawnSync('unshare', ['-n', ...process.argv], { stdio: 'inherit', env }).status ?? 1)
 }
 
+/** @typedef {(method: string, path: string, body?: object) => Promise<string>} Call */
+
 const folder = mkdtempSync(join(tmpdir(), 'time-apiserver-'))
 const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
+/** @type {Map<string, import('node:child_process').ChildProcess>} */
 const children = new Map()
+/** @param {string} line */
 const ip = line => execFileSync('ip', line.split(' '))
+/** @param {object} values */
 const flags = values => Object.entries(values).map(([name, value]) => `--${name}=${value}`)
+/** @param {string} name */
 const logOf = name => readFileSync(join(folder, `${name}.log`), 'utf8')
-const median = values => values.toSorted((a, b) => a - b)[values.length >> 1]
+/** @param {number[]} values */
+const median = values => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN
+/** @param {number[]} values */
 const sum = values => values.reduce((a, b) => a + b, 0)
 
+/** @param {string} name @param {string} program @param {string[]} args */
 function start(name, program, args) {
   const log = openSync(join(folder, `${name}.log`), 'w')
   children.set(name, spawn(program, args, { cwd: folder, env, stdio: ['ignore', log, log] }))
@@ -62,16 +74,17 @@ function stopAll() {
   children.clear()
 }
 
+/** @param {string} name @param {() => unknown} isReady */
 async function untilReady(name, isReady) {
   for (const end = Date.now() + START_MS; !(await isReady()); await sleep(200))
-    if (children.get(name).exitCode !== null || Date.now() > end)
+    if (children.get(name)?.exitCode !== null || Date.now() > end)
       throw new Error(`${name} did not start:\n${logOf(name).slice(-2_000)}`)
 }
 
-/** One node on a TUN device, or three on a bridge. @returns the URLs for clients */
+/** One node on a TUN device, or three on a bridge. @param {number} size @returns the URLs for clients */
 async function startOurs(size) {
   const numbers = [1, 2, 3].slice(0, size)
-  const address = n => `10.79.${size}.1${n}`
+  const address = (/** @type {number} */ n) => `10.79.${size}.1${n}`
   for (const n of numbers) {
     const name = `n${size}${n}`
     const device =
@@ -89,8 +102,10 @@ async function startOurs(size) {
   return numbers.map(n => `http://${address(n)}:2379`)
 }
 
+/** @param {number} size */
 function startEtcd(size) {
   const numbers = [1, 2, 3].slice(0, size)
+  /** @param {number} n @param {number} port */
   const url = (n, port) => `http://127.0.${size}.${n}:${port}`
   for (const n of numbers) {
     const name = `e${size}${n}`
@@ -105,7 +120,7 @@ function startEtcd(size) {
   return numbers.map(n => url(n, 2379))
 }
 
-/** @returns a function that sends it a request, and throws unless that succeeds */
+/** @param {number} port @param {string[]} stores @returns {Promise<Call>} sends it a request, and throws unless that succeeds */
 async function startApiserver(port, stores) {
   const name = `api${port}`
   const settings = {
@@ -118,6 +133,7 @@ async function startApiserver(port, stores) {
   start(name, options.apiserver, flags(settings))
   // The apiserver signs its own certificate.
   const agent = new Agent({ keepAlive: true, rejectUnauthorized: false })
+  /** @type {Call} */
   const call = async (method, path, body) => {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
     const headers = { authorization: 'Bearer token', 'content-type': type }
@@ -132,9 +148,10 @@ async function startApiserver(port, stores) {
   return call
 }
 
-/** The apiserver's own totals of its requests to the store about ConfigMaps. */
+/** The apiserver's own totals of its requests to the store about ConfigMaps. @param {Call} call */
 async function storeTotals(call) {
   const lines = (await call('GET', '/metrics')).split('\n').filter(line => /configmaps/i.test(line))
+  /** @param {string} name */
   const total = name =>
     sum(lines.filter(line => line.startsWith(name)).map(line => Number(line.split(' ').at(-1))))
   return {
@@ -143,16 +160,27 @@ async function storeTotals(call) {
   }
 }
 
-/** @returns mean ms for each kind of request */
-async function runRound(call) {
+/** Processor time so far of the members of a store, in ms. @param {string} prefix - of their names */
+function processorMs(prefix) {
+  const threads = [...children]
+    .filter(([name]) => name.startsWith(prefix))
+    .flatMap(([, { pid }]) => readdirSync(`/proc/${pid}/task`).map(id => `/proc/${pid}/task/${id}/schedstat`))
+  return sum(threads.map(file => Number.parseInt(readFileSync(file, 'utf8'), 10))) / 1e6
+}
+
+/** @param {Call} call @param {string} prefix @returns {Promise<Record<string, number>>} mean ms by kind of request */
+async function runRound(call, prefix) {
   const base = '/api/v1/namespaces/load/configmaps'
+  /** @type {Record<string, number[]>} */
   const times = { create: [], patch: [], get: [], list: [], delete: [] }
+  /** @param {string} kind @param {Parameters<Call>} args */
   const timed = async (kind, ...args) => {
     const began = performance.now()
     await call(...args)
-    times[kind].push(performance.now() - began)
+    times[kind]?.push(performance.now() - began)
   }
   const before = await storeTotals(call)
+  const usedBefore = processorMs(prefix)
   let next = 0
   const client = async () => {
     for (let n = next++; n < OBJECTS; n = next++) {
@@ -164,38 +192,46 @@ async function runRound(call) {
   }
   await Promise.all(Array.from({ length: clients }, client))
   for (let n = 0; n < OBJECTS; n++) await timed('delete', 'DELETE', `${base}/c${n}`)
+  const usedMs = processorMs(prefix) - usedBefore
   const after = await storeTotals(call)
   const kinds = Object.entries({ ...times, 'all requests': Object.values(times).flat() })
   return {
     ...Object.fromEntries(kinds.map(([kind, ms]) => [kind, sum(ms) / ms.length])),
+    'processor of store': usedMs / (after.count - before.count),
     'apiserver to store': (after.ms - before.ms) / (after.count - before.count),
   }
 }
 
+/** @param {string} title @param {string[]} cells */
+const printRow = (title, cells) =>
+  console.log(title.padEnd(20) + cells.map(cell => cell.padStart(10)).join(''))
+
+/** @param {number} size */
 async function compare(size) {
-  const stores = [await startOurs(size), startEtcd(size)]
-  const calls = await Promise.all(stores.map((urls, side) => startApiserver(6_440 + 2 * size + side, urls)))
-  const results = [[], []]
-  for (let round = -WARM_ROUNDS; round < rounds; round++)
-    for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
-      const result = await runRound(calls[side])
-      if (round >= 0) results[side].push(result)
-    }
-  const row = (title, ...cells) =>
-    console.log(title.padEnd(20) + cells.map(cell => cell.padStart(9)).join(''))
-  row(
-    size === 1 ? '\none node'.padEnd(21) : '\nthree nodes'.padEnd(21),
-    'ours, ms',
-    'etcd, ms',
-    'ratio',
-    'lowest',
-    'highest',
-  )
-  for (const kind of Object.keys(results[0][0])) {
-    const [ours, etcd] = results.map(side => side.map(result => result[kind]))
-    const ratios = ours.map((ms, round) => ms / etcd[round])
-    const figures = [median(ours), median(etcd), median(ratios), Math.min(...ratios), Math.max(...ratios)]
-    row(kind, ...figures.map(figure => figure.toFixed(2)))
+  const [ourUrls, etcdUrls] = [await startOurs(size), startEtcd(size)]
+  const [ours, etcd] = await Promise.all([
+    startApiserver(6_440 + size, ourUrls),
+    startApiserver(6_450 + size, etcdUrls),
+  ])
+  /** @type {Record<string, { ours: number, etcd: number }[]>} */
+  const results = {}
+  for (let round = -WARM_ROUNDS; round < rounds; round++) {
+    const first = round % 2 === 0 ? await runRound(etcd, 'e') : null
+    const ourMs = await runRound(ours, 'n')
+    const etcdMs = first ?? (await runRound(etcd, 'e'))
+    if (round < 0) continue
+    for (const [kind, ms] of Object.entries(ourMs))
+      results[kind] = [...(results[kind] ?? []), { ours: ms, etcd: etcdMs[kind] ?? NaN }]
+  }
+  console.log()
+  printRow(size === 1 ? 'one node' : 'three nodes', ['ours, ms', 'etcd, ms', 'ratio', 'lowest', 'highest'])
+  for (const [kind, pairs] of Object.entries(results)) {
+    const ratios = pairs.map(pair => pair.ours / pair.etcd)
+    const medians = [pairs.map(pair => pair.ours), pairs.map(pair => pair.etcd), ratios].map(median)
+    printRow(
+      kind,
+      [...medians, Math.min(...ratios), Math.max(...ratios)].map(figure => figure.toFixed(2)),
+    )
   }
   stopAll()
 }

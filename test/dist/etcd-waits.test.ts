@@ -22,7 +22,7 @@ it('on wires without delay, followers answer and notify their watchers as soon a
     await world.start({ ...machine, services: { ...services, etcd: ETCD_DEFAULTS } })
   }
   const router = await world.start(routerConfig(3))
-  await world.until(foundGroup(router, members.map(place)))
+  await world.until(foundGroup(router, [place(1), place(2), place(3)]))
   await world.run(1_000)
   const clients = await world.until(
     Promise.all(members.map(member => GrpcClient.connect(router, { ...place(member), port: ETCD_PORT }))),
