@@ -3,6 +3,7 @@
 import type { FileHandle } from 'node:fs/promises'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { checkConditions, rangeStillHolds, type Validators, validatorsOf } from './conditions.ts'
 import { contentTypeOf } from './content-type.ts'
@@ -158,8 +159,7 @@ async function sendFile(
       ...part,
       'content-length': range.last - range.first + 1,
     })
-    if (request.method !== 'HEAD') await sendRange(response, handle, range)
-    response.end()
+    await sendBody(response, handle, request.method === 'HEAD' ? [] : [range])
   } finally {
     await handle.close()
   }
@@ -196,23 +196,29 @@ async function sendParts(
     'content-type': `multipart/byteranges; boundary=${boundary}`,
     'content-length': bytes,
   })
-  for (const [i, range] of ranges.entries()) {
-    response.write(heads[i]!)
-    await sendRange(response, handle, range)
-  }
-  response.end(end)
+  await sendBody(response, handle, [...ranges.flatMap((range, i) => [heads[i]!, range]), end])
 }
 
-/** @throws if the file has become shorter, or the peer has gone */
-async function sendRange(response: ServerResponse, handle: FileHandle, range: ByteRange): Promise<void> {
-  const { first, last } = range
-  if (last < first) return
-  const source = handle.createReadStream({
-    start: first,
-    end: last,
-    highWaterMark: READ_BYTES,
-    autoClose: false,
-  })
-  await pipeline(source, response, { end: false })
-  if (source.bytesRead < last - first + 1) throw new Error('the file has become shorter')
+/** Sends texts and ranges of the file, and ends the response. @throws if the file has become shorter, or the peer has gone */
+function sendBody(
+  response: ServerResponse,
+  handle: FileHandle,
+  parts: readonly (string | ByteRange)[],
+): Promise<void> {
+  async function* pieces(): AsyncGenerator<Buffer> {
+    for (const part of parts)
+      if (typeof part === 'string') yield Buffer.from(part)
+      else yield* readRangeOf(handle, part)
+  }
+  return pipeline(Readable.from(pieces(), { objectMode: false, highWaterMark: READ_BYTES }), response)
+}
+
+async function* readRangeOf(handle: FileHandle, { first, last }: ByteRange): AsyncGenerator<Buffer> {
+  for (let at = first; at <= last; ) {
+    const piece = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, last + 1 - at))
+    const { bytesRead } = await handle.read(piece, 0, piece.length, at)
+    if (bytesRead === 0) throw new Error('the file has become shorter')
+    at += bytesRead
+    yield piece.subarray(0, bytesRead)
+  }
 }

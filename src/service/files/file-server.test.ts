@@ -238,6 +238,15 @@ describe('service/files: ranges, RFC 9110 §14', () => {
     expect(headers['content-length']).toBe(String(body.length))
   })
 
+  it('the most ranges that are answered cause no warning of Node', async () => {
+    const warnings: Error[] = []
+    const note = (warning: Error): void => void warnings.push(warning)
+    process.on('warning', note)
+    const range = `bytes=${Array.from({ length: 16 }, (_, i) => `${2 * i}-${2 * i}`).join()}`
+    const { status, body } = await ask('/fox.txt', { range }).finally(() => process.off('warning', note))
+    expect([status, body.match(/content-range/g)?.length, warnings]).toEqual([206, 16, []])
+  })
+
   it('§13.1.5: If-Range lets the range hold only for the same file', async () => {
     const { headers } = await ask('/fox.txt')
     const range = 'bytes=0-2'
