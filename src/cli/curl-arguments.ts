@@ -1,6 +1,9 @@
-/** What `putnext curl` is told, read and checked. */
+/** The arguments of `putnext curl`, read and checked. */
+import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { unescape as percentDecoded } from 'node:querystring'
+import { buffer } from 'node:stream/consumers'
 import { UsageError } from './exit-codes.ts'
 
 /** A header field: its name, its value. */
@@ -25,28 +28,69 @@ export function readUrl(given: string): URL {
   return url
 }
 
-/** @param user - `NAME:PASSWORD`. @throws UsageError */
-export function readHeaders(lines: readonly string[], user: string | undefined): HeaderLine[] {
-  const given = lines.map((line): HeaderLine => {
-    const colon = line.indexOf(':')
-    if (colon < 1) throw new UsageError(`-H: "${line}" is no header`, 'write "Name: value"')
-    return [line.slice(0, colon).trim(), line.slice(colon + 1).trim()]
+/** Takes the user and password out of a URL, so that no message shows them. @returns `NAME:PASSWORD`; undefined if it has none */
+export function takeUser(url: URL): string | undefined {
+  if (url.username === '' && url.password === '') return undefined
+  const user = `${percentDecoded(url.username)}:${percentDecoded(url.password)}`
+  url.username = url.password = ''
+  return user
+}
+
+/** A field of -H. Its value is null if it only takes one of ours away. */
+export type GivenHeader = readonly [name: string, value: string | null]
+
+const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
+
+/** `Name: value`, `Name:` for none, `Name;` for an empty one, `@FILE` for a file of these. @throws UsageError */
+export function readHeaders(given: readonly string[]): GivenHeader[] {
+  const lines = given.flatMap(each =>
+    each.startsWith('@') ? fileOf('-H', each).toString().split(/\r?\n/).filter(Boolean) : each,
+  )
+  return lines.map((line): GivenHeader => {
+    const [, name = '', value] = /^\s*([^:;\s]+)\s*(?::[ \t]*(.*?)|;)[ \t]*$/.exec(line) ?? []
+    if (!TOKEN.test(name)) throw new UsageError(`-H: "${line}" is no header`, 'write "Name: value"')
+    // Node sends a character as one byte.
+    return [name, value === '' ? null : Buffer.from(value ?? '').toString('latin1')]
   })
-  const has = (name: string): boolean => given.some(([own]) => own.toLowerCase() === name)
-  return [
-    ...(has('user-agent') ? [] : [['user-agent', 'putnext'] as const]),
-    ...(has('accept') ? [] : [['accept', '*/*'] as const]),
-    ...(user === undefined
-      ? []
-      : [['authorization', `Basic ${Buffer.from(user).toString('base64')}`] as const]),
-    // An empty value takes a header away, as curl has it.
-    ...given.filter(([, value]) => value !== ''),
+}
+
+export const hasHeader = (headers: readonly GivenHeader[], name: string): boolean =>
+  headers.some(([own]) => own.toLowerCase() === name)
+
+export interface RequestParts {
+  readonly url: URL
+  readonly method: string
+  readonly headers: readonly GivenHeader[]
+  /** `NAME:PASSWORD` */
+  readonly user: string | undefined
+  readonly body: Uint8Array | null
+}
+
+/** RFC 9110 §8.6: other methods are expected to say that nothing follows. */
+const WITHOUT_CONTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'DELETE'])
+
+/** All fields of a request: ours, unless -H names them, and those of -H. */
+export function fieldsOf({ url, method, headers, user, body }: RequestParts): HeaderLine[] {
+  const own: HeaderLine[] = [
+    ['host', url.host],
+    ['user-agent', 'putnext'],
+    ['accept', '*/*'],
   ]
+  if (user !== undefined)
+    own.push([
+      'authorization',
+      `Basic ${Buffer.from(user.includes(':') ? user : `${user}:`).toString('base64')}`,
+    ])
+  if (body !== null) own.push(['content-type', 'application/x-www-form-urlencoded'])
+  const given = headers.filter((field): field is HeaderLine => field[1] !== null)
+  if ((body !== null || !WITHOUT_CONTENT.has(method)) && !hasHeader(given, 'transfer-encoding'))
+    own.push(['content-length', String(body?.length ?? 0)])
+  return [...own.filter(([name]) => !hasHeader(headers, name)), ...given]
 }
 
 /** RFC 9110 §9.1: a method is a token. @throws UsageError */
 export function checkMethod(text: string): string {
-  if (/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(text)) return text
+  if (TOKEN.test(text)) return text
   throw new UsageError(`-X: "${text}" is no method`, 'one word, as PUT')
 }
 
@@ -65,23 +109,37 @@ export function readCertificates(path: string): Buffer {
   )
 }
 
-/** The parts of -d, joined by `&`; `@FILE` is what a file has. @returns null without -d. @throws UsageError */
-export function requestBody(parts: readonly string[]): Uint8Array | null {
+/**
+ * The parts of -d, joined by `&`. `@FILE` is the content of a file, `@-` that of stdin.
+ * @param isForm - such a text loses its line ends, as with curl
+ * @returns null without -d @throws UsageError
+ */
+export async function requestBody(
+  parts: readonly string[],
+  isForm: boolean,
+  stdin: NodeJS.ReadableStream,
+): Promise<Uint8Array | null> {
   if (parts.length === 0) return null
-  const joined = parts.flatMap((part, i) => [...(i === 0 ? [] : [Buffer.from('&')]), bodyPart(part)])
-  return Buffer.concat(joined)
+  const input = parts.includes('@-') ? await buffer(stdin) : null
+  const bytesOf = (part: string): Buffer => {
+    if (!part.startsWith('@')) return Buffer.from(part)
+    const content = part === '@-' ? input! : fileOf('-d', part)
+    const isText = isForm && isUtf8(content) && !content.includes(0)
+    return isText ? Buffer.from(content.toString().replace(/[\r\n]/g, '')) : content
+  }
+  return Buffer.concat(parts.flatMap((part, i) => [Buffer.from(i === 0 ? '' : '&'), bytesOf(part)]))
 }
 
-function bodyPart(part: string): Buffer {
-  if (!part.startsWith('@')) return Buffer.from(part)
+/** @param word - `@FILE` @throws UsageError */
+function fileOf(option: string, word: string): Buffer {
   try {
-    return readFileSync(part.slice(1))
+    return readFileSync(word.slice(1))
   } catch (error) {
-    throw new UsageError(`-d: cannot read ${part.slice(1)} (${(error as NodeJS.ErrnoException).code})`)
+    throw new UsageError(`${option}: cannot read ${word.slice(1)} (${(error as NodeJS.ErrnoException).code})`)
   }
 }
 
-/** `HOST:PORT:ADDRESS` of --resolve. @returns addresses by `HOST:PORT`. @throws UsageError */
+/** `HOST:PORT:ADDRESS` of --resolve; the host `*` stands for all. @returns addresses by `HOST:PORT`. @throws UsageError */
 export function readResolves(texts: readonly string[]): Map<string, string> {
   return new Map(
     texts.map((text): [string, string] => {
@@ -89,7 +147,7 @@ export function readResolves(texts: readonly string[]): Map<string, string> {
       const bare = address.replace(/^\[(.*)\]$/, '$1')
       if (isIP(bare) === 0)
         throw new UsageError(`--resolve: "${text}" is not HOST:PORT:ADDRESS`, 'as example.org:443:10.77.1.1')
-      return [`${host}:${Number(port)}`, bare]
+      return [`${host.toLowerCase()}:${Number(port)}`, bare]
     }),
   )
 }

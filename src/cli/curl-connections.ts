@@ -45,7 +45,10 @@ export class NodeConnections {
   private async connect({ hostname, port, isSecure }: ConnectTarget): Promise<Duplex> {
     const { args, out, signal } = this.invocation
     const began = performance.now()
-    const address = this.resolves.get(`${hostname}:${port}`) ?? (await this.addressOf(hostname))
+    const address =
+      this.resolves.get(`${hostname}:${port}`) ??
+      this.resolves.get(`*:${port}`) ??
+      (await this.addressOf(hostname))
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
     const { socket, local, remote } = await this.client.openStream(
       { to: address, toPort: port, timeoutMs },

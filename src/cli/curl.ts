@@ -2,12 +2,22 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
 import { basename } from 'node:path'
+import { unescape as percentDecoded } from 'node:querystring'
 import { Readable, Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { StackError } from '../base/errors.ts'
 import { writeError } from '../host/write-error.ts'
 import type { CommandRun, Invocation } from './command.ts'
-import { checkMethod, type HeaderLine, readHeaders, readUrl, requestBody } from './curl-arguments.ts'
+import {
+  checkMethod,
+  fieldsOf,
+  hasHeader,
+  type RequestParts,
+  readHeaders,
+  readUrl,
+  requestBody,
+  takeUser,
+} from './curl-arguments.ts'
 import { NodeConnections } from './curl-connections.ts'
 import { DownloadProgress } from './curl-progress.ts'
 import {
@@ -20,31 +30,26 @@ import {
 import { type HttpAnswer, HttpClient } from './http-client.ts'
 import { nodeClient } from './node-target.ts'
 
-const REDIRECTS_MAX = 20
+const REDIRECTS_MAX = 50
 /** With --json and without a file, a body up to this size is in the document. */
 const BODY_SHOWN_BYTES = 64 * 1024
-
-/** One request of possibly several, when redirections are followed. */
-interface Step {
-  readonly url: URL
-  readonly method: string
-  readonly headers: readonly HeaderLine[]
-  readonly body: Uint8Array | null
-}
 
 export const curl: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const url = readUrl(args.required('URL'))
+  const userOfUrl = takeUser(url)
   const target = outputFile(invocation, url)
   const late = args.number('max-time')
   const limit = late === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(late)])
   const network = new NodeConnections(invocation, nodeClient(invocation))
   const agent = new HttpClient(network.connector)
-  const first: Step = {
+  const headers = readHeaders(args.strings('header'))
+  const first: RequestParts = {
     url,
     method: checkMethod(args.string('request') ?? defaultMethod(invocation)),
-    headers: readHeaders(args.strings('header'), args.string('user')),
-    body: requestBody(args.strings('data')),
+    headers,
+    user: args.string('user') ?? userOfUrl,
+    body: await requestBody(args.strings('data'), !hasHeader(headers, 'content-type'), invocation.host.stdin),
   }
   try {
     return await fetchAll(invocation, agent, network, first, target, limit)
@@ -70,7 +75,7 @@ function outputFile({ args }: Invocation, url: URL): string | null {
   const file = args.string('output')
   if (args.flag('remote-name')) {
     if (file !== undefined) throw new UsageError('one of -o and -O')
-    const name = basename(decodeURIComponent(url.pathname))
+    const name = basename(percentDecoded(url.pathname))
     if (name === '' || name === '/')
       throw new UsageError(`${url.href} ends with no file name`, 'say one with -o')
     return name
@@ -82,7 +87,7 @@ async function fetchAll(
   invocation: Invocation,
   agent: HttpClient,
   network: NodeConnections,
-  first: Step,
+  first: RequestParts,
   target: string | null,
   signal: AbortSignal,
 ): Promise<number> {
@@ -92,16 +97,18 @@ async function fetchAll(
   let step = first
   let answer = await ask(invocation, agent, step, signal)
   let redirects = 0
+  const answers = [answer]
   for (; args.flag('location') && isRedirect(answer); redirects++) {
     if (redirects === REDIRECTS_MAX)
       throw new StackError('ERR_PROTOCOL', `${first.url.href}: more than ${REDIRECTS_MAX} redirections`)
     await drained(answer.body)
     step = nextStep(step, answer)
     answer = await ask(invocation, agent, step, signal)
+    answers.push(answer)
   }
   const firstByte = since()
   const refused = args.flag('fail') && answer.statusCode >= 400
-  const { bytes, text } = refused ? passOver(answer) : await deliver(invocation, step, answer, target)
+  const { bytes, text } = refused ? passOver(answer) : await deliver(invocation, step, answers, target)
   const seconds = { connect: network.connectSeconds, firstByte, total: since() }
   out.report({
     url: first.url.href,
@@ -135,10 +142,11 @@ function passOver({ body }: HttpAnswer): { bytes: number; text: null } {
 async function ask(
   { out }: Invocation,
   agent: HttpClient,
-  step: Step,
+  step: RequestParts,
   signal: AbortSignal,
 ): Promise<HttpAnswer> {
-  const { url, method, headers, body } = step
+  const { url, method, body } = step
+  const headers = fieldsOf(step)
   const path = `${url.pathname}${url.search}`
   out.detail(
     `> ${method} ${path} HTTP/1.1\n${headers.map(([name, value]) => `> ${name}: ${value}`).join('\n')}`,
@@ -149,26 +157,31 @@ async function ask(
   return answer
 }
 
-function headText({ statusCode, headers }: HttpAnswer, prefix: string): string {
-  const lines = [`HTTP/1.1 ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`]
+function headText({ statusCode, headers, body }: HttpAnswer, prefix: string): string {
+  const lines = [`HTTP/${body.httpVersion} ${statusCode} ${body.statusMessage}`]
   for (const [name, value] of Object.entries(headers))
     for (const one of Array.isArray(value) ? value : [value]) lines.push(`${name}: ${one}`)
   return lines.map(line => `${prefix}${line}`).join('\n')
 }
 
 function isRedirect({ statusCode, headers }: HttpAnswer): boolean {
-  return [301, 302, 303, 307, 308].includes(statusCode) && typeof headers['location'] === 'string'
+  return [300, 301, 302, 303, 307, 308].includes(statusCode) && typeof headers['location'] === 'string'
 }
 
 /** RFC 9110 §15.4: where a redirection leads, and with what method. */
-function nextStep(step: Step, { statusCode, headers }: HttpAnswer): Step {
+function nextStep(step: RequestParts, { statusCode, headers }: HttpAnswer): RequestParts {
   const url = readUrl(new URL(headers['location'] as string, step.url).href)
-  const becomesGet = statusCode === 303 ? step.method !== 'HEAD' : statusCode < 303 && step.method === 'POST'
-  // Credentials are for whom they were meant.
+  const becomesGet =
+    statusCode === 303 ? step.method !== 'HEAD' : [301, 302].includes(statusCode) && step.method === 'POST'
+  // Credentials, and a Host of the user's, are meant for the first server only.
+  const isSame = url.origin === step.url.origin
   const kept = step.headers.filter(
-    ([name]) => url.origin === step.url.origin || !/^(authorization|cookie)$/i.test(name),
+    ([name]) =>
+      (isSame || !/^(authorization|cookie|host)$/i.test(name)) &&
+      !(becomesGet && /^(content-length|transfer-encoding)$/i.test(name)),
   )
-  return becomesGet ? { url, method: 'GET', headers: kept, body: null } : { ...step, url, headers: kept }
+  const next = { ...step, url, headers: kept, user: takeUser(url) ?? (isSame ? step.user : undefined) }
+  return becomesGet ? { ...next, method: 'GET', body: null } : next
 }
 
 async function drained(body: Readable): Promise<void> {
@@ -176,15 +189,16 @@ async function drained(body: Readable): Promise<void> {
   await new Promise(resolve => body.on('close', resolve))
 }
 
-/** Brings the body where it is to go. */
+/** Writes the body of the last answer to its target. @param answers - with those that redirected */
 async function deliver(
   { args, out, host }: Invocation,
-  step: Step,
-  answer: HttpAnswer,
+  step: RequestParts,
+  answers: readonly HttpAnswer[],
   target: string | null,
 ): Promise<{ bytes: number; text: string | null }> {
   const withHead = args.flag('include') || args.flag('head')
-  const head = withHead ? `${headText(answer, '')}\n\n` : ''
+  const head = withHead ? answers.map(each => `${headText(each, '')}\n\n`).join('') : ''
+  const answer = answers.at(-1)!
   const kept: Buffer[] = []
   let bytes = 0
   const shows =

@@ -25,6 +25,7 @@ export interface HttpAnswer {
 interface HttpRequest {
   readonly url: URL
   readonly method: string
+  /** All of them, with `host` and `content-length`. */
   readonly headers: readonly (readonly [name: string, value: string])[]
   readonly body: Uint8Array | null
   readonly signal: AbortSignal
@@ -32,8 +33,6 @@ interface HttpRequest {
 
 /** How long a server may say nothing. */
 const SILENCE_MS = 300_000
-/** RFC 9110 §8.6: other methods are expected to say that nothing follows. */
-const WITHOUT_CONTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'DELETE'])
 /** RFC 9110 §9.2.2: what may be sent again when nobody knows whether it was done. */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 
@@ -84,21 +83,13 @@ export class HttpClient {
 
   private send({ url, method, headers, body, signal }: HttpRequest): Promise<HttpAnswer> {
     const isSecure = url.protocol === 'https:'
-    const given = new Set(headers.map(([name]) => name.toLowerCase()))
-    const fields = [
-      ...(given.has('host') ? [] : ['host', url.host]),
-      ...headers.flat(),
-      ...(given.has('content-length') || (body === null && WITHOUT_CONTENT.has(method))
-        ? []
-        : ['content-length', String(body?.length ?? 0)]),
-    ]
     const options = {
       agent: this.agent,
       host: url.hostname,
       port: url.port === '' ? (isSecure ? 443 : 80) : Number(url.port),
       path: `${url.pathname}${url.search}`,
       method,
-      headers: fields as unknown as NonNullable<ClientRequestArgs['headers']>,
+      headers: headers.flat() as unknown as NonNullable<ClientRequestArgs['headers']>,
       signal,
       timeout: SILENCE_MS,
       isSecure,

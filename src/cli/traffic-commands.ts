@@ -46,7 +46,10 @@ const curl: CommandSpec = {
   summary: "fetch a URL through a node's own stack",
   description:
     'HTTP/1.1 with or without TLS. The body goes to stdout or to a file; a terminal shows the progress. The host that runs the command looks up names, unless --resolve gives the address.',
-  arguments: [NODE, { name: 'URL', summary: 'http:// or https://; http:// if left out' }],
+  arguments: [
+    NODE,
+    { name: 'URL', summary: 'http:// or https://; http:// if left out. NAME:PASSWORD@ works as -u' },
+  ],
   options: {
     output: { type: 'string', short: 'o', value: 'FILE', summary: 'write to FILE', fallback: 'stdout' },
     'remote-name': { type: 'flag', short: 'O', summary: 'write to a file named as the last part of the URL' },
@@ -57,14 +60,14 @@ const curl: CommandSpec = {
       type: 'string',
       short: 'H',
       value: 'LINE',
-      summary: '"Name: value"; empty takes it away',
+      summary: '"Name: value"; "Name:" takes it away; @FILE for several',
       repeat: true,
     },
     data: {
       type: 'string',
       short: 'd',
       value: 'DATA',
-      summary: 'POST this; @FILE for what is in it',
+      summary: 'POST this as a form; @FILE for a file, @- for stdin',
       repeat: true,
     },
     user: { type: 'string', short: 'u', value: 'NAME:PASSWORD', summary: 'basic authentication' },
