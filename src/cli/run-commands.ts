@@ -17,9 +17,9 @@ const run: CommandSpec = {
 
 const socks: CommandSpec = {
   name: 'socks',
-  summary: "let any program connect through a node's own stack: curl, ssh, git, browsers",
+  summary: "let any program connect through a node's own stack: curl, wget, ssh, git, npm, browsers",
   description:
-    'Opens a SOCKS5 port on 127.0.0.1 of this host. With a command it chooses a free port, tells the command in ALL_PROXY, and ends with it. ssh knows no such variable: the command finds an ssh, scp and sftp in PATH that connect through the port, and so do git and rsync. The node looks up names if it has name servers, else this host.',
+    'Opens a port on 127.0.0.1 of this host that speaks SOCKS5 and HTTP proxy. With a command it chooses a free port, names it in ALL_PROXY, http_proxy and https_proxy, empties NO_PROXY, and ends with the command. ssh knows no such variable: the command finds an ssh, scp and sftp in PATH that connect through the port, and so do git and rsync. The node looks up names if it has name servers, else this host.',
   arguments: [NODE],
   options: { port: portOption('of this host', '1080; any with a command') },
   passThrough: 'COMMAND...',

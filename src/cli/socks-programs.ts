@@ -1,6 +1,6 @@
 /**
- * Programs that do not read ALL_PROXY would go around the node of `putnext socks` without a word. ssh is told of the port in
- * another way, and so is whatever starts it; for others there is advice.
+ * Leads a command through the port of `putnext socks`: most programs by their environment, ssh by its options. For programs that are known
+ * to ignore both there is advice.
  */
 import { accessSync, constants, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -21,6 +21,17 @@ function sshOptions(port: number): string[] {
   return ['-o', 'ControlPath=none', '-o', `ProxyCommand=${proxy}`]
 }
 
+/** Variables that would lead some requests around the port. npm and pip prefer their own to the common ones. */
+const OTHER_PROXIES =
+  /^(?:(?:all|https?|ftps?|wss?|socks|grpc|no|no_grpc)_proxy|npm_config_(?:https?[_-]|no[_-]?)?proxy|pip_proxy|yarn_https?_proxy)$/i
+/** curl prefers these to ALL_PROXY. */
+const HTTP_PROXIES = ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY']
+/** These also overrule a proxy in the user's .npmrc and pip.conf. */
+const OWN_PROXIES = ['npm_config_proxy', 'npm_config_https_proxy', 'PIP_PROXY']
+
+const allSet = (names: readonly string[], value: string): Record<string, string> =>
+  Object.fromEntries(names.map(name => [name, value]))
+
 export interface ProxiedCommand {
   readonly words: readonly string[]
   readonly env: Readonly<Record<string, string>>
@@ -36,23 +47,36 @@ export interface ProxiedCommand {
  */
 export function throughSocks([program = '', ...rest]: readonly string[], port: number): ProxiedCommand {
   const proxy = `socks5h://127.0.0.1:${port}`
+  const httpProxy = `http://127.0.0.1:${port}`
   const options = sshOptions(port)
   const folder = mkdtempSync(join(tmpdir(), 'putnext-socks-'))
   const end = (): void => rmSync(folder, { recursive: true, force: true })
   const path = process.env['PATH'] ?? ''
-  let isSshFound = true
-  for (const name of SSH_PROGRAMS) {
+  /** @returns false if the script cannot run */
+  const wrap = (name: string, before: string, words: readonly string[]): boolean => {
     const real = findProgram([name], path)
-    if (real === null) continue
-    const own = join(folder, name)
-    const text = `#!/bin/sh\nexec ${[real, ...options].map(quoted).join(' ')} "$@"\n`
-    writeFileSync(own, text, { mode: 0o700 })
-    isSshFound &&= isRunnable(own)
+    if (real === null) return true
+    const text = `#!/bin/sh\n${before}exec ${[real, ...words].map(quoted).join(' ')} "$@"\n`
+    writeFileSync(join(folder, name), text, { mode: 0o700 })
+    return isRunnable(join(folder, name))
   }
+  const isSshFound = SSH_PROGRAMS.map(name => wrap(name, '', options)).every(Boolean)
+  // curl stays with SOCKS: its bytes pass unchanged, and a refused connection is an error instead of a page with status 502.
+  wrap('curl', HTTP_PROXIES.map(name => `[ "$${name}" = ${httpProxy} ] && unset ${name}\n`).join(''), [])
+  const isCurlByPath = program !== 'curl' && basename(program) === 'curl'
   return {
     // One that is named with its folder is not looked for in PATH.
     words: [program, ...(SSH_PROGRAMS.includes(basename(program)) ? options : []), ...rest],
-    env: { ALL_PROXY: proxy, all_proxy: proxy, PATH: `${folder}${delimiter}${path}` },
+    env: {
+      ...allSet(
+        Object.keys(process.env).filter(name => OTHER_PROXIES.test(name)),
+        '',
+      ),
+      ...allSet(HTTP_PROXIES, isCurlByPath ? proxy : httpProxy),
+      ...allSet(OWN_PROXIES, httpProxy),
+      ...allSet(['ALL_PROXY', 'all_proxy'], proxy),
+      PATH: `${folder}${delimiter}${path}`,
+    },
     isSshFound,
     end,
   }
@@ -72,13 +96,13 @@ const FOR_NODE = 'run NODE -- COMMAND'
 const FOR_PING = 'ping NODE ADDRESS'
 const FOR_BYTES = 'nc NODE ADDRESS PORT'
 const INSTEAD: Readonly<Record<string, string>> = {
-  ...{ node: FOR_NODE, npm: FOR_NODE, npx: FOR_NODE, pnpm: FOR_NODE, yarn: FOR_NODE },
+  node: FOR_NODE,
   ...{ ping: FOR_PING, ping6: FOR_PING },
   ...{ nc: FOR_BYTES, ncat: FOR_BYTES, netcat: FOR_BYTES, socat: FOR_BYTES, telnet: FOR_BYTES },
-  ...{ wget: 'curl NODE URL', iperf3: 'iperf NODE -c HOST' },
+  iperf3: 'iperf NODE -c HOST',
 }
 
-/** What to say about a program that is known to ignore the variable; null if it is not. */
+/** What to say about a program that is known to ignore the variables; null if it is not. */
 export function socksAdvice(program: string, node: string): string | null {
   const name = basename(program)
   if (!Object.hasOwn(INSTEAD, name)) return null

@@ -1,8 +1,8 @@
-/** `putnext socks`: a SOCKS port on this host whose connections leave from a node. */
+/** `putnext socks`: a proxy port, for SOCKS5 and HTTP, on this host whose connections leave from a node. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { StackError } from '../base/errors.ts'
-import { serveSocks } from '../service/socks/socks5.ts'
+import { serveProxy } from '../service/socks/proxy.ts'
 import { runChild } from './child.ts'
 import type { CommandRun } from './command.ts'
 import { addressFrom } from './host-port.ts'
@@ -26,7 +26,7 @@ export const socks: CommandRun = async invocation => {
   const server = createServer({ allowHalfOpen: true }, socket => {
     sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)))
     socket.setTimeout(PATIENCE_MS, () => socket.destroy())
-    void serveSocks(socket, async ({ host, port }) => {
+    void serveProxy(socket, async ({ host, port }) => {
       socket.setTimeout(0)
       asked++
       const opened = await client.openStream({ to: await addressFrom(client, host), toPort: port }, signal)
@@ -44,6 +44,7 @@ export const socks: CommandRun = async invocation => {
   })
   const { port } = server.address() as AddressInfo
   const proxy = `socks5h://${LOCAL}:${port}`
+  const httpProxy = `http://${LOCAL}:${port}`
   try {
     const [program] = args.rest
     if (program !== undefined) {
@@ -56,13 +57,15 @@ export const socks: CommandRun = async invocation => {
         )
       const exitCode = await runChild(words, { env, isJson: out.json, interrupt: signal }).finally(end)
       if (asked === 0 && advice === null)
-        out.note(`${program} asked for no connection through ${name}. If it made one, it ignores ALL_PROXY`)
-      out.report({ node: name, proxy, connections, command: args.rest, exitCode })
+        out.note(
+          `${program} asked for no connection through ${name}. If it made one, it ignores ALL_PROXY and http_proxy`,
+        )
+      out.report({ node: name, proxy, httpProxy, connections, command: args.rest, exitCode })
       return exitCode
     }
-    out.note(`${proxy} leads to ${name}; Ctrl-C ends it`)
+    out.note(`${proxy} leads to ${name}, and so does ${httpProxy} as an HTTP proxy; Ctrl-C ends it`)
     if (!signal.aborted) await once(signal, 'abort')
-    out.report({ node: name, proxy, connections })
+    out.report({ node: name, proxy, httpProxy, connections })
     return undefined
   } finally {
     server.close()

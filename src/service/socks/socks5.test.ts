@@ -2,7 +2,8 @@
 import { Duplex, PassThrough } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { StackError } from '../../base/errors.ts'
-import { connectSocks, type Destination, serveSocks } from './socks5.ts'
+import type { Destination } from './socks-messages.ts'
+import { connectSocks, serveSocks } from './socks5.ts'
 
 const HELLO = [5, 2, 2, 0]
 const [V4, V6] = [

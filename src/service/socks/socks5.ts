@@ -1,14 +1,21 @@
-/** SOCKS5 (RFC 1928): a program says on its connection where it wants to go, and what follows is the connection there. */
-import { isIP } from 'node:net'
+/** SOCKS5 (RFC 1928): a program names a destination, and the rest of its connection leads there. */
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { ErrorCode, StackError } from '../../base/errors.ts'
+import {
+  type Destination,
+  IPV4,
+  NAME,
+  NO_AUTHENTICATION,
+  readAddressed,
+  readChoice,
+  readGreeting,
+  type Sized,
+  VERSION,
+} from './socks-messages.ts'
 
-const VERSION = 5
-const NO_AUTHENTICATION = 0
 const NO_METHOD = 255
 const CONNECT = 1
-const [IPV4, NAME, IPV6] = [1, 3, 4]
 /** One byte has its length. */
 const NAME_BYTES_MAX = 255
 
@@ -24,30 +31,25 @@ const REPLIES: Partial<Record<ErrorCode, number>> = {
   ERR_TIMED_OUT: 6,
 }
 
-export interface Destination {
-  /** An address or a name. */
-  readonly host: string
-  readonly port: number
+/** Connects to a destination. @throws StackError */
+export type Dialer = (to: Destination) => Promise<Duplex>
+
+/** Carries bytes both ways until both directions have ended. */
+export async function join(one: Duplex, other: Duplex): Promise<void> {
+  await Promise.allSettled([pipeline(one, other), pipeline(other, one)])
 }
 
-/**
- * Serves one connection until it ends. Never rejects: whoever asks for something else hears why, as far as the protocol can say it.
- * @param open - where the program wants to go @throws StackError
- */
-export async function serveSocks(
-  client: Duplex,
-  open: (to: Destination) => Promise<Duplex>,
-): Promise<Destination | null> {
+/** Serves one connection until it ends. Never rejects: the client gets the reason for a refusal, as far as the protocol has one. */
+export async function serveSocks(client: Duplex, open: Dialer): Promise<Destination | null> {
   try {
     const to = await askedFor(client)
     if (to === null) return null
-    const there = await open(to).catch((error: StackError) => {
-      answer(client, REPLIES[error.code] ?? FAILED)
-      return null
-    })
+    const there = await open(to).catch((error: StackError) =>
+      refuse(client, replyOf(REPLIES[error.code] ?? FAILED)),
+    )
     if (there === null) return to
-    answer(client, GRANTED)
-    await Promise.allSettled([pipeline(client, there), pipeline(there, client)])
+    client.write(replyOf(GRANTED))
+    await join(client, there)
     return to
   } catch {
     client.destroy()
@@ -72,92 +74,57 @@ export async function connectSocks(server: Duplex, { host, port }: Destination):
   if (name.length > NAME_BYTES_MAX) throw new Error('the name is too long')
   server.write(Buffer.of(VERSION, 1, NO_AUTHENTICATION))
   server.write(Buffer.of(VERSION, CONNECT, 0, NAME, name.length, ...name, port >> 8, port & 255))
-  const opening = new Opening(server)
-  await opening.take(2)
-  const [, code, , kind] = await opening.take(4)
-  if (code !== GRANTED) throw new Error(REASONS[code!] ?? 'the connection failed')
-  await hostOf(opening, kind!)
-  await opening.take(2)
-  opening.end()
+  await take(server, readChoice)
+  const { code } = await take(server, readAddressed)
+  if (code !== GRANTED) throw new Error(REASONS[code] ?? 'the connection failed')
 }
 
 /** @returns null if it was refused */
 async function askedFor(client: Duplex): Promise<Destination | null> {
-  const opening = new Opening(client)
-  const [version, count] = await opening.take(2)
+  const { kind } = await take(client, readGreeting)
   // Version 4 has another form, which needs no answer of ours to end.
-  if (version !== VERSION) return refuse(client, null)
-  const methods = await opening.take(count!)
-  if (!methods.includes(NO_AUTHENTICATION)) return refuse(client, Buffer.of(VERSION, NO_METHOD))
+  if (kind === 'other') return refuse(client, null)
+  if (kind === 'authenticated') return refuse(client, Buffer.of(VERSION, NO_METHOD))
   client.write(Buffer.of(VERSION, NO_AUTHENTICATION))
-  const [, command, , kind] = await opening.take(4)
-  const host = await hostOf(opening, kind!)
-  if (host === null) return refuse(client, replyOf(BAD_ADDRESS))
-  const port = (await opening.take(2)).readUInt16BE()
-  opening.end()
-  return command === CONNECT ? { host, port } : refuse(client, replyOf(NOT_SUPPORTED))
+  const { code, to } = await take(client, readAddressed)
+  if (to === null) return refuse(client, replyOf(BAD_ADDRESS))
+  return code === CONNECT ? to : refuse(client, replyOf(NOT_SUPPORTED))
 }
 
-async function hostOf(opening: Opening, kind: number): Promise<string | null> {
-  if (kind === IPV4) return (await opening.take(4)).join('.')
-  if (kind === IPV6) return (await opening.take(16)).toString('hex').replace(/(....)(?!$)/g, '$1:')
-  if (kind !== NAME) return null
-  const [length] = await opening.take(1)
-  const name = (await opening.take(length!)).toString('latin1')
-  // Some programs write an IPv6 address as in a URL.
-  const bare = name.replace(/^\[(.*)\]$/, '$1')
-  return isIP(bare) === 0 ? name : bare
-}
-
+/** The rest is read and dropped, or the client's end would never be seen. */
 function refuse(client: Duplex, last: Buffer | null): null {
-  client.end(last ?? undefined)
+  client.resume().end(last ?? undefined)
   return null
 }
 
-/** With no address of ours: nobody needs it. */
+/** Its address is 0.0.0.0: clients do not use it. */
 const replyOf = (code: number): Buffer => Buffer.of(VERSION, code, 0, IPV4, 0, 0, 0, 0, 0, 0)
 
-function answer(client: Duplex, code: number): void {
-  if (code === GRANTED) client.write(replyOf(code))
-  else client.end(replyOf(code))
-}
-
-/** What a program says first, piece by piece. */
-class Opening {
-  private readonly client: Duplex
-  private held: Buffer = Buffer.alloc(0)
-
-  constructor(client: Duplex) {
-    this.client = client
-  }
-
-  /** @throws Error the connection ends before */
-  async take(bytes: number): Promise<Buffer> {
-    while (this.held.length < bytes) {
-      const more = this.client.read() as Buffer | null
-      if (more !== null) this.held = Buffer.concat([this.held, more])
-      else if (this.client.readableEnded || this.client.destroyed) throw new Error('ended')
-      else await this.news()
+/** Reads one message, and leaves the rest in the stream. @throws Error the stream ends before */
+export async function take<T extends Sized>(stream: Duplex, read: (bytes: Buffer) => T | null): Promise<T> {
+  for (let held = Buffer.alloc(0); ; ) {
+    const more = stream.read() as Buffer | null
+    if (more === null) {
+      if (stream.readableEnded || stream.destroyed) throw new Error('ended')
+      await nextEvent(stream)
+      continue
     }
-    const taken = this.held.subarray(0, bytes)
-    this.held = this.held.subarray(bytes)
-    return taken
-  }
-
-  private news(): Promise<void> {
-    return new Promise(resolve => {
-      const go = (): void => {
-        for (const event of EVENTS) this.client.off(event, go)
-        resolve()
-      }
-      for (const event of EVENTS) this.client.once(event, go)
-    })
-  }
-
-  /** The rest belongs to the connection. */
-  end(): void {
-    if (this.held.length > 0) this.client.unshift(this.held)
+    held = Buffer.concat([held, more])
+    const message = read(held)
+    if (message === null) continue
+    if (message.size < held.length) stream.unshift(held.subarray(message.size))
+    return message
   }
 }
 
 const EVENTS = ['readable', 'end', 'close'] as const
+
+function nextEvent(stream: Duplex): Promise<void> {
+  return new Promise(resolve => {
+    const go = (): void => {
+      for (const event of EVENTS) stream.off(event, go)
+      resolve()
+    }
+    for (const event of EVENTS) stream.once(event, go)
+  })
+}

@@ -1,0 +1,107 @@
+/** An HTTP proxy for programs that know no SOCKS: tunnels by CONNECT, and requests for `http:` URLs, each on a connection of its own. */
+import {
+  createServer,
+  type IncomingMessage,
+  type ServerResponse,
+  STATUS_CODES,
+  request as send,
+} from 'node:http'
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { endToEnd, readAuthority, readTarget } from './http-targets.ts'
+import { type Dialer, join } from './socks5.ts'
+
+/** Longest wait for a client's next request. */
+const KEEP_ALIVE_MS = 60_000
+const HEAD_BYTES_MAX = 64 * 1024
+const TEXT = 'text/plain; charset=utf-8'
+
+/** Takes a client's connection over. */
+export function serveHttpProxy(client: Duplex, open: Dialer): void {
+  const server = createServer({ requireHostHeader: false, maxHeaderSize: HEAD_BYTES_MAX })
+  server.keepAliveTimeout = KEEP_ALIVE_MS
+  server.on('connect', (request: IncomingMessage, _: Duplex, early: Buffer) => {
+    if (early.length > 0) client.unshift(early)
+    void tunnel(request.url ?? '', client, open)
+  })
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    forward(request, response, open).catch((error: Error) => {
+      if (response.headersSent) response.destroy()
+      else refuse(response, statusOf(error), error.message)
+    })
+  })
+  server.emit('connection', client)
+}
+
+const statusOf = (error: Error): number =>
+  (error as NodeJS.ErrnoException).code === 'ERR_TIMED_OUT' ? 504 : 502
+
+function refuse(response: ServerResponse, status: number, why: string): void {
+  response
+    .writeHead(status, STATUS_CODES[status], { 'content-type': TEXT, connection: 'close' })
+    .end(`putnext socks: ${why}\n`)
+}
+
+async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<void> {
+  const fail = (status: number, why: string): null => {
+    const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${TEXT}\r\nconnection: close\r\n\r\n`
+    client.resume().end(`${head}putnext socks: ${why}\n`)
+    return null
+  }
+  const to = readAuthority(authority)
+  const there =
+    to === null
+      ? fail(400, 'CONNECT needs HOST:PORT')
+      : await open(to).catch((error: Error) => fail(statusOf(error), error.message))
+  if (there === null) return
+  client.write('HTTP/1.1 200 Connection established\r\n\r\n')
+  await join(client, there)
+}
+
+async function forward(request: IncomingMessage, response: ServerResponse, open: Dialer): Promise<void> {
+  const target = readTarget(request.url ?? '')
+  if (target === null)
+    return refuse(response, 400, 'this is a proxy: ask for a whole http:// URL, or use CONNECT')
+  const there = await open(target.to)
+  // A response that waits behind another one has no `close` event, so watch the connection.
+  const { socket, headers, method = 'GET' } = request
+  if (socket.destroyed) return void there.destroy()
+  const abort = (): void => void there.destroy()
+  socket.setMaxListeners(0).once('close', abort)
+  try {
+    const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
+    const fields = [
+      // Like a tunnel, it keeps a Host that differs from the URL: that is how users reach a virtual host by its address.
+      ...(headers.host === undefined ? ['Host', target.authority] : []),
+      ...endToEnd(request.rawHeaders),
+      // Node would send an empty body in chunks, which old servers refuse.
+      ...(isFramed || method === 'GET' || method === 'HEAD' ? [] : ['Content-Length', '0']),
+    ]
+    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+      const options = {
+        method,
+        path: target.path,
+        maxHeaderSize: HEAD_BYTES_MAX,
+        createConnection: () => there as Socket,
+      }
+      const asked = send({ ...options, headers: fields as never }, resolve).on('error', reject)
+      asked.on('close', () => reject(new Error('the server closed the connection without an answer')))
+      request.pipe(asked)
+    })
+    // Node has decoded the chunks, and chooses the framing that this client can read.
+    const isChunked = answer.headers['transfer-encoding']?.toLowerCase() === 'chunked'
+    response.sendDate = false
+    response.writeHead(
+      answer.statusCode!,
+      answer.statusMessage,
+      endToEnd(answer.rawHeaders, isChunked ? ['transfer-encoding'] : []),
+    )
+    response.flushHeaders()
+    await pipeline(answer, response)
+  } finally {
+    socket.off('close', abort)
+    there.destroy()
+    request.unpipe().resume()
+  }
+}

@@ -1,0 +1,51 @@
+/** Where a request to an HTTP proxy is to go (RFC 9112 §3.2), and the fields that go with it. */
+import type { Destination } from './socks-messages.ts'
+
+const AUTHORITY = /^(?:\[([0-9a-f:.]+(?:%[\w.~-]+)?)\]|([\w.~-]+))(?::([0-9]*))?$/i
+const ABSOLUTE = /^http:\/\/(?:[^/?#]*@)?([^/?#]*)([/?][\x21\x22\x24-\xff]*)?(?:#.*)?$/i
+/** RFC 9110 §7.6.1, and those that this proxy deals with itself. */
+const HOP_BY_HOP = [
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'proxy-authorization',
+  'te',
+  'trailer',
+  'upgrade',
+  'expect',
+]
+
+/** `HOST:PORT`, as CONNECT has it. @param port - if the text names none @returns null if it is invalid */
+export function readAuthority(text: string, port = 0): Destination | null {
+  const [, literal, name, digits] = AUTHORITY.exec(text) ?? []
+  // RFC 6874: a zone follows an encoded percent sign.
+  const host = literal?.replace(/%25(?=.)/, '%') ?? name
+  const chosen = digits ? Number(digits) : port
+  return host === undefined || chosen < 1 || chosen > 65_535 ? null : { host, port: chosen }
+}
+
+export interface ProxyTarget {
+  readonly to: Destination
+  readonly authority: string
+  /** With the query, exactly as the client wrote it. */
+  readonly path: string
+}
+
+/** @returns null if it is no whole URL of `http:` */
+export function readTarget(url: string): ProxyTarget | null {
+  const [, authority = '', rest = ''] = ABSOLUTE.exec(url) ?? []
+  const to = readAuthority(authority, 80)
+  return to === null ? null : { to, authority, path: rest[0] === '/' ? rest : `/${rest}` }
+}
+
+/** @param raw - names and values in turn @returns the same without those that concern one connection, or that `dropped` names */
+export function endToEnd(raw: readonly string[], dropped: readonly string[] = []): string[] {
+  const nameAt = (i: number): string => raw[i - (i % 2)]!.toLowerCase()
+  const named = raw
+    .flatMap((value, i) =>
+      i % 2 === 1 && nameAt(i) === 'connection' ? value.toLowerCase().split(/[ \t,]+/) : [],
+    )
+    .filter(name => name !== 'content-length' && name !== 'transfer-encoding' && name !== 'host')
+  const omitted = new Set([...HOP_BY_HOP, ...named, ...dropped])
+  return raw.filter((_, i) => !omitted.has(nameAt(i)))
+}
