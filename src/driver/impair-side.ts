@@ -128,7 +128,8 @@ export class ImpairSide {
     }
     due += settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
-    due = Math.max(now, Math.round(due))
+    // The delay is rounded, not the time: the host's clock has fractions of a microsecond.
+    due = now + Math.max(0, Math.round(due - now))
     const last = this.line.lastDue
     return instant(last !== null && last > due && !settings.jitterReorder ? last : due)
   }

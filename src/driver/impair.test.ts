@@ -78,6 +78,13 @@ const numbers = ({ arrived }: Bad): number[] => arrived.map(({ number }) => numb
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i)
 
 describe('driver/impair: time', () => {
+  it('loss alone delays nothing, also on a clock with fractions of a microsecond', () => {
+    const link = bad({ loss: '1%' })
+    link.test.advance(milliseconds(0.0007))
+    send(link, 10)
+    expect([link.impair.out.counters.delayed, numbers(link)]).toEqual([0, upTo(10)])
+  })
+
   it('delays each packet, in order, and only in the directions it is told', () => {
     const link = bad({ delay: '10ms', direction: 'out' })
     send(link, 3)

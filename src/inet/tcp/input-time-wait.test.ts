@@ -98,6 +98,14 @@ describe('inet/tcp: TIME-WAIT', () => {
     t.finish()
   })
 
+  it.each(['S', 'SA', 'SF', 'SFA'])('RFC 5961 §4.2: %s at RCV.NXT is answered by an ACK', flags => {
+    const { t, peer } = inTimeWait()
+    const { next } = peer
+    peer.send(flags, { seq: next })
+    expect(brief(t.takeOne())).toContain(`A seq ${peer.ack} ack ${next}`)
+    t.finish()
+  })
+
   it('the table is bounded, the oldest goes', () => {
     const t = makeTcpTest({ settings: { timeWaitMax: 3 } })
     const listener = t.listen()

@@ -42,6 +42,8 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
     }
     return acknowledge(tcp, index, seg)
   }
+  // RFC 5961 §4.2: any other SYN gets a challenge ACK, whatever its sequence number.
+  if ((control & SYN) !== 0) return acknowledge(tcp, index, seg)
   if (age < 0) {
     counters['paws-rejected']++
     return acknowledge(tcp, index, seg)

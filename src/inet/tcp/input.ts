@@ -102,7 +102,7 @@ function readHeader(
   seg.urgent = u16(bytes, rptr + URGENT)
   seg.ecn = words[at + TRAFFIC_CLASS]! & 3
   seg.notUnicast = false
-  readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_BYTES, rptr + headerBytes)
+  readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_BYTES, rptr + headerBytes, tcp.settings.mssMin)
 }
 
 /** Takes the header off and hands the payload to the segment. */

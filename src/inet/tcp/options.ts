@@ -26,7 +26,7 @@ const SACK_BLOCK_BYTES = 8
 export const OPTIONS_MAX = 40
 /** What {@link writeOptions} needs for timestamps: two NOPs and the option. */
 export const TIMESTAMPS_ALIGNED_BYTES = 12
-/** Smallest MSS that is believed, as in Linux: below it a peer would make us send headers (CVE-2019-11479). */
+/** Smallest MSS that is believed by default, as in Linux: below it a peer would make us send headers (CVE-2019-11479). */
 export const MSS_FLOOR = 48
 /** RFC 7323 §2.3. */
 export const WINDOW_SCALE_MAX = 14
@@ -38,6 +38,7 @@ const TIMESTAMPS_WORD = (NOP << 24) | (NOP << 16) | (TIMESTAMPS << 8) | TIMESTAM
  * Sets all option fields of `seg`, whose `control` is set. MSS, window scale and SACK-permitted count on a SYN only, SACK blocks
  * elsewhere only; of two options of a kind, the first counts.
  * @param start - first byte of the options; @param end - one past the last
+ * @param mssMin - a smaller MSS counts as this one
  */
 export function readOptions(
   counters: TcpCounters,
@@ -45,6 +46,7 @@ export function readOptions(
   bytes: ReadonlyBytes,
   start: number,
   end: number,
+  mssMin = MSS_FLOOR,
 ): void {
   seg.mss = 0
   seg.windowScale = -1
@@ -59,6 +61,9 @@ export function readOptions(
     at += TIMESTAMPS_ALIGNED_BYTES
   }
   if (at < end) readOthers(counters, seg, bytes, at, end)
+  if (seg.mss === 0 || seg.mss >= mssMin) return
+  counters['mss-clamped']++
+  seg.mss = mssMin
 }
 
 function readOthers(
@@ -101,7 +106,7 @@ function readOption(
   switch (kind) {
     case MSS:
       if (size !== MSS_BYTES) return false
-      if (syn && seg.mss === 0) seg.mss = clampMss(counters, u16(bytes, at + 2))
+      if (syn && seg.mss === 0) seg.mss = u16(bytes, at + 2) || 1
       return true
     case WINDOW_SCALE:
       if (size !== WINDOW_SCALE_BYTES) return false
@@ -135,12 +140,6 @@ function readSack(counters: TcpCounters, seg: Segment, bytes: ReadonlyBytes, at:
   for (let i = 0; i < 2 * count; i++) seg.sack[i] = i32(bytes, at + 4 * i)
   seg.sackCount = count
   counters['sack-blocks-in'] += count
-}
-
-function clampMss(counters: TcpCounters, mss: number): number {
-  if (mss >= MSS_FLOOR) return mss
-  counters['mss-clamped']++
-  return MSS_FLOOR
 }
 
 function clampScale(counters: TcpCounters, shift: number): number {

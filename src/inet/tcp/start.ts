@@ -14,8 +14,8 @@ const PACKET_MAX = 65_535
 const TIMESTAMPS_BYTES = 12
 /** RFC 6928: ten segments, but no more than this unless two segments are more. */
 const INITIAL_WINDOW_BYTES = 14_600
-/** No path and no setting makes segments smaller: headers would be most of them. */
-const SEND_MSS_MIN = 36
+/** Payload of a packet of 68 bytes, the smallest MTU (RFC 791), with timestamps. */
+const SEND_MSS_MIN = 16
 
 export const ipHeaderBytes = (family: number): number =>
   family === 4 ? IPV4_HEADER_BYTES : IPV6_HEADER_BYTES
@@ -103,5 +103,5 @@ export function announcedMss(
 ): number {
   const mtu = tcp.host.paths.linkMtu(family, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!)
   const mss = Math.min(mtu, PACKET_MAX) - ipHeaderBytes(family) - TCP_HEADER_BYTES
-  return Math.max(tcp.settings.mssMin, maxSegment > 0 ? Math.min(mss, maxSegment) : mss)
+  return maxSegment > 0 ? Math.min(mss, maxSegment) : mss
 }
