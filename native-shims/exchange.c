@@ -2,7 +2,9 @@
 #include "exchange.h"
 
 #include <errno.h>
+#include <linux/if_packet.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -132,17 +134,34 @@ static int scatter(const struct exchange *x, int32_t head_at, int32_t spill_at, 
   return 2;
 }
 
+enum { AUXDATA_SPACE = CMSG_SPACE(sizeof(struct tpacket_auxdata)), ETHERTYPE_VLAN = 0x8100 };
+
+/* The VLAN tag that the kernel took off a frame, its type above its TCI; 0 for none. See PACKET_AUXDATA in packet(7). */
+static int32_t tag_of(const struct msghdr *message) {
+  const struct cmsghdr *control = CMSG_FIRSTHDR(message);
+  struct tpacket_auxdata aux;
+  if (control == NULL || control->cmsg_level != SOL_PACKET || control->cmsg_type != PACKET_AUXDATA) return 0;
+  if (control->cmsg_len < CMSG_LEN(sizeof aux)) return 0;
+  memcpy(&aux, CMSG_DATA(control), sizeof aux);
+  if ((aux.tp_status & TP_STATUS_VLAN_VALID) == 0) return 0;
+  uint32_t type = (aux.tp_status & TP_STATUS_VLAN_TPID_VALID) != 0 ? aux.tp_vlan_tpid : ETHERTYPE_VLAN;
+  return (int32_t)(type << 16 | aux.tp_vlan_tci);
+}
+
 /* Takes packets from a socket, several with a call: the last call needs no other one to say that it was the last. */
 static int32_t receive_all(struct exchange *x, int32_t rx_max) {
   struct mmsghdr messages[TOGETHER];
   struct iovec iov[2 * TOGETHER];
+  _Alignas(size_t) char controls[TOGETHER][AUXDATA_SPACE];
   int32_t *d = x->desc, *rx = d + d[DESC_RX_BASE];
   const int32_t spills = d[DESC_SPILL_COUNT];
   const int32_t *spill = spills > 0 ? d + d[DESC_SPILL_BASE] : d;
   int32_t count = 0, error = 0;
   int64_t bytes = 0;
   int valid = 1;
+  const int32_t tags = d[DESC_TAG_BASE];
   if (spills > 0 && rx_max > spills) rx_max = spills;
+  if (tags != 0 && (tags < DESC_WORDS || !in_bounds(tags, rx_max, x->desc_words))) return -EINVAL;
   while (count < rx_max && error == 0 && valid) {
     /* Few packets wait most of the time. */
     int wanted = count == 0 ? TOGETHER / 4 : TOGETHER, ready = 0;
@@ -151,6 +170,9 @@ static int32_t receive_all(struct exchange *x, int32_t rx_max) {
       int blocks = scatter(x, rx[count + ready], spill[spills > 0 ? count + ready : 0], own, spills > 0);
       if (blocks == 0) break;
       messages[ready] = (struct mmsghdr){.msg_hdr = {.msg_iov = own, .msg_iovlen = (size_t)blocks}};
+      if (tags == 0) continue;
+      messages[ready].msg_hdr.msg_control = controls[ready];
+      messages[ready].msg_hdr.msg_controllen = AUXDATA_SPACE;
     }
     if (ready == 0) {
       valid = 0;
@@ -159,6 +181,7 @@ static int32_t receive_all(struct exchange *x, int32_t rx_max) {
     int got = recvmmsg(x->fd, messages, (unsigned)ready, MSG_DONTWAIT, NULL);
     if (got < ready) error = got < 0 ? errno : EAGAIN;
     for (int i = 0; i < got; i++) {
+      if (tags != 0) d[tags + count] = tag_of(&messages[i].msg_hdr);
       rx[count++] = (int32_t)messages[i].msg_len;
       bytes += messages[i].msg_len;
     }

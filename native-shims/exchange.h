@@ -25,6 +25,7 @@ enum {
   DESC_TX_BYTES = 10,      /* out */
   DESC_RX_BYTES = 11,      /* out */
   DESC_SOCKET = 12,        /* in: not 0 for a socket, which moves several packets with one call */
+  DESC_TAG_BASE = 13,      /* in: word index where the VLAN tag of each frame comes back; 0: not wanted */
   DESC_WORDS = 16
 };
 

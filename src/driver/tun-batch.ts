@@ -12,6 +12,7 @@ import {
   DESC_SPILL_CAPACITY,
   DESC_SPILL_COUNT,
   DESC_SPILL_USED,
+  DESC_TAG_BASE,
   DESC_TX_BASE,
   DESC_TX_BYTES,
   DESC_TX_DONE,
@@ -38,7 +39,8 @@ const SOCKET_PACKETS = 16
 const HEAD_CAPACITY = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 const RX_BASE = DESC_WORDS
 const SPILL_BASE = RX_BASE + BATCH_PACKETS
-const TX_BASE = SPILL_BASE + SPILL_BLOCKS
+const TAG_BASE = SPILL_BASE + SPILL_BLOCKS
+const TX_BASE = TAG_BASE + BATCH_PACKETS
 /** Worst case of one packet: the count, and three words for each fragment. */
 const PACKET_WORDS_MAX = 1 + 3 * FRAGMENT_MAX
 const DESC_SIZE = TX_BASE + BATCH_PACKETS * 7 + PACKET_WORDS_MAX
@@ -104,6 +106,7 @@ export class TunBatch {
     desc[DESC_RX_BASE] = RX_BASE
     desc[DESC_SPILL_BASE] = SPILL_BASE
     desc[DESC_TX_BASE] = TX_BASE
+    desc[DESC_TAG_BASE] = isSocket ? TAG_BASE : 0
     desc[DESC_SOCKET] = isSocket ? 1 : 0
   }
 
@@ -255,6 +258,11 @@ export class TunBatch {
 
   sizeOf(index: number): number {
     return this.desc[RX_BASE + index]!
+  }
+
+  /** The VLAN tag that the kernel took off a frame; 0 for none. */
+  tagOf(index: number): number {
+    return this.desc[TAG_BASE + index]!
   }
 
   /**

@@ -6,6 +6,7 @@
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { isGroupMac, type MacAddress, parseMac } from '../base/mac.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
@@ -23,9 +24,11 @@ import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
 import type { DriverInfo } from '../streams/module.ts'
 import { putnext, qreply } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable, WR } from '../streams/queue.ts'
+import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { TunBatch } from './tun-batch.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
 import { readVirtioHeader, VIRTIO_DROPS } from './virtio.ts'
+import { restoreTag } from './vlan.ts'
 
 const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
@@ -49,6 +52,8 @@ export const TUN_COUNTERS = [
   'exchanges',
   'rx-super',
   'tx-super',
+  'rx-finished-here',
+  'rx-super-unknown',
   'rx-empty',
   'rx-full',
   'rx-no-buffers',
@@ -74,6 +79,9 @@ export class Tun {
   readonly options: TunOpenOptions
   readonly device: TunDevice
   readonly batch: TunBatch
+  readonly nested: NestedOffload
+  /** The hardware address that the stream receives for; null for all. */
+  readonly mac: MacAddress | null
   readonly counters: TunCounters = makeCounters(TUN_COUNTERS)
   readonly port: number
   readonly retry: Timer
@@ -95,6 +103,9 @@ export class Tun {
     this.kind = kind
     this.linkBytes = kind === 'tun' ? 0 : ETHERNET_HEADER_BYTES
     this.options = options
+    this.mac = parseMac(options.mac ?? '')
+    const up = q.isRead ? q : q.other
+    this.nested = new NestedOffload(mp => passUp(up, mp))
     this.device = this.openDevice()
     this.capabilities = linkCapabilities(this.device, kind)
     const runtime = q.stream.runtime
@@ -338,7 +349,6 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
 
 function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
   const { batch, counters } = tun
-  const up = q.other
   counters['rx-packets'] += got
   const copies = q.stream.runtime.arena.copies.kernel
   copies.bytes += batch.rxBytes
@@ -349,24 +359,62 @@ function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
     const mp = batch.take(i, size)
     if (mp.cont !== null) counters['rx-super']++
     const drop = batch.vnet ? readVirtioHeader(mp, size, tun.linkBytes) : size === 0 ? 'rx-empty' : null
-    if (drop !== null) counters[drop]++
-    else if (!canputnext(up)) counters['rx-full']++
+    if (drop === null) receive(q.other, tun, mp, batch.tagOf(i))
     else {
-      putnext(up, mp)
-      continue
+      counters[drop]++
+      freemsg(mp)
     }
-    freemsg(mp)
   }
+}
+
+/** @param mp - consumed; @param tag - the VLAN tag that the kernel took off, 0 for none */
+function receive(up: Queue<Tun>, tun: Tun, mp: Mblk, tag: number): void {
+  const { counters, linkBytes } = tun
+  const packet = tag === 0 ? mp : restoreTag(mp, tag)
+  if (packet === null) counters['rx-no-buffers']++
+  else if (!hasNestedOffload(packet, linkBytes) || isForOthers(tun, packet)) passUp(up, packet)
+  else {
+    counters['rx-finished-here']++
+    const drop = tun.nested.finish(packet, linkBytes)
+    if (drop !== null) counters[drop]++
+  }
+}
+
+/** Such as the kernel's own tunnels on a shared interface: not worth finishing, since "ether" drops them. */
+function isForOthers({ mac }: Tun, { bytes, rptr }: Mblk): boolean {
+  if (mac === null) return false
+  const high = (bytes[rptr]! << 8) | bytes[rptr + 1]!
+  const low = (bytes[rptr + 2]! << 24) | (bytes[rptr + 3]! << 16) | (bytes[rptr + 4]! << 8) | bytes[rptr + 5]!
+  return !isGroupMac(high) && (high !== mac.high || low !== mac.low)
+}
+
+function passUp(up: Queue<Tun>, mp: Mblk): void {
+  if (canputnext(up)) return putnext(up, mp)
+  up.state.counters['rx-full']++
+  freemsg(mp)
 }
 
 function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
   tun.counters['rx-errors']++
   // EIO: the interface is down for now; the kernel may be short of memory, too. Everything else (EBADFD) is the end.
   const passes = errno === EIO || errno === ENOBUFS || errno === ENOMEM
-  // A packet socket says ENETDOWN instead, and EINVAL for a super-packet that no virtio header can describe.
-  if (!passes && !(tun.kind === 'ethernet' && (errno === ENETDOWN || errno === EINVAL)))
-    return tun.fail(q, errno)
-  tun.rest(q)
+  // A packet socket says ENETDOWN instead.
+  if (passes || (tun.kind === 'ethernet' && errno === ENETDOWN)) tun.rest(q)
+  else if (tun.kind === 'ethernet' && errno === EINVAL) skipUndescribed(q, tun)
+  else tun.fail(q, errno)
+}
+
+/** The kernel has dropped a super-packet that no virtio header can describe, as of SCTP. Other frames must not wait for that. */
+function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
+  if (tun.counters['rx-super-unknown']++ === 0)
+    q.stream.runtime.event(
+      'warn',
+      'tun.super-unknown',
+      `${tun.device.name}: super-packets of an unknown kind are lost; for SCTP, run "ethtool -K DEVICE tx-sctp-segmentation off" at the sender`,
+    )
+  tun.waitingToWrite = false
+  tun.host.shim.pollStart(tun.port, POLL_READABLE)
+  qenable(q)
 }
 
 /** No block is left to read into: look again in a millisecond instead of spinning. */

@@ -54,7 +54,7 @@ const TCP4 = { flags: 1, gsoType: 1, gsoSize: 100, csumStart: 20, csumOffset: 16
 const UDP4 = { flags: 1, gsoType: 5, gsoSize: 100, csumStart: 20, csumOffset: 6 }
 
 describe('driver/virtio', () => {
-  it('in front of an Ethernet frame, places count from the frame, and the version lies behind its header', () => {
+  it('in front of an Ethernet frame, places count from the frame', () => {
     const claim = { ...TCP4, csumStart: 34 }
     const mp = packet(claim, 554)
     mp.dblk.bytes[mp.rptr + VIRTIO_HEADER_SIZE] = 0x60
@@ -106,8 +106,6 @@ describe('driver/virtio', () => {
     ['nothing behind the header', {}, 0, 4, 5, 'virtio-short'],
     ['gso_type unknown', { ...TCP4, gsoType: 9 }, 500, 4, 5, 'virtio-gso-type'],
     ['gso_type UFO', { ...UDP4, gsoType: 3 }, 500, 4, 5, 'virtio-gso-type'],
-    ['TCPv4 with an IPv6 packet', TCP4, 500, 6, 5, 'virtio-gso-version'],
-    ['TCPv6 with an IPv4 packet', { ...TCP4, gsoType: 4 }, 500, 4, 5, 'virtio-gso-version'],
     ['gso_size 0', { ...TCP4, gsoSize: 0 }, 500, 4, 5, 'virtio-gso-size'],
     ['gso_size 1', { ...TCP4, gsoSize: 1 }, 500, 4, 5, 'virtio-gso-size'],
     ['gso_size above the payload', { ...TCP4, gsoSize: 461 }, 500, 4, 5, 'virtio-gso-size'],
@@ -130,7 +128,7 @@ describe('driver/virtio', () => {
     ],
     [
       'csum_offset of no transport',
-      { flags: 1, csumStart: 20, csumOffset: 8 },
+      { flags: 1, csumStart: 20, csumOffset: 7 },
       60,
       4,
       5,

@@ -73,26 +73,19 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
     const start = u16le(b, at + CSUM_START)
     const offset = u16le(b, at + CSUM_OFFSET)
     if (start + offset + 2 > packetBytes || start < linkBytes + IP_HEADER_MIN) return 'virtio-csum-range'
-    if (offset !== TCP_CSUM_OFFSET && offset !== UDP_CSUM_OFFSET) return 'virtio-csum-offset'
+    if ((offset & 1) !== 0) return 'virtio-csum-offset'
     mp.offload = OFFLOAD_CSUM_NEEDED
     mp.csumStart = start
     mp.csumOffset = offset
   } else if ((flags & F_DATA_VALID) !== 0) {
     mp.offload = OFFLOAD_CSUM_VALID
   }
-  return gsoType === GSO_NONE ? null : readGso(mp, gsoType, u16le(b, at + GSO_SIZE), packetBytes, linkBytes)
+  return gsoType === GSO_NONE ? null : readGso(mp, gsoType, u16le(b, at + GSO_SIZE), packetBytes)
 }
 
 /** The header's hdr_len is not read: the kernel may set it to the whole first packet, so it is derived. */
-function readGso(
-  mp: Mblk,
-  gsoType: number,
-  gsoSize: number,
-  packetBytes: number,
-  linkBytes: number,
-): VirtioDrop | null {
+function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number): VirtioDrop | null {
   const b = mp.bytes
-  const version = b[mp.rptr + linkBytes]! >> 4
   const kind =
     gsoType === GSO_TCPV4
       ? OFFLOAD_GSO_TCP4
@@ -102,8 +95,6 @@ function readGso(
           ? OFFLOAD_GSO_UDP
           : 0
   if (kind === 0) return 'virtio-gso-type'
-  if (kind === OFFLOAD_GSO_TCP4 && version !== 4) return 'virtio-gso-version'
-  if (kind === OFFLOAD_GSO_TCP6 && version !== 6) return 'virtio-gso-version'
   // A super-segment's sum is never complete: without NEEDS_CSUM its header lies.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 'virtio-gso-csum'
   const udp = kind === OFFLOAD_GSO_UDP

@@ -5,6 +5,7 @@
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { tagBytes } from '../base/vlan.ts'
 import {
   type AnyDriver,
   type AnyQueue,
@@ -182,7 +183,7 @@ function writePut(q: Queue<WireEnd>, mp: Mblk): void {
   const end = q.state
   switch (mp.type) {
     case M_DATA:
-      if (mp.gsoSize === 0 && messageBytes(mp) > end.messageBytesMax) return drop(end, mp, 'dropped-too-long')
+      if (mp.gsoSize === 0 && isTooLong(end, mp)) return drop(end, mp, 'dropped-too-long')
       break
     case M_PROTO:
     case M_PCPROTO:
@@ -247,4 +248,10 @@ function enableWriter(end: WireEnd): void {
   const waiting = end.q?.other.first ?? null
   if (waiting === null) return
   if (far === null || !bandOf(far, waiting.band).wantsWriter) qenable(end.q!.other)
+}
+
+/** VLAN tags do not count against the MTU. */
+function isTooLong({ capabilities, messageBytesMax }: WireEnd, mp: Mblk): boolean {
+  const excess = messageBytes(mp) - messageBytesMax
+  return excess > 0 && ((capabilities & LINK_FRAMES) === 0 || excess > tagBytes(mp.bytes, mp.rptr, mp.wptr))
 }

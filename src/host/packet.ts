@@ -19,6 +19,7 @@ const SOL_SOCKET = 1
 const SO_RCVBUF = 8
 const SO_RCVBUFFORCE = 33
 const SOL_PACKET = 263
+const PACKET_AUXDATA = 8
 export const PACKET_VNET_HDR = 15
 export const PACKET_IGNORE_OUTGOING = 23
 export const PACKET_MR_PROMISC = 1
@@ -71,6 +72,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
     // Without CAP_NET_ADMIN the kernel gives no more than net.core.rmem_max.
     if (shim.packetOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES) < 0)
       shim.packetOption(fd, SOL_SOCKET, SO_RCVBUF, BUFFER_BYTES)
+    orThrow(shim.packetOption(fd, SOL_PACKET, PACKET_AUXDATA, 1), `receive the VLAN tags of ${name}`)
     const hasHeader = shim.packetOption(fd, SOL_PACKET, PACKET_VNET_HDR, 1) === 0
     const { high, low } = parseMac(options.mac ?? '') ?? NOBODY
     const whose = options.mac === undefined ? PACKET_MR_PROMISC : PACKET_MR_UNICAST

@@ -195,7 +195,9 @@ export const DESC_TX_BYTES = 10
 export const DESC_RX_BYTES = 11
 /** in: not 0 for a socket, which moves several packets with one call */
 export const DESC_SOCKET = 12
-/** Words 13 to 15 are reserved; the three areas start at or after this index. */
+/** in: word index where a packet socket leaves the VLAN tag of each frame (type above TCI, 0 for none); 0: not wanted */
+export const DESC_TAG_BASE = 13
+/** Words 14 and 15 are reserved; the areas start at or after this index. */
 export const DESC_WORDS = 16
 /** A packet goes on in the spill block of its own number. */
 export const SPILL_PAIRED = -1

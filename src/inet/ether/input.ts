@@ -1,8 +1,9 @@
 /** From a frame to what it carries: IP packets go up, ARP and neighbour discovery end here. RFC 894, RFC 1122 §2.3 and §3.3.6, RFC 2464. */
 import { isGroupMac } from '../../base/mac.ts'
+import { isTagType, TAG_AT, TAG_BYTES, tagBytes, vlanOf } from '../../base/vlan.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import { pullupmsg } from '../../streams/mblk/pullup.ts'
+import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { KIND_BROADCAST, KIND_MEMBER, KIND_MULTICAST } from '../ip/addresses.ts'
@@ -15,7 +16,6 @@ import {
   ETHERTYPE_IPV4,
   ETHERTYPE_IPV6,
   ETHERTYPE_MIN,
-  ETHERTYPE_VLAN,
   etherType,
   sourceHigh,
   sourceLow,
@@ -34,7 +34,6 @@ const HEADERS_BYTES = ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE
 
 /** @param up - read queue of the module; @param mp - consumed: a frame */
 export function frameInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
-  ether.counters['frames-in']++
   const frame = mp.wptr - mp.rptr >= HEADERS_BYTES ? mp : contiguous(ether, mp)
   if (frame === null) return
   const { bytes, rptr } = frame
@@ -48,12 +47,29 @@ export function frameInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
   if (high === mac.high && low === mac.low) return ether.drop(frame, 'frame-from-us')
   if (isGroupMac(high)) return ether.drop(frame, 'frame-source-group')
   const type = etherType(bytes, rptr)
+  if (isTagType(type)) return taggedInput(ether, up, frame)
   frame.rptr += ETHERNET_HEADER_SIZE
   if ((frame.offload & OFFLOAD_CSUM_NEEDED) !== 0) frame.csumStart -= ETHERNET_HEADER_SIZE
   if (type === ETHERTYPE_IPV4) packet4(ether, up, frame, isToGroup)
   else if (type === ETHERTYPE_IPV6) packet6(ether, up, frame, isToGroup, high, low)
   else if (type === ETHERTYPE_ARP) arpInput(ether, frame, !isToGroup)
   else ether.drop(frame, unknownType(type))
+}
+
+/** IEEE 802.1Q §9.6: a tag of VLAN 0 only gives a priority, and the frame counts as untagged. */
+function taggedInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
+  const { bytes, rptr, wptr } = mp
+  if (tagBytes(bytes, rptr, wptr) !== TAG_BYTES || vlanOf(bytes, rptr, wptr) !== 0)
+    return ether.drop(mp, 'frame-vlan')
+  const frame = unshare(mp)
+  if (frame === null) {
+    ether.counters['no-buffers']++
+    return
+  }
+  frame.dblk.bytes.copyWithin(frame.rptr + TAG_BYTES, frame.rptr, frame.rptr + TAG_AT)
+  frame.rptr += TAG_BYTES
+  if ((frame.offload & OFFLOAD_CSUM_NEEDED) !== 0) frame.csumStart -= TAG_BYTES
+  frameInput(ether, up, frame)
 }
 
 /** Makes the headers contiguous, or all there is. @returns null if the frame was dropped */
@@ -69,7 +85,6 @@ function contiguous(ether: Ether, mp: Mblk): Mblk | null {
 }
 
 function unknownType(type: number): EtherCounter {
-  if (type === ETHERTYPE_VLAN) return 'frame-vlan'
   return type < ETHERTYPE_MIN ? 'frame-802.2' : 'frame-type-unknown'
 }
 

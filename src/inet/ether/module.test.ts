@@ -26,7 +26,6 @@ import {
   ETHERTYPE_ARP,
   ETHERTYPE_IPV4,
   ETHERTYPE_IPV6,
-  ETHERTYPE_VLAN,
   emitEthernet,
 } from '../wire/ethernet.ts'
 import { IPV6_HEADER_SIZE, ipv6HopLimit } from '../wire/ipv6.ts'
@@ -199,6 +198,18 @@ describe('ether: frames up', () => {
     expect(f.receive(udp)).toMatchObject([{ offload: OFFLOAD_CSUM_NEEDED, csumStart: 0 }])
   })
 
+  it('IEEE 802.1Q: answers a frame whose tag has only a priority, and none of a VLAN', () => {
+    const answers = (type: number, ...tags: number[]): number => {
+      f.frames()
+      f.bring(type, Uint8Array.of(...tags, 0x08, 0x06, ...arp(1, PEER, OURS)), { to: BROADCAST_MAC })
+      return f.frames().length
+    }
+    expect([answers(0x8100, 0, 10), answers(0x88a8, 0, 10), answers(0x88a8, 0, 0, 0x81, 0, 0, 10)]).toEqual([
+      0, 0, 0,
+    ])
+    expect([f.counted('frame-vlan'), answers(0x8100, 0xa0, 0)]).toEqual([3, 1])
+  })
+
   it('everything else is counted by what is wrong', () => {
     const before = { ...f.ether.counters }
     const to = [...addressBytes(OURS)]
@@ -207,7 +218,7 @@ describe('ether: frames up', () => {
     f.bring(ETHERTYPE_IPV4, packet, { to: '02:00:00:00:00:03' })
     f.bring(ETHERTYPE_IPV4, packet, { from: OUR_MAC })
     f.bring(ETHERTYPE_IPV4, packet, { from: '03:00:00:00:00:03' })
-    f.bring(ETHERTYPE_VLAN, packet)
+    f.bring(0x8100, packet)
     f.bring(0x9000, packet)
     f.bring(38, packet)
     f.bring(ETHERTYPE_IPV6, packet)

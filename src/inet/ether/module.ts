@@ -64,7 +64,10 @@ function attach(q: Queue<Ether>): void {
 }
 
 function readPut(q: Queue<Ether>, mp: Mblk): void {
-  if (mp.type === M_DATA) return frameInput(q.state, q, mp)
+  if (mp.type === M_DATA) {
+    q.state.counters['frames-in']++
+    return frameInput(q.state, q, mp)
+  }
   if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_INFO) return tellInfo(q, mp)
   putnext(q, mp)
 }

@@ -25,12 +25,23 @@ describe('switch/mac-table', () => {
     expect([table.find(HIGH, 7), table.find(HIGH, 8)]).toEqual([0, 4])
   })
 
-  it('holds most of a thousand hosts, and never sends a frame to the port of another one', () => {
-    const table = new MacTable(new Float64Array(1), 1)
-    for (let i = 0; i < 4 * MAC_TABLE_SIZE; i++) table.learn(HIGH, i * 7_919, 1 + (i % 200))
-    for (let i = 0; i < 1_000; i++) table.learn(HIGH + 1, i, 1 + (i % 200))
-    const ports = Array.from({ length: 1_000 }, (_, i) => table.find(HIGH + 1, i))
-    expect(ports.every((port, i) => port === 0 || port === 1 + (i % 200))).toBe(true)
-    expect(ports.filter(port => port !== 0).length).toBeGreaterThan(900)
-  })
+  it.each([1, 2, 3])(
+    'holds every host until it is full, and then keeps those that it knows (seed %i)',
+    seed => {
+      const recent = new Float64Array(1)
+      const table = new MacTable(recent, seed)
+      const hosts = Array.from({ length: MAC_TABLE_SIZE }, (_, i) => i)
+      const portOf = (host: number): number => 1 + (host % 200)
+      const learnAll = (high: number): boolean =>
+        hosts.every(host => table.learn(high, host * 256, portOf(host)))
+      const lost = (high: number): number[] =>
+        hosts.filter(host => table.find(high, host * 256) !== portOf(host))
+      expect(learnAll(HIGH)).toBe(true)
+      expect(table.learn(HIGH + 2, 1, 1)).toBe(false)
+      expect(lost(HIGH)).toEqual([])
+      recent[0] = 300e6
+      expect(learnAll(HIGH + 2)).toBe(true)
+      expect([lost(HIGH + 2).length, lost(HIGH).length]).toEqual([0, MAC_TABLE_SIZE])
+    },
+  )
 })

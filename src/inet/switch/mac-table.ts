@@ -1,16 +1,24 @@
 /** Which port of a switch leads to a hardware address: IEEE 802.1D §7.8 and §7.9. A core without I/O. */
 
-/** Places of the table. Two addresses may want the same one: the later has it, and frames for the other go to all ports. */
+/** Addresses that the table holds. While it is full, frames for further ones go to all ports. */
 export const MAC_TABLE_SIZE = 8_192
-/** Who was silent for so long is forgotten. */
+/** Time after which an idle address is forgotten, in µs. */
 const AGE_US = 300_000_000
+/** Shortest time between two searches of a full table for aged addresses, in µs. */
+const SWEEP_US = 1_000_000
 
+/** A hash table with chains. Entries are numbered from 1 on; 0 ends a chain. `high` may carry a VLAN above its 16 bits. */
 export class MacTable {
-  private readonly high = new Int32Array(MAC_TABLE_SIZE)
-  private readonly low = new Int32Array(MAC_TABLE_SIZE)
-  /** Numbers from 1 on; 0 for none. */
-  private readonly ports = new Int32Array(MAC_TABLE_SIZE)
-  private readonly heard = new Float64Array(MAC_TABLE_SIZE)
+  private readonly buckets = new Int32Array(2 * MAC_TABLE_SIZE)
+  private readonly next = new Int32Array(MAC_TABLE_SIZE + 1)
+  private readonly high = new Int32Array(MAC_TABLE_SIZE + 1)
+  private readonly low = new Int32Array(MAC_TABLE_SIZE + 1)
+  /** Numbers from 1 on; 0 in a free entry. */
+  private readonly ports = new Int32Array(MAC_TABLE_SIZE + 1)
+  /** When each address last sent a frame. Place 0 has the earliest time of the next sweep. */
+  private readonly heard = new Float64Array(MAC_TABLE_SIZE + 1)
+  /** First of the free entries. */
+  private free = 0
   private readonly recent: Float64Array
   private readonly seed: number
 
@@ -18,39 +26,79 @@ export class MacTable {
   constructor(recent: Float64Array, seed: number) {
     this.recent = recent
     this.seed = seed
+    this.forget(0)
   }
 
-  private place(high: number, low: number): number {
-    const h = Math.imul(low ^ this.seed, 0x9e3779b1) ^ Math.imul(high, 0x85ebca77)
-    return (h ^ (h >>> 15)) & (MAC_TABLE_SIZE - 1)
+  private bucketOf(high: number, low: number): number {
+    let h = Math.imul(low ^ this.seed, 0x9e3779b1)
+    h = Math.imul(h ^ (h >>> 15) ^ high, 0x85ebca77)
+    return (h ^ (h >>> 16)) & (this.buckets.length - 1)
   }
 
-  /** A frame has come from an address by a port. */
-  learn(high: number, low: number, port: number): void {
-    const at = this.place(high, low)
-    this.high[at] = high
-    this.low[at] = low
-    this.ports[at] = port
-    this.heard[at] = this.recent[0]!
+  private entryOf(high: number, low: number): number {
+    let entry = this.buckets[this.bucketOf(high, low)]!
+    while (entry !== 0 && (this.low[entry] !== low || this.high[entry] !== high)) entry = this.next[entry]!
+    return entry
   }
 
-  /** @returns the port that leads to an address, 0 if nobody knows */
+  private isFresh(entry: number): boolean {
+    return this.recent[0]! - this.heard[entry]! < AGE_US
+  }
+
+  /** A frame has come from an address by a port. @returns false if the table is full; no known address makes room */
+  learn(high: number, low: number, port: number): boolean {
+    const entry = this.entryOf(high, low) || this.add(high, low)
+    if (entry === 0) return false
+    this.ports[entry] = port
+    this.heard[entry] = this.recent[0]!
+    return true
+  }
+
+  private add(high: number, low: number): number {
+    if (this.free === 0 && this.recent[0]! >= this.heard[0]!) {
+      this.heard[0] = this.recent[0]! + SWEEP_US
+      this.forget(0)
+    }
+    const entry = this.free
+    if (entry === 0) return 0
+    this.free = this.next[entry]!
+    this.high[entry] = high
+    this.low[entry] = low
+    this.chain(entry)
+    return entry
+  }
+
+  private chain(entry: number): void {
+    const bucket = this.bucketOf(this.high[entry]!, this.low[entry]!)
+    this.next[entry] = this.buckets[bucket]!
+    this.buckets[bucket] = entry
+  }
+
+  /** @returns the port that leads to an address, 0 if it is unknown */
   find(high: number, low: number): number {
-    const at = this.place(high, low)
-    if (this.high[at] !== high || this.low[at] !== low) return 0
-    return this.recent[0]! - this.heard[at]! < AGE_US ? this.ports[at]! : 0
+    const entry = this.entryOf(high, low)
+    return this.isFresh(entry) ? this.ports[entry]! : 0
   }
 
-  /** A port has gone: nobody is behind it any more. */
+  /** Removes the addresses behind a port, and all that have aged. @param port - 0 for none */
   forget(port: number): void {
-    for (let at = 0; at < MAC_TABLE_SIZE; at++) if (this.ports[at] === port) this.ports[at] = 0
+    this.buckets.fill(0)
+    this.free = 0
+    for (let entry = MAC_TABLE_SIZE; entry > 0; entry--) {
+      if (this.ports[entry] === port || !this.isFresh(entry)) this.ports[entry] = 0
+      if (this.ports[entry] !== 0) this.chain(entry)
+      else {
+        this.next[entry] = this.free
+        this.free = entry
+      }
+    }
   }
 
   /** Addresses behind a port. */
   count(port: number): number {
     let count = 0
-    for (let at = 0; at < MAC_TABLE_SIZE; at++)
-      if (this.ports[at] === port && this.recent[0]! - this.heard[at]! < AGE_US) count++
+    for (let entry = 1; entry <= MAC_TABLE_SIZE; entry++)
+      if (this.ports[entry] === port && this.isFresh(entry)) count++
     return count
   }
 }

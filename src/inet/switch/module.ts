@@ -5,6 +5,7 @@
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { isGroupMac } from '../../base/mac.ts'
+import { vlanOf } from '../../base/vlan.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -51,6 +52,7 @@ const COUNTERS = [
   'frame-reserved',
   'flood-limited',
   'frame-source-group',
+  'table-full',
   'same-port',
   'port-full',
   'port-mtu',
@@ -218,7 +220,9 @@ function frameInput(state: Switch, from: Port, mp: Mblk): void {
   const { bytes, rptr } = frame
   const high = sourceHigh(bytes, rptr)
   if (isGroupMac(high)) return drop(state, frame, 'frame-source-group')
-  table.learn(high, sourceLow(bytes, rptr), from.number)
+  // IEEE 802.1Q §8.8.8: one address may be behind different ports in different VLANs.
+  const vlan = vlanOf(bytes, rptr, frame.wptr) << 16
+  if (!table.learn(vlan | high, sourceLow(bytes, rptr), from.number)) counters['table-full']++
   const toHigh = destinationHigh(bytes, rptr)
   const toLow = destinationLow(bytes, rptr)
   if (isGroupMac(toHigh)) {
@@ -226,7 +230,7 @@ function frameInput(state: Switch, from: Port, mp: Mblk): void {
       return drop(state, frame, 'frame-reserved')
     return flood(state, from, frame)
   }
-  const to = state.ports[table.find(toHigh, toLow)] ?? null
+  const to = state.ports[table.find(vlan | toHigh, toLow)] ?? null
   if (to === from) return drop(state, frame, 'same-port')
   if (to?.up === true) send(state, to, frame)
   else flood(state, from, frame)

@@ -1,4 +1,5 @@
 /** A frame on its way out of a port: what the port's link cannot do with it is done here. */
+import { tagBytes } from '../../base/vlan.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
@@ -68,7 +69,7 @@ export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
   const size = messageBytes(mp)
   // A super-segment's parts have at least these headers.
   const largest = mp.gsoSize === 0 ? size - ETHERNET_HEADER_SIZE : mp.gsoSize + 28
-  if (largest > port.mtu) {
+  if (largest > port.mtu && largest - tagBytes(mp.bytes, mp.rptr, mp.wptr) > port.mtu) {
     freemsg(mp)
     return 'port-mtu'
   }

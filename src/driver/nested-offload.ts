@@ -1,0 +1,233 @@
+/**
+ * The kernel also leaves checksums and segmentation open inside tunnels and VLANs, and in SCTP. The virtio header only
+ * says where the innermost checksum begins, so no device could finish such a packet for us later. The driver finishes
+ * it as it arrives. Above the driver, offload therefore always concerns TCP or UDP right behind the first IP header.
+ */
+import { fold, type ReadonlyBytes, sumBytes } from '../base/checksum.ts'
+import { crc32c } from '../base/crc32c.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import {
+  type BorrowedMblk,
+  type Mblk,
+  OFFLOAD_CSUM_NEEDED,
+  OFFLOAD_GSO,
+  OFFLOAD_GSO_TCP4,
+  OFFLOAD_GSO_TCP6,
+  OFFLOAD_GSO_UDP,
+  type UniqueMblk,
+} from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { pullupmsg } from '../streams/mblk/pullup.ts'
+import { segmentOf } from '../streams/mblk/segments.ts'
+import { completeChecksum } from './impair-packet.ts'
+
+const ETHERTYPE_IPV4 = 0x0800
+const ETHERTYPE_IPV6 = 0x86dd
+const IPV4_BYTES = 20
+const IPV6_BYTES = 40
+const UDP_BYTES = 8
+const GRE_BYTES = 4
+const GRE_HAS_CHECKSUM = 0x80
+// Protocol numbers.
+const HOP_BY_HOP = 0
+const TCP = 6
+const UDP = 17
+const ROUTING = 43
+const GRE = 47
+const DESTINATION_OPTIONS = 60
+// Where the checksum lies in a header.
+const IPV4_CHECKSUM = 10
+const TCP_CHECKSUM = 16
+const UDP_CHECKSUM = 6
+const GRE_CHECKSUM = 4
+const SCTP_CHECKSUM = 8
+/** IP headers of one super-packet. */
+const LAYERS_MAX = 4
+
+export type NestedDrop = 'virtio-gso-header' | 'virtio-gso-version' | 'rx-no-buffers'
+
+const u16 = (bytes: ReadonlyBytes, at: number): number => (bytes[at]! << 8) | bytes[at + 1]!
+
+function putU16(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >> 8
+  bytes[at + 1] = value
+}
+
+/**
+ * Whether a packet has open offload work that the stack cannot pass on.
+ * @param linkBytes - in front of the IP header of a packet without VLAN tags
+ */
+export function hasNestedOffload(mp: BorrowedMblk, linkBytes: number): boolean {
+  const { bytes, csumOffset, offload } = mp
+  if ((offload & OFFLOAD_CSUM_NEEDED) === 0) return false
+  if (csumOffset !== TCP_CHECKSUM && csumOffset !== UDP_CHECKSUM) return true
+  const at = mp.rptr + linkBytes
+  const isV4 = bytes[at]! >> 4 === 4
+  if (linkBytes > 0 && u16(bytes, at - 2) !== (isV4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6)) return true
+  return (
+    mp.csumStart - linkBytes !== (isV4 ? 4 * (bytes[at]! & 15) : IPV6_BYTES) ||
+    bytes[at + (isV4 ? 9 : 6)] !== (csumOffset === TCP_CHECKSUM ? TCP : UDP) ||
+    (offload & (isV4 ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4)) !== 0
+  )
+}
+
+export class NestedOffload {
+  private readonly emit: (mp: Mblk) => void
+  // For each IP header of the packet in hand, from the outermost: where it and its payload begin, and its protocol.
+  private readonly starts = new Int32Array(LAYERS_MAX)
+  private readonly payloads = new Int32Array(LAYERS_MAX)
+  private readonly protocols = new Int32Array(LAYERS_MAX)
+  private layers = 0
+
+  /** @param emit - takes each finished packet, owned */
+  constructor(emit: (mp: Mblk) => void) {
+    this.emit = emit
+  }
+
+  /** @param mp - consumed: a packet of which {@link hasNestedOffload} is true @returns why it was dropped, or null */
+  finish(mp: Mblk, linkBytes: number): NestedDrop | null {
+    if ((mp.offload & OFFLOAD_GSO) !== 0) {
+      const drop = this.cut(mp, linkBytes)
+      freemsg(mp)
+      return drop
+    }
+    const finished = mp.csumOffset === SCTP_CHECKSUM ? completeSctp(mp) : completeChecksum(mp)
+    if (finished === null) return 'rx-no-buffers'
+    this.emit(finished)
+    return null
+  }
+
+  /** @param whole - borrowed */
+  private cut(whole: Mblk, linkBytes: number): NestedDrop | null {
+    const { bytes, rptr, csumStart, gsoSize, offload } = whole
+    const size = messageBytes(whole)
+    const isUdp = (offload & OFFLOAD_GSO_UDP) !== 0
+    const headerBytes = csumStart + (isUdp ? UDP_BYTES : 4 * (bytes[rptr + csumStart + 12]! >> 4))
+    if (headerBytes > whole.wptr - rptr || !this.findLayers(whole, linkBytes, size))
+      return 'virtio-gso-header'
+    const innermost = this.layers - 1
+    if (this.protocols[innermost] !== (isUdp ? UDP : TCP)) return 'virtio-gso-header'
+    const isV4 = bytes[rptr + this.starts[innermost]!]! >> 4 === 4
+    if ((offload & (isV4 ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4)) !== 0) return 'virtio-gso-version'
+    for (let start = headerBytes, number = 0; start < size; start += gsoSize, number++) {
+      const part = Math.min(gsoSize, size - start)
+      const segment = segmentOf(whole, headerBytes, start, part, size)
+      if (segment === null) return 'rx-no-buffers'
+      this.adapt(segment, number, headerBytes + part, size - headerBytes - part)
+      const finished = completeChecksum(segment)
+      if (finished === null) return 'rx-no-buffers'
+      this.emit(finished)
+    }
+    return null
+  }
+
+  /**
+   * Finds the IP headers in front of the transport. Tunnels over UDP use any port, and their own headers have no length
+   * of the packet in them. So these are not parsed: the next IP header is the one whose length reaches the packet's end.
+   */
+  private findLayers(whole: BorrowedMblk, linkBytes: number, size: number): boolean {
+    const { csumStart } = whole
+    this.layers = 0
+    for (let at = linkBytes; at + IPV4_BYTES <= csumStart && this.layers < LAYERS_MAX; ) {
+      if (!this.readLayer(whole, at, size)) {
+        at += 2
+        continue
+      }
+      at = this.payloads[this.layers]!
+      const protocol = this.protocols[this.layers++]
+      if (at === csumStart) return true
+      at += protocol === UDP ? UDP_BYTES : protocol === GRE ? GRE_BYTES : 0
+    }
+    return false
+  }
+
+  /** Notes the next layer, if an IP header lies at `start` that covers the rest of the packet. */
+  private readLayer({ bytes, rptr, csumStart }: BorrowedMblk, start: number, size: number): boolean {
+    const at = rptr + start
+    const version = bytes[at]! >> 4
+    let payload = start + (version === 4 ? 4 * (bytes[at]! & 15) : IPV6_BYTES)
+    let protocol = bytes[at + (version === 4 ? 9 : 6)]!
+    if (payload < start + IPV4_BYTES || payload > csumStart) return false
+    if (version === 4) {
+      if (start + u16(bytes, at + 2) !== size || fold(sumBytes(bytes, at, rptr + payload)) !== 0xffff)
+        return false
+    } else if (version !== 6 || payload + u16(bytes, at + 4) !== size) return false
+    while (version === 6 && payload < csumStart && isExtension(protocol)) {
+      protocol = bytes[rptr + payload]!
+      payload += 8 * (bytes[rptr + payload + 1]! + 1)
+    }
+    this.starts[this.layers] = start
+    this.payloads[this.layers] = payload
+    this.protocols[this.layers] = protocol
+    return payload <= csumStart
+  }
+
+  /**
+   * Corrects lengths and checksums from the inside out. An open checksum holds the sum of its pseudo-header, with the
+   * length of the whole super-packet.
+   * @param number - of the segment, from 0 on; @param size - its bytes; @param shorter - by how many bytes than the super-packet
+   */
+  private adapt(segment: UniqueMblk, number: number, size: number, shorter: number): void {
+    const { bytes } = segment.dblk
+    const { rptr } = segment
+    const transport = rptr + segment.csumStart
+    const field = transport + segment.csumOffset
+    const pseudo = fold(u16(bytes, field) + (0xffff - shorter))
+    putU16(bytes, field, pseudo)
+    // The sum of the transport's bytes once their checksum is finished: outer checksums need not read the payload.
+    const transportSum = ~pseudo & 0xffff
+    for (let layer = this.layers - 1; layer >= 0; layer--) {
+      const at = rptr + this.starts[layer]!
+      const payload = rptr + this.payloads[layer]!
+      const protocol = payload === transport ? -1 : this.protocols[layer]
+      if (protocol === UDP) {
+        putU16(bytes, payload + 4, rptr + size - payload)
+        const open = u16(bytes, payload + UDP_CHECKSUM)
+        // RFC 768, RFC 6935: 0 means that the tunnel has no checksum.
+        if (open !== 0) {
+          const start = fold(open + (0xffff - shorter) + transportSum)
+          putU16(
+            bytes,
+            payload + UDP_CHECKSUM,
+            checksumOf(bytes, payload, UDP_CHECKSUM, transport, start) || 0xffff,
+          )
+        }
+      } else if (protocol === GRE && (bytes[payload]! & GRE_HAS_CHECKSUM) !== 0)
+        putU16(
+          bytes,
+          payload + GRE_CHECKSUM,
+          checksumOf(bytes, payload, GRE_CHECKSUM, transport, transportSum),
+        )
+      if (bytes[at]! >> 4 === 6) putU16(bytes, at + 4, rptr + size - at - IPV6_BYTES)
+      else {
+        putU16(bytes, at + 2, rptr + size - at)
+        putU16(bytes, at + 4, u16(bytes, at + 4) + number)
+        putU16(bytes, at + IPV4_CHECKSUM, checksumOf(bytes, at, IPV4_CHECKSUM, payload, 0))
+      }
+    }
+  }
+}
+
+const isExtension = (protocol: number): boolean =>
+  protocol === HOP_BY_HOP || protocol === ROUTING || protocol === DESTINATION_OPTIONS
+
+/** The checksum of the bytes from `start` to `end`, with its own field cleared. @param sum - of what else it covers */
+function checksumOf(bytes: Uint8Array, start: number, field: number, end: number, sum: number): number {
+  putU16(bytes, start + field, 0)
+  return ~fold(sumBytes(bytes, start, end, sum)) & 0xffff
+}
+
+/** RFC 9260 §6.8: a CRC32c, with its lowest byte first. @param mp - consumed; not shared @returns null when no block is left */
+function completeSctp(mp: Mblk): Mblk | null {
+  const whole = pullupmsg(mp, -1)
+  if (whole === null) return null
+  const { bytes } = whole.dblk
+  const start = whole.rptr + whole.csumStart
+  const field = start + SCTP_CHECKSUM
+  const end = Math.min(field + 4, whole.wptr)
+  bytes.fill(0, field, end)
+  const crc = crc32c(bytes, start, whole.wptr)
+  for (let at = field; at < end; at++) bytes[at] = crc >>> (8 * (at - field))
+  whole.offload = 0
+  return whole
+}

@@ -1,0 +1,67 @@
+/** One segment of a super-packet: a copy of its headers in front of views of its payload. */
+import { allocb, copyHead, dupmsg, freemsg } from './alloc.ts'
+import { HEADROOM_BYTES } from './arena.ts'
+import { copyBytes } from './copy.ts'
+import { type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
+import { adjmsg } from './message.ts'
+
+const UDP_LENGTH = 4
+const TCP_SEQUENCE = 4
+const TCP_FLAGS = 13
+const TCP_FIN = 0x01
+const TCP_PSH = 0x08
+const TCP_CWR = 0x80
+
+/**
+ * Its transport header is right, except for the checksum. The caller corrects that, and the headers in front.
+ * @param whole - borrowed; `headerBytes` contiguous
+ * @param start - where the segment's payload begins in `whole`; it has `part` bytes
+ * @param size - bytes of `whole`
+ * @returns null when no block is left
+ */
+export function segmentOf(
+  whole: Mblk,
+  headerBytes: number,
+  start: number,
+  part: number,
+  size: number,
+): UniqueMblk | null {
+  const { arena } = whole.dblk
+  const payload = dupmsg(whole)
+  const header = payload === null ? null : allocb(arena, headerBytes, HEADROOM_BYTES)
+  if (payload === null || header === null) {
+    if (payload !== null) freemsg(payload)
+    return null
+  }
+  adjmsg(payload, start + part - size)
+  adjmsg(payload, start)
+  payload.offload = 0
+  copyHead(header, whole)
+  header.offload &= ~OFFLOAD_GSO
+  header.gsoSize = 0
+  const { bytes } = header.dblk
+  copyBytes(arena, 'stack', bytes, header.rptr, whole.bytes, whole.rptr, headerBytes)
+  header.wptr += headerBytes
+  header.cont = payload
+  const transport = header.rptr + header.csumStart
+  if ((whole.offload & OFFLOAD_GSO_UDP) === 0)
+    adaptTcp(bytes, transport, start - headerBytes, start + part >= size)
+  else {
+    const length = headerBytes - header.csumStart + part
+    bytes[transport + UDP_LENGTH] = length >> 8
+    bytes[transport + UDP_LENGTH + 1] = length
+  }
+  return header
+}
+
+/** FIN and PSH belong to the last segment, CWR to the first (RFC 3168 §6.1.2). @param before - payload bytes of earlier segments */
+function adaptTcp(bytes: Uint8Array, transport: number, before: number, isLast: boolean): void {
+  let carry = before
+  for (let at = transport + TCP_SEQUENCE + 3; at >= transport + TCP_SEQUENCE; at--) {
+    carry += bytes[at]!
+    bytes[at] = carry
+    carry >>= 8
+  }
+  if (!isLast) bytes[transport + TCP_FLAGS]! &= ~(TCP_FIN | TCP_PSH)
+  if (before > 0) bytes[transport + TCP_FLAGS]! &= ~TCP_CWR
+}
