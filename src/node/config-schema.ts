@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { parsePrefix } from '../base/address.ts'
 import { isHostMac, parseMac } from '../base/mac.ts'
 import { FILES_MAX } from '../driver/slots.ts'
+import { METRIC_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { servicesSchema } from './config-services.ts'
 import { size } from './config-size.ts'
@@ -257,6 +258,9 @@ const route = v.strictObject({
   link: v.pipe(
     v.optional(linkName),
     described('The link to leave by; the one that reaches the next hop if left out'),
+  ),
+  metric: v.optional(
+    integer(0, METRIC_MAX, 'Of several routes to one prefix, the lowest whose next hop answers wins (0)'),
   ),
 })
 

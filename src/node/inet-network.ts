@@ -1,5 +1,6 @@
 /** The Internet protocols as the network of a node. */
 import { milliseconds } from '../base/time.ts'
+import type { RouteOptions } from '../inet/ip/control.ts'
 import type { IpOptions } from '../inet/ip/ip.ts'
 import { InetStack } from '../inet/stack.ts'
 import type { PacketBalancer } from '../service/balancer/packets.ts'
@@ -168,15 +169,12 @@ function ipOptions({
   }
 }
 
-function routeOptions({ to, via, link }: RouteConfig): {
-  prefix: string
-  gateway?: string
-  interface?: string
-} {
+function routeOptions({ to, via, link, metric }: RouteConfig): RouteOptions {
   return {
     // Without a next hop, `default` means both families, as the stack itself has it.
     prefix: via === undefined ? to : prefixOf(to, via),
     ...(via === undefined ? {} : { gateway: via }),
     ...(link === undefined ? {} : { interface: link }),
+    ...(metric === undefined ? {} : { metric }),
   }
 }

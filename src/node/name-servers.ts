@@ -1,12 +1,12 @@
 /** Who knows names, for programs on a node: as its configuration says, or else as its links are told. */
 import { Ether } from '../inet/ether/ether.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
+import { SEARCH_MAX } from '../inet/wire/domain-names.ts'
 import type { NodeConfig } from './config.ts'
 import type { NodeLink } from './links.ts'
 
 /** Of what links are told, so that a search ends. */
 const SERVERS_MAX = 8
-const SEARCH_MAX = 6
 
 export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): NameServers {
   const told = [...links].flatMap(({ stream }) =>

@@ -30,12 +30,17 @@ function asked(): { type: number; message: Uint8Array; to: string } {
 }
 
 /** A server's answer to a message, by broadcast or to the address that it gives. */
-function answer(message: Uint8Array, type: number, destination: readonly number[]): void {
-  const reply = message.slice()
+function answer(
+  message: Uint8Array,
+  type: number,
+  destination: readonly number[],
+  more: number[] = [],
+): void {
+  const reply = Uint8Array.from([...message, ...more])
   reply[0] = 2
   reply.set(ADDRESS, 16)
   const lease = [51, 4, 0, 0, 14, 16, 54, 4, ...SERVER]
-  reply.set([53, 1, type, 1, 4, 255, 255, 255, 0, 3, 4, ...SERVER, ...lease, 255], OPTIONS)
+  reply.set([53, 1, type, 1, 4, 255, 255, 255, 0, 3, 4, ...SERVER, ...lease, ...more, 255], OPTIONS)
   const datagram = udpDatagram(reply, SERVER, destination, [67, 68])
   const packet = ipv4Packet(datagram, { source: SERVER, destination, protocol: 17 })
   f.bring(ETHERTYPE_IPV4, packet, destination === EVERYBODY ? { to: BROADCAST_MAC } : {})
@@ -49,14 +54,14 @@ const ipOf = () =>
 const addresses = (): string[] => ipOf().interfaces.find(({ name }) => name === 'eth0')!.addresses
 const hasDefaultRoute = (): boolean => ipOf().routes.some(({ prefix }) => prefix === '0.0.0.0/0')
 
-function bind(): void {
+function bind(more: number[] = []): void {
   const discover = asked()
   expect([discover.type, discover.to]).toEqual([DHCP_DISCOVER, BROADCAST_MAC])
   answer(discover.message, DHCP_OFFER, EVERYBODY)
   const request = asked()
   expect(request.type).toBe(DHCP_REQUEST)
   // To an address that the host does not have yet.
-  answer(request.message, DHCP_ACK, ADDRESS)
+  answer(request.message, DHCP_ACK, ADDRESS, more)
 }
 
 describe('ether/dhcp', () => {
@@ -67,6 +72,27 @@ describe('ether/dhcp', () => {
       expect.objectContaining({ prefix: '0.0.0.0/0', gateway: '192.0.2.1' }),
     )
   })
+
+  it('RFC 2132 §9.10: asks for answers that fill a frame', () => {
+    expect(Buffer.from(asked().message).includes(Buffer.of(57, 2, 1_472 >> 8, 1_472 & 255), OPTIONS)).toBe(
+      true,
+    )
+  })
+
+  it.each([
+    [100, 101],
+    [600, 512],
+  ])(
+    'RFC 3442: of %i routes and a default route behind them, it takes %i, always with that one',
+    (count, taken) => {
+      const routes = Array.from({ length: count }, (_, i) => [121, 8, 24, 10, i >> 8, i & 255, ...SERVER])
+      bind([...routes.flat(), 121, 5, 0, ...SERVER])
+      expect([
+        ipOf().routes.filter(({ gateway }) => gateway !== undefined).length,
+        hasDefaultRoute(),
+      ]).toEqual([taken, true])
+    },
+  )
 
   it('RFC 2131 §3.1.5: an address that another host has is declined, and everything of it goes', () => {
     bind()

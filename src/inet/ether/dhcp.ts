@@ -14,11 +14,13 @@ import { sumMessage } from '../../streams/mblk/sum.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
 import { nextHopOf } from '../ip/destinations.ts'
 import type { Interface } from '../ip/interfaces.ts'
+import { ROUTES_MAX } from '../ip/routes.ts'
 import {
   DHCP_CLIENT_PORT,
   DHCP_SERVER_PORT,
   type DhcpReply,
   type DhcpRequest,
+  type DhcpRoute,
   emitDhcp,
   readDhcp,
 } from '../wire/dhcp.ts'
@@ -47,6 +49,8 @@ const HOP_LIMIT = 64
 const MESSAGE_BYTES = 576
 /** As of routes that routers tell of: those that people add win. */
 const METRIC = 1_024
+/** Routes of one lease: a server must not fill the whole table. */
+const LEASE_ROUTES_MAX = ROUTES_MAX / 2
 
 export class Dhcp implements DhcpHost, AddressGiver {
   private readonly ether: Ether
@@ -153,7 +157,9 @@ export class Dhcp implements DhcpHost, AddressGiver {
     if (mp === null) return
     const { bytes } = mp.dblk
     bytes.fill(0, mp.rptr, mp.rptr + MESSAGE_BYTES)
-    const size = UDP_HEADER_BYTES + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName)
+    // An answer in fragments would not be read.
+    const answerBytes = (this.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_BYTES
+    const size = UDP_HEADER_BYTES + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
     const destination = to === 0 ? LIMITED_BROADCAST : to
     mp.wptr = mp.rptr + size - UDP_HEADER_BYTES
     // A block of this link has the room.
@@ -182,11 +188,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     try {
       addAddress(ip, link.name, `${text}/${prefixLength}`)
       this.address = text
-      for (const [i, route] of routes.entries()) {
-        const prefix = { address: fromV4Word(route.destination), length: route.length }
-        const gateway = route.gateway === 0 ? null : fromV4Word(route.gateway)
-        ip.routes.add({ prefix, interface: link, gateway, metric: METRIC + i, origin: 'advertised' })
-      }
+      this.addRoutes(link, routes)
       const time = leaseSeconds === 0xffffffff ? 'for ever' : `for ${leaseSeconds} s`
       ip.runtime.event('info', 'ether.address', `${link.name}: ${text} from ${formatV4Word(server)}, ${time}`)
     } catch (error) {
@@ -194,6 +196,21 @@ export class Dhcp implements DhcpHost, AddressGiver {
       ip.runtime.event('warn', 'ether.not-configured', `${link.name}: ${error.message}`)
     }
     ip.destinations.invalidate()
+  }
+
+  /** Shorter prefixes first: if not all fit, the default route is among those that do. */
+  private addRoutes(link: Interface, routes: readonly DhcpRoute[]): void {
+    const { ip } = this.ether
+    const room = Math.min(LEASE_ROUTES_MAX, ROUTES_MAX - ip.routes.all.length)
+    const taken = routes.toSorted((a, b) => a.length - b.length).slice(0, room)
+    for (const [i, route] of taken.entries()) {
+      const prefix = { address: fromV4Word(route.destination), length: route.length }
+      const gateway = route.gateway === 0 ? null : fromV4Word(route.gateway)
+      ip.routes.add({ prefix, interface: link, gateway, metric: METRIC + i, origin: 'advertised' })
+    }
+    if (taken.length === routes.length) return
+    const text = `the DHCP server gives ${routes.length} routes, and there is room for ${room}`
+    ip.runtime.event('warn', 'ether.not-configured', `${link.name}: ${text}`)
   }
 
   unbound(why: string): void {

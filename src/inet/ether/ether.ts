@@ -17,6 +17,7 @@ import type { Instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Queue } from '../../streams/queue.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
@@ -28,6 +29,7 @@ import { selectSource } from '../ip/source-selection.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../wire/ethernet.ts'
 import { sendArpRequest } from './arp-send.ts'
 import { type ClaimHost, Claims } from './claims.ts'
+import { DeadGateways } from './dead-gateways.ts'
 import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
@@ -36,12 +38,17 @@ import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
 import { NEIGHBOURS_MAX, type NeighbourHost, Neighbours } from './neighbours.ts'
 import { WaitingPackets } from './waiting-packets.ts'
 
+/** `reroute` of `output.ts`, which imports this file. */
+type Reroute = (ether: Ether, mp: Mblk) => boolean
+
 export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressKeeper {
   readonly ip: Ip
   readonly neighbours: Neighbours
   readonly claims: Claims
   readonly waiting: WaitingPackets
   readonly groups: LinkGroups
+  private readonly deadGateways = new DeadGateways(this)
+  private readonly reroute: Reroute
   /** Null until the stream is below IP. */
   link: Interface | null = null
   /** The link-local address that was made here; null if the configuration has one. */
@@ -55,8 +62,9 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   private readonly timer: Timer
 
   /** @param isEager - neighbours hear of addresses at once */
-  constructor(ip: Ip, q: Queue<Ether>, mac: MacAddress, isEager: boolean) {
+  constructor(ip: Ip, q: Queue<Ether>, mac: MacAddress, isEager: boolean, reroute: Reroute) {
     super(q.other, mac)
+    this.reroute = reroute
     this.isEager = isEager
     this.ip = ip
     const { identity } = ip.runtime
@@ -65,7 +73,14 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.groups = new LinkGroups(this)
     this.waiting = new WaitingPackets(`${q.holderName} (waiting)`, NEIGHBOURS_MAX)
     this.timer = ip.runtime.timer(q, now => {
-      for (const core of [this.neighbours, this.claims, this.groups, this.slaac, this.dhcp]) {
+      for (const core of [
+        this.deadGateways,
+        this.neighbours,
+        this.claims,
+        this.groups,
+        this.slaac,
+        this.dhcp,
+      ]) {
         const at = core?.expire(now) ?? -1
         if (at >= 0) this.schedule(at)
       }
@@ -157,8 +172,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   solicit(entry: number, wasKnown: boolean): void {
     const { neighbours } = this
-    const word = (index: 0 | 1 | 2 | 3): number => neighbours.word(entry, index)
-    const target: AddressWords = [word(0), word(1), word(2), word(3)]
+    const target = neighbours.address(entry)
     const mac = wasKnown ? { high: neighbours.macHigh(entry), low: neighbours.macLow(entry) } : null
     const isV4 = isV4Neighbour(neighbours, entry)
     const source = this.sourceFor(isV4 ? 4 : 6, target)
@@ -188,13 +202,23 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
       this.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
   }
 
+  answered(entry: number): void {
+    this.deadGateways.answered(this.neighbours.address(entry))
+  }
+
+  heard(address: AddressWords): void {
+    this.deadGateways.heard(address, this.now)
+  }
+
   unresolved(entry: number): void {
     this.counters['neighbours-unanswered']++
+    const isAvoided = this.deadGateways.failed(this.neighbours.address(entry), this.ip.now())
     for (let mp = this.waiting.takeAll(entry); mp !== null; ) {
       const { next } = mp
       mp.next = null
       if (this.link === null) freemsg(mp)
-      else sendIcmpError(this.ip, mp, ERROR_HOST_UNREACHABLE, 0, this.link.zone)
+      else if (!isAvoided || !this.reroute(this, mp))
+        sendIcmpError(this.ip, mp, ERROR_HOST_UNREACHABLE, 0, this.link.zone)
       mp = next
     }
   }

@@ -35,4 +35,6 @@ export interface AddressGiver extends LinkConfigurer {
 /** Who listens to routers. */
 export interface RouterListener extends LinkConfigurer {
   advertised(router: AddressWords, told: Advertisement): void
+  /** A router says that it no longer forwards. */
+  resigned(router: AddressWords): void
 }

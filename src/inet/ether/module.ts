@@ -24,7 +24,7 @@ import { Dhcp } from './dhcp.ts'
 import { Ether } from './ether.ts'
 import { frameInput } from './input.ts'
 import { checkEtherOptions } from './options.ts'
-import { packetOutput } from './output.ts'
+import { packetOutput, reroute } from './output.ts'
 import { Slaac } from './slaac.ts'
 
 /** The module of one stack's links. Register it with the stack's runtime. */
@@ -45,7 +45,7 @@ export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
 function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {
   const { mac, slaac, dhcp, eager, hostName } = checkEtherOptions(options)
   const { identity } = ip.runtime
-  const ether = new Ether(ip, q, mac ?? localMac(identity.int32(), identity.int32()), eager)
+  const ether = new Ether(ip, q, mac ?? localMac(identity.int32(), identity.int32()), eager, reroute)
   if (slaac) ether.slaac = new Slaac(ether)
   if (dhcp) ether.dhcp = new Dhcp(ether, hostName)
   return ether

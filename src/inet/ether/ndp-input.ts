@@ -160,6 +160,8 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
   )
   if (entry < 0) return
   neighbours.setRouter(entry, (flags & NDP_ROUTER) !== 0)
+  // RFC 4861 §7.2.5: a router that has become a host is no default router any more.
+  if (!neighbours.isRouter(entry)) ether.slaac?.resigned(neighbours.address(entry))
   const macHigh = macAt === 0 ? neighbours.macHigh(entry) : u16(bytes, macAt)
   const macLow = macAt === 0 ? neighbours.macLow(entry) : i32(bytes, macAt + 2)
   // RFC 4861 §7.2.5: what is asked for is the hardware address, so an answer without it is none.

@@ -25,6 +25,8 @@ beforeEach(() => {
       resolved: say('resolved'),
       unresolved: say('unresolved'),
       evicted: say('evicted'),
+      answered: () => {},
+      heard: () => {},
       schedule: () => {},
     },
     new Prng(1),

@@ -26,6 +26,8 @@ const REACHABLE_US = 30_000_000
 const RETRANS_US = 1_000_000
 const DELAY_FIRST_PROBE_US = 5_000_000
 const SOLICITS_MAX = 3
+/** How long an answer counts for a gateway that another one could replace, in µs. With the probes, failover takes 5 s at most. */
+const GATEWAY_REACHABLE_US = 2_000_000
 /** Who was neither heard nor sent to for so long is forgotten. */
 const FORGET_US = 600_000_000
 
@@ -44,6 +46,10 @@ export interface NeighbourHost {
   solicit(entry: number, wasKnown: boolean): void
   /** The hardware address has come: what waits for it may go. */
   resolved(entry: number): void
+  /** The neighbour has answered, so it is reachable. */
+  answered(entry: number): void
+  /** A neighbour has sent its hardware address unasked. */
+  heard(address: AddressWords): void
   /** Nobody has answered: what waits for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
   /** The entry had to go for another one, and what waits for it too. */
@@ -60,6 +66,8 @@ export class Neighbours {
   private readonly used = new Float64Array(NEIGHBOURS_MAX)
   /** Until when a neighbour counts as reachable. */
   private readonly confirmed = new Float64Array(NEIGHBOURS_MAX)
+  /** When a neighbour last answered. */
+  private readonly answeredAt = new Float64Array(NEIGHBOURS_MAX)
   private readonly buckets = new Int32Array(BUCKETS).fill(-1)
   private readonly recent: Float64Array
   private readonly seed: number
@@ -103,6 +111,10 @@ export class Neighbours {
     return this.words[(entry << SHIFT) + index]!
   }
 
+  address(entry: number): AddressWords {
+    return [this.word(entry, 0), this.word(entry, 1), this.word(entry, 2), this.word(entry, 3)]
+  }
+
   /** @returns -1 if the address is not in the table */
   find(w0: number, w1: number, w2: number, w3: number): number {
     const { words } = this
@@ -124,17 +136,27 @@ export class Neighbours {
   /**
    * Whether a packet can leave for an address now; if not, it has to wait for {@link NeighbourHost.resolved}.
    * @param entry - as {@link find} returned it
+   * @param hasFallback - it is a gateway that another one could replace, so its failure should be noticed soon
    */
-  use(entry: number): boolean {
+  use(entry: number, hasFallback = false): boolean {
     const now = this.recent[0]!
     this.used[entry] = now
     const state = this.words[(entry << SHIFT) + STATE]!
-    if (state === STATE_REACHABLE && now < this.confirmed[entry]!) return true
+    const until = hasFallback ? this.answeredAt[entry]! + GATEWAY_REACHABLE_US : this.confirmed[entry]!
+    if (state === STATE_REACHABLE && now < until) return true
     if (state === STATE_INCOMPLETE) return false
-    if (state === STATE_DELAY || state === STATE_PROBE) return true
+    if (state === STATE_PROBE || (state === STATE_DELAY && !hasFallback)) return true
     // RFC 4861 §7.3.3: the first packet to a stale neighbour gives the layers above time to confirm it.
-    this.enter(entry, STATE_DELAY, now + DELAY_FIRST_PROBE_US)
+    this.enter(entry, STATE_DELAY, hasFallback ? now : now + DELAY_FIRST_PROBE_US)
     return true
+  }
+
+  /** Finds out whether a neighbour is reachable, unless that is under way. */
+  probe(address: AddressWords, now: number): void {
+    const entry = this.find(...address)
+    if (entry < 0) this.ask(this.add(...address, now))
+    else if (this.state(entry) !== STATE_INCOMPLETE && this.state(entry) !== STATE_PROBE)
+      this.enter(entry, STATE_DELAY, now)
   }
 
   /** Adds an address that {@link find} does not know. @returns its entry; {@link ask} comes next */
@@ -164,6 +186,7 @@ export class Neighbours {
     add: boolean,
     now: number,
   ): void {
+    this.host.heard([w0, w1, w2, w3])
     let entry = this.find(w0, w1, w2, w3)
     if (entry < 0 && !add) return
     if (entry < 0) entry = this.make(w0, w1, w2, w3, now)
@@ -204,7 +227,9 @@ export class Neighbours {
   confirm(entry: number, now: number): void {
     // RFC 4861 §6.3.2: spread, so that hosts do not ask in step.
     this.confirmed[entry] = now + REACHABLE_US / 2 + this.random.below(REACHABLE_US)
+    this.answeredAt[entry] = now
     this.enter(entry, STATE_REACHABLE, now + FORGET_US)
+    this.host.answered(entry)
   }
 
   setRouter(entry: number, on: boolean): void {
@@ -318,9 +343,8 @@ export class Neighbours {
       const state = this.state(entry)
       if (state === STATE_NONE) continue
       const expired = state === STATE_REACHABLE && now >= this.confirmed[entry]!
-      const at = entry << SHIFT
       yield {
-        address: [this.words[at]!, this.words[at + 1]!, this.words[at + 2]!, this.words[at + 3]!],
+        address: this.address(entry),
         macHigh: this.macHigh(entry),
         macLow: this.macLow(entry),
         state: STATE_NAMES[expired ? STATE_STALE : state]!,

@@ -4,6 +4,8 @@ import { MAC_BROADCAST } from '../../base/mac.ts'
 import { type Mblk, NEXT_HOP_ALL } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
+import { DEST_INTERFACE, nextHopOf } from '../ip/destinations.ts'
+import { findDestination } from '../ip/forward.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
 import { IPV4_HEADER_SIZE, ipv4Destination } from '../wire/ipv4.ts'
 import { IPV6_HEADER_SIZE, ipv6DestinationWord } from '../wire/ipv6.ts'
@@ -16,6 +18,25 @@ export function packetOutput(ether: Ether, mp: Mblk): void {
   if (mp.wptr - mp.rptr < headerBytes || (version !== 4 && version !== 6)) return outputChain(ether, mp)
   if (version === 4) output4(ether, mp)
   else output6(ether, mp)
+}
+
+/**
+ * Sends a packet that waited for a dead gateway by the route that has replaced it.
+ * @param mp - consumed if the result is true
+ * @returns false if the packet was for the gateway itself, or the other gateways are dead too
+ */
+export function reroute(ether: Ether, mp: Mblk): boolean {
+  const { destinations, interfaces, routes } = ether.ip
+  const at = findDestination(ether.ip, mp, mp.bytes[mp.rptr]! >> 4)
+  const out = interfaces[destinations.table[at + DEST_INTERFACE]!] ?? null
+  const nextHop = nextHopOf(destinations.table, at)
+  if (mp.nextHop <= 0 || out === null || routes.isDead(out, nextHop)) return false
+  if (out === ether.link && nextHop === mp.nextHop) return false
+  mp.nextHop = nextHop
+  // It was made for this link's MTU and offloads. An error would end connections that another link now carries.
+  if (out === ether.link) packetOutput(ether, mp)
+  else ether.drop(mp, 'waiting-dropped')
+  return true
 }
 
 /** A packet whose header a module has cut into pieces. */
@@ -59,7 +80,7 @@ function output6(ether: Ether, mp: Mblk): void {
 function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: number, type: number): void {
   const { neighbours } = ether
   let entry = neighbours.find(w0, w1, w2, w3)
-  if (entry >= 0 && neighbours.use(entry))
+  if (entry >= 0 && neighbours.use(entry, mp.nextHop > 0 && ether.ip.routes.hasFallback(mp.nextHop)))
     return ether.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
   const isNew = entry < 0
   if (isNew) entry = neighbours.add(w0, w1, w2, w3, ether.now)

@@ -17,8 +17,8 @@ beforeEach(() => {
   routers = new Routers(
     {
       solicitRouters: () => log.push('ask'),
-      routerUp: (words, slot) => log.push(`router ${slot} ${formatV6Words(...words)}`),
-      routerDown: slot => log.push(`no router ${slot}`),
+      routeUp: (words, _route, slot) => log.push(`router ${slot} ${formatV6Words(...words)}`),
+      routeDown: slot => log.push(`no router ${slot}`),
       prefixUp: ({ words, autonomous }, slot) =>
         log.push(`${autonomous ? 'address' : 'prefix'} ${slot} ${formatV6Words(...words)}`),
       prefixDown: slot => log.push(`no prefix ${slot}`),
@@ -44,7 +44,16 @@ const prefix = (
 const tell = (told: Partial<Advertisement>, router = 'fe80::1'): void =>
   routers.advertised(
     words(router),
-    { lifetimeSeconds: 1_800, mtu: 0, prefixes: [], servers: [], search: [], ...told },
+    {
+      lifetimeSeconds: 1_800,
+      preference: 0,
+      routes: [],
+      mtu: 0,
+      prefixes: [],
+      servers: [],
+      search: [],
+      ...told,
+    },
     now,
   )
 

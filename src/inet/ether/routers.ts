@@ -4,10 +4,12 @@
  */
 import { type AddressWords, isLinkLocalV6, isMulticastV6 } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
-import type { AdvertisedPrefix, Advertisement } from '../wire/router.ts'
+import type { AdvertisedPrefix, AdvertisedRoute, Advertisement, Preference } from '../wire/router.ts'
 
 /** Default routers of one link; a further one is ignored. */
 export const ROUTERS_MAX = 8
+/** Other routes that the routers of one link advertise (RFC 4191); a further one is ignored. */
+export const ADVERTISED_ROUTES_MAX = 64
 /** Prefixes of one link; a further one is ignored. */
 export const PREFIXES_MAX = 16
 
@@ -23,9 +25,9 @@ const PREFIX_LENGTH = 64
 /** What the core asks of its link. */
 export interface RouterHost {
   solicitRouters(): void
-  /** There is one more default router. @param slot - its own number, from 0 on, as long as it is there */
-  routerUp(address: AddressWords, slot: number): void
-  routerDown(slot: number): void
+  /** There is one more route through a router. @param slot - its own number, from 0 on, as long as it is there */
+  routeUp(router: AddressWords, route: AdvertisedRoute, slot: number): void
+  routeDown(slot: number): void
   /** @param slot - as of a router */
   prefixUp(prefix: AdvertisedPrefix, slot: number): void
   prefixDown(slot: number): void
@@ -39,10 +41,16 @@ interface Known {
   until: number
 }
 
+interface KnownRoute extends Known {
+  readonly router: AddressWords
+  readonly preference: Preference
+}
+
 export class Routers {
   private readonly host: RouterHost
   private readonly random: Random
-  private readonly routers: (Known | null)[] = new Array<Known | null>(ROUTERS_MAX).fill(null)
+  /** Default routes have the first {@link ROUTERS_MAX} slots, so that others cannot crowd them out. */
+  private readonly routes = new Array<KnownRoute | null>(ROUTERS_MAX + ADVERTISED_ROUTES_MAX).fill(null)
   private readonly prefixes: (Known | null)[] = new Array<Known | null>(PREFIXES_MAX).fill(null)
   private solicited = 0
   /** When to ask next; -1 for never. */
@@ -62,27 +70,43 @@ export class Routers {
 
   /** Everything is forgotten, without a word to the host. */
   clear(): void {
-    this.routers.fill(null)
+    this.routes.fill(null)
     this.prefixes.fill(null)
     this.askAt = -1
   }
 
   /** @param router - who sent it, a link-local address */
-  advertised(router: AddressWords, { lifetimeSeconds, prefixes }: Advertisement, now: number): void {
+  advertised(router: AddressWords, told: Advertisement, now: number): void {
+    const { lifetimeSeconds: seconds, preference, prefixes, routes } = told
     this.askAt = -1
-    const slot = slotOf(this.routers, router, 128)
-    if (lifetimeSeconds === 0) {
-      if (slot.known !== null) this.removeRouter(slot.index)
-    } else if (slot.index >= 0) {
-      const until = now + lifetimeSeconds * SECOND
-      if (slot.known !== null) slot.known.until = until
-      else {
-        this.routers[slot.index] = { words: router, length: 128, until }
-        this.host.routerUp(router, slot.index)
-      }
-      this.schedule(until)
-    }
+    // RFC 4191 §3.1: an option for ::/0 replaces what the header says.
+    if (!routes.some(({ length }) => length === 0))
+      this.route(router, { words: [0, 0, 0, 0], length: 0, preference, seconds }, now)
+    for (const route of routes) this.route(router, route, now)
     for (const prefix of prefixes) this.prefix(prefix, now)
+  }
+
+  /** A router no longer forwards: its routes go. */
+  resigned(router: AddressWords): void {
+    for (const [i, route] of this.routes.entries())
+      if (route !== null && isSameAddress(route.router, router)) this.removeRoute(i)
+  }
+
+  private route(router: AddressWords, route: AdvertisedRoute, now: number): void {
+    const { words, length, preference, seconds } = route
+    if (isLinkLocalV6(words[0]) || isMulticastV6(words[0])) return
+    const { routes } = this
+    const old = routes.findIndex(
+      each =>
+        each?.length === length && isSameAddress(each.words, words) && isSameAddress(each.router, router),
+    )
+    if (old >= 0 && (seconds === 0 || routes[old]!.preference !== preference)) this.removeRoute(old)
+    const slot = old >= 0 ? old : routes.indexOf(null, length === 0 ? 0 : ROUTERS_MAX)
+    if (seconds === 0 || slot < 0 || (length === 0 && slot >= ROUTERS_MAX)) return
+    const isNew = routes[slot] === null
+    routes[slot] = { router, words, length, preference, until: now + seconds * SECOND }
+    if (isNew) this.host.routeUp(router, route, slot)
+    this.schedule(routes[slot].until)
   }
 
   private prefix(prefix: AdvertisedPrefix, now: number): void {
@@ -114,8 +138,8 @@ export class Routers {
       this.askAt = ++this.solicited < SOLICITATIONS_MAX ? now + SOLICITATION_INTERVAL : -1
       this.host.solicitRouters()
     }
-    for (const [i, router] of this.routers.entries())
-      if (router !== null && router.until <= now) this.removeRouter(i)
+    for (const [i, route] of this.routes.entries())
+      if (route !== null && route.until <= now) this.removeRoute(i)
     for (const [i, prefix] of this.prefixes.entries())
       if (prefix !== null && prefix.until <= now) this.removePrefix(i)
     return this.pollAt()
@@ -124,16 +148,16 @@ export class Routers {
   /** The earliest deadline, or -1. */
   pollAt(): number {
     let earliest = this.askAt
-    for (const known of [...this.routers, ...this.prefixes]) {
+    for (const known of [...this.routes, ...this.prefixes]) {
       if (known === null || known.until === Number.POSITIVE_INFINITY) continue
       if (earliest < 0 || known.until < earliest) earliest = known.until
     }
     return earliest
   }
 
-  private removeRouter(index: number): void {
-    this.routers[index] = null
-    this.host.routerDown(index)
+  private removeRoute(index: number): void {
+    this.routes[index] = null
+    this.host.routeDown(index)
   }
 
   private removePrefix(index: number): void {
@@ -142,6 +166,8 @@ export class Routers {
   }
 }
 
+const isSameAddress = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
+
 /** Where something is known, or else could be; -1 if all places are taken. */
 function slotOf(
   list: readonly (Known | null)[],
@@ -149,7 +175,7 @@ function slotOf(
   length: number,
 ): { readonly index: number; readonly known: Known | null } {
   const isSame = (each: Known | null): boolean =>
-    each !== null && each.length === length && each.words.every((word, i) => word === words[i])
+    each !== null && each.length === length && isSameAddress(each.words, words)
   const index = list.findIndex(isSame)
   return index < 0 ? { index: list.indexOf(null), known: null } : { index, known: list[index]! }
 }

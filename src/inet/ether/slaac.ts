@@ -4,8 +4,9 @@ import { StackError } from '../../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
 import type { Interface } from '../ip/interfaces.ts'
+import type { Route } from '../ip/routes.ts'
 import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
-import type { AdvertisedPrefix, Advertisement } from '../wire/router.ts'
+import type { AdvertisedPrefix, AdvertisedRoute, Advertisement } from '../wire/router.ts'
 import { AdvertisedNames } from './advertised-names.ts'
 import type { Ether } from './ether.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
@@ -13,9 +14,12 @@ import type { NameServers, RouterListener } from './link-configurer.ts'
 import { sendRouterSolicitation } from './ndp-send.ts'
 import { PREFIXES_MAX, type RouterHost, Routers } from './routers.ts'
 
-const EVERYWHERE: Prefix = { address: { family: 6, words: [0, 0, 0, 0] }, length: 0 }
-/** Above those of routes that people add, so that theirs win; each router and prefix has one of its own. */
+/** Above those of routes that people add, so that theirs win; each route has one of its own. */
 const METRIC = 1_024
+/** Between the metrics of low, medium and high preference; more than there are slots. */
+const PREFERENCE_STEP = 256
+/** A prefix on the link wins against a router for the same prefix (RFC 4861 §5.2). */
+const ON_LINK_METRIC = 256
 /** Prefixes come after the routers. */
 const PREFIX_SLOTS = 1_000
 
@@ -25,6 +29,8 @@ export class Slaac implements RouterHost, RouterListener {
   private link: Interface | null = null
   private readonly servers = new AdvertisedNames()
   private readonly search = new AdvertisedNames()
+  /** The metric of each slot's route, by which it is found again. */
+  private readonly metrics = new Map<number, number>()
   /** The address that was made of each prefix. */
   private readonly addresses: (AddressWords | null)[] = new Array<AddressWords | null>(PREFIXES_MAX).fill(
     null,
@@ -50,7 +56,7 @@ export class Slaac implements RouterHost, RouterListener {
     if (link === null) return
     for (const slot of this.addresses.keys()) this.dropAddress(slot)
     const { ip } = this.ether
-    ip.routes.remove(route => route.interface === link && route.origin === 'advertised')
+    ip.routes.remove(route => this.owns(route))
     ip.destinations.invalidate()
     this.forget()
   }
@@ -59,6 +65,7 @@ export class Slaac implements RouterHost, RouterListener {
   forget(): void {
     this.link = null
     this.addresses.fill(null)
+    this.metrics.clear()
     this.routers.clear()
     this.servers.clear()
     this.search.clear()
@@ -100,11 +107,21 @@ export class Slaac implements RouterHost, RouterListener {
     sendRouterSolicitation(this.ether, held?.address.words ?? null)
   }
 
-  routerUp([w0, , w2, w3]: AddressWords, slot: number): void {
+  resigned(router: AddressWords): void {
+    this.routers.resigned(router)
+  }
+
+  routeUp([w0, , w2, w3]: AddressWords, { words, length, preference }: AdvertisedRoute, slot: number): void {
     const { link } = this
     if (link === null) return
     const gateway = { family: 6 as const, words: [w0, link.zone, w2, w3] as AddressWords }
-    this.addRoute(EVERYWHERE, gateway, slot)
+    this.addRoute(
+      { address: { family: 6, words }, length },
+      gateway,
+      slot,
+      METRIC - preference * PREFERENCE_STEP + slot,
+    )
+    if (length > 0) return
     this.ether.ip.runtime.event(
       'info',
       'ether.router',
@@ -112,7 +129,7 @@ export class Slaac implements RouterHost, RouterListener {
     )
   }
 
-  routerDown(slot: number): void {
+  routeDown(slot: number): void {
     this.removeRoute(slot)
   }
 
@@ -121,7 +138,12 @@ export class Slaac implements RouterHost, RouterListener {
     const { ip, mac } = this.ether
     if (link === null) return
     if (!autonomous)
-      return this.addRoute({ address: { family: 6, words }, length }, null, PREFIX_SLOTS + slot)
+      return this.addRoute(
+        { address: { family: 6, words }, length },
+        null,
+        PREFIX_SLOTS + slot,
+        ON_LINK_METRIC + slot,
+      )
     const address: AddressWords = [words[0], words[1], ...interfaceIdentifier(mac)]
     const text = formatV6Words(...address)
     try {
@@ -153,10 +175,11 @@ export class Slaac implements RouterHost, RouterListener {
     if (isThere) removeAddress(ip, link.name, formatV6Words(...words))
   }
 
-  private addRoute(prefix: Prefix, gateway: Prefix['address'] | null, slot: number): void {
+  private addRoute(prefix: Prefix, gateway: Prefix['address'] | null, slot: number, metric: number): void {
     const { ip } = this.ether
     try {
-      ip.routes.add({ prefix, interface: this.link!, gateway, metric: METRIC + slot, origin: 'advertised' })
+      ip.routes.add({ prefix, interface: this.link!, gateway, metric, origin: 'advertised' })
+      this.metrics.set(slot, metric)
       ip.destinations.invalidate()
     } catch (error) {
       this.tell(error)
@@ -165,11 +188,15 @@ export class Slaac implements RouterHost, RouterListener {
 
   private removeRoute(slot: number): void {
     const { ip } = this.ether
-    const metric = METRIC + slot
-    const removed = ip.routes.remove(
-      route => route.interface === this.link && route.origin === 'advertised' && route.metric === metric,
-    )
-    if (removed > 0) ip.destinations.invalidate()
+    const metric = this.metrics.get(slot)
+    this.metrics.delete(slot)
+    if (ip.routes.remove(route => this.owns(route) && route.metric === metric) > 0)
+      ip.destinations.invalidate()
+  }
+
+  /** Those of IPv4 came from DHCP. */
+  private owns(route: Route): boolean {
+    return route.interface === this.link && route.origin === 'advertised' && route.prefix.address.family === 6
   }
 
   /** A table is full, or somebody configured the same by hand. */

@@ -161,9 +161,11 @@ export function addRoute(ip: Ip, options: RouteOptions): void {
 export function removeRoute(ip: Ip, options: RouteOptions): void {
   const prefixes = routePrefixes(options).map(network)
   const out = options.interface === undefined ? null : findInterface(ip, options.interface)
+  const gateway = options.gateway === undefined ? null : parseAddress(options.gateway)
   const removed = ip.routes.remove(
     route =>
       route.origin === 'static' &&
+      (gateway === null || (route.gateway !== null && sameAddress(route.gateway, gateway))) &&
       prefixes.some(prefix => samePrefix(prefix, route.prefix)) &&
       (out === null || route.interface === out) &&
       (options.metric === undefined || route.metric === options.metric),

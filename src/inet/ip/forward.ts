@@ -152,7 +152,8 @@ function mayCut(mp: Mblk, family: number): boolean {
   )
 }
 
-function findDestination(ip: Ip, mp: Mblk, family: number): number {
+/** @returns where the entry of a packet's destination begins in the route cache */
+export function findDestination(ip: Ip, mp: Mblk, family: number): number {
   const { bytes, rptr } = mp
   if (family === 4) return ip.destinations.find4(ipv4Destination(bytes, rptr))
   return ip.destinations.find(

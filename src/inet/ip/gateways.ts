@@ -1,5 +1,5 @@
 /** The next hops of routes, numbered, so that a packet can carry its own as one small number. */
-import type { IpAddress } from '../../base/address.ts'
+import type { AddressWords, IpAddress } from '../../base/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 
 export class Gateways {
@@ -18,25 +18,21 @@ export class Gateways {
   hold(gateway: IpAddress | null): number {
     if (gateway === null) return 0
     const [w0, w1, w2, w3] = gateway.words
-    const wire1 = w0 === LINK_LOCAL_WORD ? 0 : w1
+    const wire: AddressWords = [w0, w0 === LINK_LOCAL_WORD ? 0 : w1, w2, w3]
+    const number = this.find(wire) || this.routes.indexOf(0, 1)
+    this.routes[number]!++
+    for (let i = 0; i < 4; i++) this.words[4 * number + i] = wire[i]!
+    return number
+  }
+
+  /** @param address - as on the wire @returns its number, 0 if it is no gateway */
+  find([w0, w1, w2, w3]: AddressWords): number {
     const { routes, words } = this
-    let free = 0
-    for (let number = 1; number < routes.length; number++) {
-      const at = 4 * number
-      const isSame =
-        words[at + 3] === w3 && words[at + 2] === w2 && words[at + 1] === wire1 && words[at] === w0
-      if (routes[number] === 0) free ||= number
-      else if (isSame) {
-        routes[number]!++
-        return number
-      }
+    for (let number = 1, at = 4; number < routes.length; number++, at += 4) {
+      const isSame = words[at + 3] === w3 && words[at + 2] === w2 && words[at + 1] === w1 && words[at] === w0
+      if (isSame && routes[number] !== 0) return number
     }
-    routes[free] = 1
-    words[4 * free] = w0
-    words[4 * free + 1] = wire1
-    words[4 * free + 2] = w2
-    words[4 * free + 3] = w3
-    return free
+    return 0
   }
 
   /** One route fewer has it. */

@@ -1,4 +1,4 @@
-/** Which interface a destination is reached by: longest prefix, then lowest metric, then the older route. */
+/** Which interface a destination is reached by: longest prefix, then lowest metric, then the older route. Dead gateways come last. */
 
 import {
   type Family,
@@ -36,6 +36,8 @@ export interface Route {
 export interface PlacedRoute extends Route {
   /** Of its gateway in {@link RouteTable.gateways}, 0 if the destination is on the link. */
   readonly nextHop: number
+  /** 0 while its gateway counts as alive. Otherwise a number that is larger for later failures. */
+  failure: number
 }
 
 export class RouteTable {
@@ -43,19 +45,25 @@ export class RouteTable {
   /** Backends of a balancer are next hops, too. */
   readonly gateways = new Gateways(ROUTES_MAX + HOPS_MAX)
 
+  /** Results of {@link hasFallback} by gateway: 1, -1, or 0 if it was not asked since the routes changed. */
+  private readonly fallbacks = new Int8Array(ROUTES_MAX + HOPS_MAX + 1)
+  private failures = 0
+
   get all(): readonly PlacedRoute[] {
     return this.list
   }
 
-  /** @throws StackError `ERR_ALREADY` if there is one to the same prefix by the same interface with that metric */
+  /** @throws StackError `ERR_ALREADY` if there is one to the same prefix by the same interface and gateway with that metric */
   add(route: Route): void {
     const prefix = network(route.prefix)
     if (this.list.some(each => isSame(each, { ...route, prefix }))) {
       const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
       throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
     }
-    if (this.list.length >= ROUTES_MAX) throw new StackError('ERR_NO_BUFFERS', 'ip: too many routes')
-    const added = { ...route, prefix, nextHop: this.gateways.hold(route.gateway) }
+    if (this.list.length >= ROUTES_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
+    const added = { ...route, prefix, nextHop: this.gateways.hold(route.gateway), failure: 0 }
+    this.fallbacks.fill(0)
     const before = this.list.findIndex(each => rank(each, added) > 0)
     this.list.splice(before < 0 ? this.list.length : before, 0, added)
   }
@@ -65,24 +73,70 @@ export class RouteTable {
     const removed = this.list.filter(matches)
     this.list = this.list.filter(route => !removed.includes(route))
     for (const { nextHop } of removed) this.gateways.release(nextHop)
+    this.fallbacks.fill(0)
     return removed.length
   }
 
+  /** Whether another route could replace one through this gateway. Cheap enough for each packet. */
+  hasFallback(nextHop: number): boolean {
+    if (this.fallbacks[nextHop] === 0) this.fallbacks[nextHop] = this.findsFallback(nextHop) ? 1 : -1
+    return this.fallbacks[nextHop] === 1
+  }
+
+  private findsFallback(nextHop: number): boolean {
+    const { list } = this
+    return list.some(route => route.nextHop === nextHop && list.some(other => canReplace(other, route)))
+  }
+
+  /** A gateway does not answer. @returns false if that changes nothing, since no route could replace its own */
+  markDead(link: Interface, nextHop: number): boolean {
+    const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.through(link, nextHop) : []
+    for (const route of routes) route.failure = ++this.failures
+    return routes.length > 0
+  }
+
+  markAlive(link: Interface, nextHop: number): void {
+    for (const route of this.through(link, nextHop)) route.failure = 0
+  }
+
+  isDead(link: Interface, nextHop: number): boolean {
+    return this.through(link, nextHop).some(({ failure }) => failure !== 0)
+  }
+
+  private through(link: Interface, nextHop: number): PlacedRoute[] {
+    return this.list.filter(route => route.interface === link && route.nextHop === nextHop)
+  }
+
   /**
-   * The best route whose interface is up.
+   * The best route whose interface is up. If all gateways are dead, they take turns (RFC 4861 §6.3.6).
    * @param only - consider routes by this interface alone; null for any
    */
   find(family: Family, words: IpAddress['words'], only: Interface | null): PlacedRoute | null {
+    let dead: PlacedRoute | null = null
     for (const route of this.list) {
       const { prefix, interface: out } = route
       if (prefix.address.family !== family || !out.up) continue
       if (only !== null && out !== only) continue
       // RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6.
       if (family === 6 && out.mtu < IPV6_MTU_MIN) continue
-      if (covers(prefix, words)) return route
+      if (!covers(prefix, words) || (dead !== null && !canReplace(route, dead))) continue
+      if (route.failure === 0) return route
+      if (dead === null || route.failure < dead.failure) dead = route
     }
-    return null
+    return dead
   }
+}
+
+/**
+ * Another way to the same prefix. A route that an IPv6 router advertised may also give way to a shorter prefix
+ * (RFC 4191 §3.2); any other may not, since its packets could reach a network that they are not meant for.
+ */
+function canReplace(other: PlacedRoute, route: PlacedRoute): boolean {
+  if (other.nextHop === route.nextHop && other.interface === route.interface) return false
+  const { address, length } = route.prefix
+  const mayBeShorter = route.origin === 'advertised' && address.family === 6
+  if (mayBeShorter ? other.prefix.length > length : other.prefix.length !== length) return false
+  return other.prefix.address.family === address.family && covers(other.prefix, address.words)
 }
 
 function covers(prefix: Prefix, words: IpAddress['words']): boolean {
@@ -104,12 +158,13 @@ function isSame(a: Route, b: Route): boolean {
     a.interface === b.interface &&
     a.metric === b.metric &&
     a.prefix.length === b.prefix.length &&
-    sameAddress(a.prefix.address, b.prefix.address)
+    sameAddress(a.prefix.address, b.prefix.address) &&
+    (a.gateway === null || b.gateway === null ? a.gateway === b.gateway : sameAddress(a.gateway, b.gateway))
   )
 }
 
 /** A route for people. */
-export function describeRoute(route: Route): Record<string, unknown> {
+export function describeRoute(route: PlacedRoute): Record<string, unknown> {
   return {
     prefix: formatPrefix(route.prefix),
     interface: route.interface.name,
@@ -117,5 +172,6 @@ export function describeRoute(route: Route): Record<string, unknown> {
     metric: route.metric,
     origin: route.origin,
     usable: route.interface.up,
+    ...(route.failure === 0 ? {} : { gatewayDead: true }),
   }
 }

@@ -109,6 +109,29 @@ describe('wire/dhcp', () => {
     ])
   })
 
+  it('RFC 3396 §5: options continue in "file" and then in "sname", if the server says so', () => {
+    const servers = (overload: number): readonly number[] => {
+      const bytes = reply(...TYPE, 52, 1, overload, 6, 4, 10, 0, 0, 1)
+      bytes.set([6, 4, 10, 0, 0, 2, 255], 108)
+      bytes.set([6, 4, 10, 0, 0, 3, 255], 44)
+      return readDhcp(bytes, 0, 600, MAC)!.dns.map(address => address & 255)
+    }
+    expect([0, 1, 2, 3].map(servers)).toEqual([[1], [1, 2], [1, 3], [1, 2, 3]])
+  })
+
+  it('RFC 2132: reads all routers and static routes, skips 0.0.0.0, and needs no mask', () => {
+    const list = [0, 0, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2]
+    const routes = [33, 16, 172, 16, 0, 0, 10, 0, 0, 3, 172, 17, 0, 9, 10, 0, 0, 3]
+    const told = readDhcp(reply(...TYPE, 3, 12, ...list, 6, 12, ...list, ...routes), 0, 600, MAC)!
+    expect([told.prefixLength, told.dns]).toEqual([8, [word('10.0.0.1'), word('10.0.0.2')]])
+    expect(told.routes.map(({ length, gateway }) => `/${length} ${gateway & 255}`)).toEqual([
+      '/0 1',
+      '/0 2',
+      '/16 3',
+      '/32 3',
+    ])
+  })
+
   it.each([
     ['for another host', reply(...TYPE), { high: 0x0200, low: 6 }],
     ['without a type', reply(...MASK), MAC],

@@ -1,5 +1,11 @@
 /** DHCP for IPv4: RFC 2131 §2, RFC 2132, RFC 3442. `at` is the index of the message's first byte. */
-import { maskWord } from '../../base/address.ts'
+import {
+  isMulticastV4,
+  isReservedV4,
+  isThisNetworkV4,
+  LIMITED_BROADCAST,
+  maskWord,
+} from '../../base/address.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import type { MacAddress } from '../../base/mac.ts'
 import { isDomain, readDomainNames } from './domain-names.ts'
@@ -11,6 +17,8 @@ const SECONDS = 8
 const CLIENT = 12
 const YOURS = 16
 const HARDWARE = 28
+const SERVER_NAME = 44
+const FILE = 108
 const MAGIC = 236
 const OPTIONS = 240
 const COOKIE = 0x63825363
@@ -36,22 +44,31 @@ const ROUTER = 3
 const DNS = 6
 const HOST_NAME = 12
 const DOMAIN = 15
+const STATIC_ROUTES = 33
 const REQUESTED = 50
 const LEASE = 51
+const OVERLOAD = 52
 const TYPE = 53
 const SERVER = 54
 const WANTED = 55
+const MESSAGE_SIZE = 57
 const RENEWAL = 58
 const REBINDING = 59
 const SEARCH = 119
 const CLASSLESS_ROUTES = 121
 const END = 255
 
-/** Routes and name servers of one lease that are read. */
-const ROUTES_MAX = 16
-const SERVERS_MAX = 4
+/** RFC 2132 §9.3: bits of the option that says where options continue. */
+const IN_FILE = 1
+const IN_SERVER_NAME = 2
+/** RFC 2132 §9.10: every client takes a message of this size. */
+const MESSAGE_BYTES_MIN = 576
+/** Routers and name servers of one lease that are read. */
+const HOSTS_MAX = 8
 /** RFC 1035 §2.3.4: a label of a name. */
 export const HOST_NAME_MAX = 63
+
+type Options = Map<number, Uint8Array>
 
 /** What a client says. Addresses are words; 0 for none. */
 export interface DhcpRequest {
@@ -90,13 +107,19 @@ export interface DhcpReply {
   readonly search: readonly string[]
 }
 
-/** Writes a message. @param bytes - zero from `at` on @returns its size */
+/**
+ * Writes a message.
+ * @param bytes - zero from `at` on
+ * @param answerBytes - of the largest answer that the client can receive
+ * @returns its size
+ */
 export function emitDhcp(
   bytes: Uint8Array,
   at: number,
   request: DhcpRequest,
   mac: MacAddress,
   hostName: string,
+  answerBytes = MESSAGE_BYTES_MIN,
 ): number {
   bytes[at] = BOOT_REQUEST
   bytes[at + 1] = ETHERNET
@@ -115,7 +138,9 @@ export function emitDhcp(
   if (request.requested !== 0) option(REQUESTED, ...word(request.requested))
   if (request.server !== 0) option(SERVER, ...word(request.server))
   if (request.type !== DHCP_DECLINE) {
-    option(WANTED, MASK, ROUTER, DNS, DOMAIN, RENEWAL, REBINDING, SEARCH, CLASSLESS_ROUTES)
+    option(MESSAGE_SIZE, ...word(Math.max(answerBytes, MESSAGE_BYTES_MIN)).slice(2))
+    // RFC 3442: the classless routes stand before the two options that they replace.
+    option(WANTED, MASK, CLASSLESS_ROUTES, ROUTER, STATIC_ROUTES, DNS, DOMAIN, RENEWAL, REBINDING, SEARCH)
     if (hostName !== '') option(HOST_NAME, ...new TextEncoder().encode(hostName).subarray(0, HOST_NAME_MAX))
   }
   bytes[end++] = END
@@ -130,41 +155,52 @@ export function emitDhcp(
 export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: MacAddress): DhcpReply | null {
   if (end - at < OPTIONS || bytes[at] !== BOOT_REPLY || i32(bytes, at + MAGIC) !== COOKIE) return null
   if (u16(bytes, at + HARDWARE) !== mac.high || i32(bytes, at + HARDWARE + 2) !== mac.low) return null
-  const options = readOptions(bytes, at + OPTIONS, end)
+  const options = readOptions(bytes, at, end)
   if (options === null) return null
   const word = (code: number): number => {
     const found = options.get(code)
     return found === undefined || found.length < 4 ? 0 : i32(found, 0)
   }
-  const mask = word(MASK)
+  const address = i32(bytes, at + YOURS)
+  const mask = options.has(MASK) ? word(MASK) : maskWord(classLength(address))
   const prefixLength = Math.clz32(~mask)
   const type = options.get(TYPE)?.[0]
   if (type === undefined || maskWord(prefixLength) !== mask) return null
   return {
     type,
     xid: i32(bytes, at + XID),
-    address: i32(bytes, at + YOURS),
+    address,
     prefixLength,
     server: word(SERVER),
     leaseSeconds: word(LEASE) >>> 0,
     renewalSeconds: word(RENEWAL) >>> 0,
     rebindingSeconds: word(REBINDING) >>> 0,
-    routes: readRoutes(options.get(CLASSLESS_ROUTES), word(ROUTER)),
-    dns: words(options.get(DNS)),
+    routes: readClasslessRoutes(options.get(CLASSLESS_ROUTES)) ?? readOlderRoutes(options),
+    dns: hosts(options.get(DNS)),
     search: readSearch(options.get(SEARCH), options.get(DOMAIN)),
   }
 }
 
-/** RFC 3396: parts of one option are put together. */
-function readOptions(bytes: ReadonlyBytes, at: number, end: number): Map<number, Uint8Array> | null {
-  const options = new Map<number, Uint8Array>()
+/** RFC 2131 §4.1, RFC 3396 §5: options may continue in `file` and then in `sname`; parts of one option are joined. */
+function readOptions(bytes: ReadonlyBytes, at: number, end: number): Options | null {
+  const options: Options = new Map()
+  if (!readField(options, bytes, at + OPTIONS, end)) return null
+  const overload = options.get(OVERLOAD)?.[0] ?? 0
+  if ((overload & IN_FILE) !== 0 && !readField(options, bytes, at + FILE, at + MAGIC)) return null
+  if ((overload & IN_SERVER_NAME) !== 0 && !readField(options, bytes, at + SERVER_NAME, at + FILE))
+    return null
+  return options
+}
+
+/** @returns false if an option reaches beyond the field */
+function readField(options: Options, bytes: ReadonlyBytes, at: number, end: number): boolean {
   for (let i = at; i < end && bytes[i] !== END; ) {
     if (bytes[i] === PAD) {
       i++
       continue
     }
     const size = i + 1 < end ? bytes[i + 1]! : end
-    if (i + 2 + size > end) return null
+    if (i + 2 + size > end) return false
     const before = options.get(bytes[i]!) ?? new Uint8Array()
     const whole = new Uint8Array(before.length + size)
     whole.set(before)
@@ -172,29 +208,35 @@ function readOptions(bytes: ReadonlyBytes, at: number, end: number): Map<number,
     options.set(bytes[i]!, whole)
     i += 2 + size
   }
-  return options
+  return true
 }
 
-function words(option: Uint8Array | undefined): number[] {
-  const found: number[] = []
-  for (let i = 0; option !== undefined && i + 4 <= option.length && found.length < SERVERS_MAX; i += 4)
-    found.push(i32(option, i))
-  return found
-}
+const words = (option: Uint8Array = new Uint8Array()): number[] =>
+  Array.from({ length: option.length >> 2 }, (_, i) => i32(option, 4 * i))
+
+/** Some servers fill lists up with 0.0.0.0. */
+const isHost = (word: number): boolean =>
+  !isThisNetworkV4(word) && !isMulticastV4(word) && !isReservedV4(word) && word !== LIMITED_BROADCAST
+
+const hosts = (option: Uint8Array | undefined): number[] =>
+  [...new Set(words(option).filter(isHost))].slice(0, HOSTS_MAX)
+
+/** RFC 791 §3.2: the prefix length of an address that comes without a mask. */
+const classLength = (address: number): number => (address >= 0 ? 8 : address >>> 30 === 2 ? 16 : 24)
 
 /** RFC 3397: a list replaces the host's own domain. */
 function readSearch(list: Uint8Array | undefined, domain: Uint8Array | undefined): string[] {
-  if (list !== undefined) return readDomainNames(list)
-  // Some servers end it with a zero.
-  const own = new TextDecoder('latin1').decode(domain).replace(/\0$/, '')
+  const listed = list === undefined ? [] : readDomainNames(list)
+  if (listed.length > 0) return listed
+  // Some servers end it with a dot, or with zeros.
+  const own = new TextDecoder('latin1').decode(domain).replace(/\.?\0*$/, '')
   return isDomain(own) ? [own] : []
 }
 
-/** RFC 3442: a list of routes replaces the default router. */
-function readRoutes(option: Uint8Array | undefined, router: number): DhcpRoute[] {
-  if (option === undefined) return router === 0 ? [] : [{ destination: 0, length: 0, gateway: router }]
+/** RFC 3442. The size of the message bounds their number. @returns null if there is none */
+function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[] | null {
   const routes: DhcpRoute[] = []
-  for (let i = 0; i < option.length && routes.length < ROUTES_MAX; ) {
+  for (let i = 0; i < option.length; ) {
     const length = option[i]!
     const significant = (length + 7) >> 3
     if (length > 32 || i + 1 + significant + 4 > option.length) break
@@ -202,6 +244,18 @@ function readRoutes(option: Uint8Array | undefined, router: number): DhcpRoute[]
     for (let j = 0; j < significant; j++) destination |= option[i + 1 + j]! << (24 - 8 * j)
     routes.push({ destination, length, gateway: i32(option, i + 1 + significant) })
     i += 1 + significant + 4
+  }
+  return routes.length === 0 ? null : routes
+}
+
+/** RFC 2132 §3.5: default routers, the preferred one first. §5.8: routes to hosts and to whole classes. */
+function readOlderRoutes(options: Options): DhcpRoute[] {
+  const routes = hosts(options.get(ROUTER)).map(gateway => ({ destination: 0, length: 0, gateway }))
+  const pairs = words(options.get(STATIC_ROUTES))
+  for (let i = 0; i + 1 < pairs.length; i += 2) {
+    const [destination, gateway] = [pairs[i]!, pairs[i + 1]!]
+    const length = destination << classLength(destination) === 0 ? classLength(destination) : 32
+    if (isHost(destination) && isHost(gateway)) routes.push({ destination, length, gateway })
   }
   return routes
 }

@@ -25,7 +25,7 @@ describe('wire/domain-names', () => {
     expect(read(text)).toEqual(['a'])
   })
 
-  it('has six names at the most', () => {
-    expect(read('\x01a\x00'.repeat(9))).toHaveLength(6)
+  it('has 32 names at the most', () => {
+    expect(read('\x01a\x00'.repeat(40))).toHaveLength(32)
   })
 })

@@ -2,17 +2,18 @@
 
 /** RFC 1035 §2.3.4, as text. */
 const NAME_CHARACTERS_MAX = 253
-const NAMES_MAX = 6
+/** Search domains of a node; as many as Kubernetes allows. */
+export const SEARCH_MAX = 32
 /** Two bits that make a length a pointer. */
 const POINTER = 0xc0
 const LABEL = /^[a-z0-9_-]{1,63}$/i
 
 const decoder = new TextDecoder('latin1')
 
-/** @returns the names before the first that makes no sense, six at the most */
+/** @returns the names before the first that makes no sense, {@link SEARCH_MAX} at the most */
 export function readDomainNames(bytes: Uint8Array): string[] {
   const names: string[] = []
-  for (let at = 0; at < bytes.length && names.length < NAMES_MAX; ) {
+  for (let at = 0; at < bytes.length && names.length < SEARCH_MAX; ) {
     const read = readName(bytes, at)
     if (read === null) break
     // Zeros at the end fill an option up.

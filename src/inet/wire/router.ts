@@ -1,9 +1,10 @@
 /** Router solicitations and advertisements: RFC 4861 §4.1, §4.2 and §4.6. `at` is the index of the ICMPv6 message's first byte. */
-import { type AddressWords, formatV6Words } from '../../base/address.ts'
+import { type AddressWords, formatV6Words, maskWord } from '../../base/address.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { readDomainNames } from './domain-names.ts'
 import { i32, u16 } from './fields.ts'
 
+const FLAGS = 5
 const LIFETIME = 6
 const OPTIONS = 16
 /** Of an advertisement without options. */
@@ -16,6 +17,8 @@ export const ROUTER_ADVERTISEMENT = 134
 
 const OPTION_PREFIX = 3
 const OPTION_MTU = 5
+/** RFC 4191 §2.3. */
+const OPTION_ROUTE = 24
 /** RFC 8106 §5.1 and §5.2. */
 const OPTION_SERVERS = 25
 const OPTION_SEARCH = 31
@@ -39,6 +42,18 @@ export interface AdvertisedPrefix {
   readonly validSeconds: number
 }
 
+/** RFC 4191 §2.1: low, medium, high. */
+export type Preference = -1 | 0 | 1
+
+/** A prefix that the sender of an advertisement leads to. */
+export interface AdvertisedRoute {
+  readonly words: AddressWords
+  readonly length: number
+  readonly preference: Preference
+  /** Its lifetime; infinity for ever, 0 if it has ended. */
+  readonly seconds: number
+}
+
 /** An address or a domain, and how long it is good; infinity for ever, 0 from now on no more. */
 export interface TimedName {
   readonly name: string
@@ -48,6 +63,9 @@ export interface TimedName {
 export interface Advertisement {
   /** How long its sender is a default router; 0 if it is none. */
   readonly lifetimeSeconds: number
+  /** Of its sender as a default router. */
+  readonly preference: Preference
+  readonly routes: readonly AdvertisedRoute[]
   /** Of the link, 0 if it does not say. */
   readonly mtu: number
   readonly prefixes: readonly AdvertisedPrefix[]
@@ -62,6 +80,7 @@ export function readAdvertisement(bytes: ReadonlyBytes, at: number, end: number)
   const prefixes: AdvertisedPrefix[] = []
   const servers: TimedName[] = []
   const search: TimedName[] = []
+  const routes: AdvertisedRoute[] = []
   let mtu = 0
   for (let i = at + OPTIONS; i < end; ) {
     const size = i + 1 < end ? 8 * bytes[i + 1]! : 0
@@ -69,12 +88,30 @@ export function readAdvertisement(bytes: ReadonlyBytes, at: number, end: number)
     if (bytes[i] === OPTION_MTU && size === 8) mtu = i32(bytes, i + 4) >>> 0
     if (bytes[i] === OPTION_PREFIX && size === PREFIX_SIZE && prefixes.length < PREFIXES_MAX)
       prefixes.push(readPrefix(bytes, i))
+    if (bytes[i] === OPTION_ROUTE) routes.push(...readRoute(bytes, i, size))
     if (bytes[i] === OPTION_SERVERS && servers.length < SERVERS_MAX)
       servers.push(...readServers(bytes, i, size))
     if (bytes[i] === OPTION_SEARCH && search.length === 0) search.push(...readSearch(bytes, i, size))
     i += size
   }
-  return { lifetimeSeconds: u16(bytes, at + LIFETIME), mtu, prefixes, servers, search }
+  const preference = preferenceIn(bytes[at + FLAGS]!) ?? 0
+  return { lifetimeSeconds: u16(bytes, at + LIFETIME), preference, routes, mtu, prefixes, servers, search }
+}
+
+/** @returns undefined for the reserved value */
+const preferenceIn = (flags: number): Preference | undefined =>
+  ([0, 1, undefined, -1] as const)[(flags >> 3) & 3]
+
+/** RFC 4191 §2.3: an option with the reserved preference, or too short for its prefix, is ignored. */
+function readRoute(bytes: ReadonlyBytes, at: number, size: number): AdvertisedRoute[] {
+  const length = bytes[at + 2]!
+  const preference = preferenceIn(bytes[at + 3]!)
+  if (preference === undefined || size > 24 || length > 8 * (size - 8)) return []
+  const word = (i: number): number =>
+    length > 32 * i ? i32(bytes, at + 8 + 4 * i) & maskWord(length - 32 * i) : 0
+  return [
+    { words: [word(0), word(1), word(2), word(3)], length, preference, seconds: secondsAt(bytes, at + 4) },
+  ]
 }
 
 const secondsAt = (bytes: ReadonlyBytes, at: number): number => {
@@ -86,7 +123,7 @@ function readServers(bytes: ReadonlyBytes, at: number, size: number): TimedName[
   const servers: TimedName[] = []
   for (let i = at + 8; i + 16 <= at + size && servers.length < SERVERS_MAX; i += 16) {
     const name = formatV6Words(i32(bytes, i), i32(bytes, i + 4), i32(bytes, i + 8), i32(bytes, i + 12))
-    servers.push({ name, seconds: secondsAt(bytes, at + 4) })
+    if (name !== '::' && bytes[i] !== 0xff) servers.push({ name, seconds: secondsAt(bytes, at + 4) })
   }
   return servers
 }
