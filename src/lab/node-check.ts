@@ -59,14 +59,14 @@ function checkedFile(input: NodeConfigInput): NodeConfig {
 }
 
 function checkedRoutes(input: NodeConfigInput): NodeConfig {
-  const config = checkNodeConfig(input)
-  const connected = config.links.reduce((sum, link) => sum + link.addresses.length, LOOPBACK_ROUTES)
-  const count = config.routes.length + connected
+  const { links = [], routes = [] } = input
+  const connected = links.reduce((sum, link) => sum + (link.addresses?.length ?? 0), LOOPBACK_ROUTES)
+  const count = routes.length + connected
   if (count > ROUTES_MAX)
     throw new NodeLimit(
       `needs ${count} routes, and a stack takes ${ROUTES_MAX}: use mode netns, or fewer links`,
     )
-  return config
+  return checkNodeConfig(input)
 }
 
 class NodeLimit extends Error {}
@@ -80,7 +80,7 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
     if (!(error instanceof ConfigError)) throw error
     return error.problems.map(({ where, message }) => {
       const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
-      const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
+      const rest = where.replace(/^(?:links\[0\]\.)?\w+(?:\.|\[\d+\]$)?/, '')
       return {
         path: [...path, ...(key === undefined ? [] : [key])],
         message: rest === '' ? message : `${rest}: ${message}`,
@@ -90,18 +90,16 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
 }
 
 /** Options of modules that come from files are checked when they are pushed: by the modules. */
-function checkModules({ links, autopush }: NodeConfig, nodePath: readonly string[]): Complaint[] {
-  const pushes = { modules: links[0]?.modules ?? [], autopush: Object.values(autopush).flat() }
-  return Object.entries(pushes).flatMap(([key, specs]) =>
-    specs
-      .filter(({ module }) => module === 'impair')
-      .flatMap(({ options }) => {
-        try {
-          parseImpairOptions(options)
-          return []
-        } catch (error) {
-          return [{ path: [...nodePath, key], message: (error as Error).message }]
-        }
-      }),
-  )
+function checkModules({ autopush }: NodeConfig, nodePath: readonly string[]): Complaint[] {
+  return Object.values(autopush)
+    .flat()
+    .filter(({ module }) => module === 'impair')
+    .flatMap(({ options }) => {
+      try {
+        parseImpairOptions(options)
+        return []
+      } catch (error) {
+        return [{ path: [...nodePath, 'autopush'], message: (error as Error).message }]
+      }
+    })
 }

@@ -1,12 +1,11 @@
 /** What a node's configuration means as a whole, beyond the shape of each value. Knows nothing of files. */
 import * as v from 'valibot'
-import { parseAddress } from '../base/address.ts'
-import { hasZone } from '../base/zone.ts'
+import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { servicePlaces } from './config-services.ts'
 
 interface Contradiction {
-  readonly path: readonly (string | number)[]
+  readonly path: ConfigPath
   readonly message: string
 }
 
@@ -15,24 +14,12 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   const found: Contradiction[] = []
   const say = (path: Contradiction['path'], message: string): void => void found.push({ path, message })
   const links = new Set<string>()
-  const addresses = new Map<string, string>()
   for (const [i, link] of config.links.entries()) {
     if (links.has(link.name)) say(['links', i, 'name'], `a second link named ${link.name}`)
     links.add(link.name)
     if (link.driver === 'wire' && !link.ethernet) {
       for (const key of ['mac', 'dhcp', 'slaac'] as const)
         if (link[key]) say(['links', i, key], 'this needs a wire with {ethernet: true}')
-    }
-    for (const [j, prefix] of link.addresses.entries()) {
-      const address = prefix.slice(0, prefix.indexOf('/'))
-      // Every link has its own fe80::1.
-      const parsed = parseAddress(address)
-      const isOfLink = parsed !== null && hasZone(parsed.words[0])
-      const key = isOfLink ? `${address}%${link.name}` : address
-      const other = addresses.get(key)
-      if (other !== undefined)
-        say(['links', i, 'addresses', j], `${address} is an address of ${other} already`)
-      addresses.set(key, link.name)
     }
   }
   for (const [i, route] of config.routes.entries()) {
@@ -49,6 +36,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     )
       say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
   }
+  checkNetwork(config, say)
   return found.concat(
     switchLinks(config),
     servicePorts(config),
@@ -66,8 +54,7 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   if (config.kind !== 'switch') return []
   const found: Contradiction[] = []
   for (const [i, link] of config.links.entries()) {
-    const hasFrames = link.driver === 'wire' ? link.ethernet : link.driver !== 'tun'
-    if (!hasFrames)
+    if (!hasFrames(link))
       found.push({ path: ['links', i], message: 'a switch needs links that carry Ethernet frames' })
     const isGiven = 'dhcp' in link && (link.dhcp || link.slaac)
     if (link.addresses.length > 0 || isGiven)

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { parsePrefix } from '../base/address.ts'
 import { isHostMac, parseMac } from '../base/mac.ts'
 import { FILES_MAX } from '../driver/slots.ts'
-import { METRIC_MAX } from '../inet/ip/routes.ts'
+import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { servicesSchema } from './config-services.ts'
 import { size } from './config-size.ts'
@@ -15,7 +15,6 @@ import { tcpSchema } from './config-tcp.ts'
 const MTU_MIN_BYTES = 68
 const MTU_MAX_BYTES = 65_535
 export const LINKS_MAX = 64
-const ROUTES_MAX = 4_096
 const HOSTS_MAX = 4_096
 const SERVERS_MAX = 8
 const SEARCH_MAX = 6
@@ -289,7 +288,7 @@ const limits = v.strictObject({
     v.optional(size(65_536, 2 ** 30)),
     described('Memory that fragments may hold (256KiB)'),
   ),
-  reassemblyDatagrams: v.optional(integer(1, 65_536, 'Datagrams that may wait for fragments (512)')),
+  reassemblyDatagrams: v.optional(integer(2, 65_536, 'Datagrams that may wait for fragments (512)')),
   reassemblyTimeout: v.pipe(
     v.optional(duration(30_000, 60_000)),
     described('How long a datagram may take (30s)'),

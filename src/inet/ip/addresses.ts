@@ -61,6 +61,17 @@ export interface OwnAddress {
   readonly role: AddressRole
 }
 
+/** Why an interface cannot have an address; null if it can. */
+export function addressFault({ address, length }: Prefix, isOnLoopback: boolean): string | null {
+  if (isUnspecified(address) || isMulticast(address)) return 'it is no unicast address'
+  if (isLoopback(address) !== isOnLoopback) return 'loopback addresses belong on the loopback interface, only'
+  const [w0, w1, w2, w3] = address.words
+  if (address.family === 6) return isMapped(w0, w1, w2) ? 'it is an IPv4 address; write it as one' : null
+  if (isThisNetworkV4(w3) || isReservedV4(w3) || w3 === LIMITED_BROADCAST) return 'it is reserved'
+  if (length < 31 && (w3 & ~maskWord(length)) === 0) return 'it is the address of the subnet'
+  return length < 31 && (w3 | maskWord(length)) === -1 ? 'it is the broadcast of the subnet' : null
+}
+
 export class AddressTable {
   private list: OwnAddress[] = []
 
@@ -72,28 +83,19 @@ export class AddressTable {
    * @throws StackError `ERR_BAD_ADDRESS` for one that no host can have, `ERR_ADDR_IN_USE` if it is there already
    */
   add(owner: Interface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
-    const { address, length } = prefix
+    const { address } = prefix
     const text = formatPrefix(prefix)
-    const bad = (why: string): never => {
-      throw new StackError('ERR_BAD_ADDRESS', `${text} cannot be an address of ${owner.name}: ${why}`)
-    }
-    if (isUnspecified(address) || isMulticast(address)) bad('it is no unicast address')
-    if (isLoopback(address) !== owner.loopback)
-      bad('loopback addresses belong on the loopback interface, only')
-    const [w0, w1, w2, w3] = address.words
-    if (address.family === 6 && isMapped(w0, w1, w2)) bad('it is an IPv4 address; write it as one')
-    if (address.family === 4 && (isThisNetworkV4(w3) || isReservedV4(w3) || w3 === LIMITED_BROADCAST))
-      bad('it is reserved')
-    if (address.family === 4 && length < 31 && (w3 & ~maskWord(length)) === 0)
-      bad('it is the address of the subnet')
-    if (address.family === 4 && length < 31 && (w3 | maskWord(length)) === -1)
-      bad('it is the broadcast of the subnet')
+    const fault = addressFault(prefix, owner.loopback)
+    if (fault !== null)
+      throw new StackError('ERR_BAD_ADDRESS', `${text} cannot be an address of ${owner.name}: ${fault}`)
+    const [w0] = address.words
     // Every link has its own fe80::1.
     const isTaken = (own: OwnAddress): boolean =>
       sameAddress(own.prefix.address, address) && (w0 !== LINK_LOCAL_WORD || own.interface === owner)
     if (this.list.some(isTaken))
       throw new StackError('ERR_ADDR_IN_USE', `${text}: this stack has the address already`)
-    if (this.list.length >= ADDRESSES_MAX) throw new StackError('ERR_NO_BUFFERS', 'ip: too many addresses')
+    if (this.list.length >= ADDRESSES_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ADDRESSES_MAX} addresses`)
     const own = { interface: owner, prefix, role }
     this.list.push(own)
     return own

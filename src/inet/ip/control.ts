@@ -10,6 +10,7 @@ import {
   type Prefix,
   parseAddress,
   parsePrefix,
+  prefixContains,
   sameAddress,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
@@ -203,8 +204,12 @@ function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null
   if (gateway === null)
     throw new StackError('ERR_BAD_ARGUMENT', 'route: an interface or a gateway has to be given')
   if (gateway.words[0] === LINK_LOCAL_WORD && gateway.words[1] !== 0) return zoneInterface(ip, gateway)
-  const route = ip.routes.find(gateway.family, gateway.words, null)
-  if (route === null || route.origin !== 'connected')
+  const near = ip.routes.all.filter(
+    each => each.origin === 'connected' && prefixContains(each.prefix, gateway),
+  )
+  // A link that is down may come up later, as a wire whose other end has not started yet.
+  const route = near.find(each => each.interface.up) ?? near[0]
+  if (route === undefined)
     throw new StackError('ERR_NETWORK_UNREACHABLE', `route: ${options.gateway} is on no subnet of ours`)
   return route.interface
 }
