@@ -286,7 +286,7 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     [
       'modules with options that are none',
       'nodes: {a: {modules: [{impair: {delay: soon}}]}}',
-      'nodes.a.modules: impair: delay: "soon" is not a time',
+      'nodes.a.modules: [0]: impair: delay: "soon" is not a time',
     ],
     [
       'a switch that leads out',

@@ -80,7 +80,7 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
     if (!(error instanceof ConfigError)) throw error
     return error.problems.map(({ where, message }) => {
       const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
-      const rest = where.replace(/^(?:links\[0\]\.)?\w+(?:\.|\[\d+\]$)?/, '')
+      const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
       return {
         path: [...path, ...(key === undefined ? [] : [key])],
         message: rest === '' ? message : `${rest}: ${message}`,

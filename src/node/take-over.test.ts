@@ -40,9 +40,9 @@ describe('node/take-over', () => {
   })
 
   it('after a route that leads nowhere, the right file does all', () => {
-    expect(() => takeOver(node, config(['a', 'c'], [{ to: '10.9.0.0/16', via: '10.7.0.1' }]), [])).toThrow(
-      '10.9.0.0/16',
-    )
+    // Past the check, which would find it.
+    const wrong = { ...config(['a', 'c'], []), routes: [{ to: '10.9.0.0/16', via: '10.7.0.1' }] }
+    expect(() => takeOver(node, wrong, [])).toThrow('10.9.0.0/16')
     takeOver(node, config(['a', 'c'], [to('10.0.0.3', 'a')]), [])
     expect(gateways()).toEqual(['10.0.0.3'])
   })
