@@ -1,6 +1,7 @@
 /** What settings may be: the ranges, told apart by unit, and the checks. Configurations, commands and programs all come by here. */
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { bytesOf } from '../base/size.ts'
+import { CONGESTION_NAMES, congestionNamed } from './congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from './settings.ts'
 
 export type SettingUnit = 'bytes' | 'ms' | 'count'
@@ -184,10 +185,10 @@ function checked(name: string, value: unknown): unknown {
     const problem = number === 0 ? null : problemWith(value, range)
     return problem === null ? number : refuse(`${problem}, or 0 for the stack's own`)
   }
-  if (name === 'congestion') {
-    // Linux calls it reno.
-    if (value === 'reno') return 'newreno'
-    return value === 'cubic' || value === 'newreno' ? value : refuse('has to be cubic or newreno (reno)')
-  }
+  if (name === 'congestion')
+    return (
+      congestionNamed(value) ??
+      refuse(`has to be ${CONGESTION_NAMES.join(' or ').replace('newreno', 'newreno (reno)')}`)
+    )
   return typeof value === 'boolean' ? value : refuse('has to be true or false')
 }

@@ -1,4 +1,5 @@
 /** What can be set: for the whole stack, live, by `putnext plumb NODE set tcp …`; and for one connection. Units are in the names. */
+import type { CongestionName } from './congestion/controls.ts'
 
 /** Settings of the stack. All numbers; a switch is 0 or 1. */
 export interface TcpSettings {
@@ -123,7 +124,7 @@ export interface ConnectionSettings {
   readonly firstReceiveBytes: number
   /** Bytes that wait to be sent or acknowledged: the message that reaches the bound is taken whole, and none after it. */
   readonly sendBytes: number
-  readonly congestion: 'cubic' | 'newreno'
+  readonly congestion: CongestionName
   /** Urgent data stays in the stream (RFC 6093's advice); otherwise the user hears of it. */
   readonly urgentInline: boolean
   /** Quick acknowledgments always: none is delayed. */

@@ -1,3 +1,4 @@
+import type { CongestionName } from './congestion/controls.ts'
 import type { StateName } from './states.ts'
 
 /** Of congestion control, by Linux's names and numbers. */
@@ -8,7 +9,7 @@ export type CaState = (typeof CA_NAMES)[number]
 export interface TcpInfo {
   readonly state: StateName
   readonly caState: CaState
-  readonly congestion: 'cubic' | 'newreno'
+  readonly congestion: CongestionName
   readonly timestamps: boolean
   readonly sack: boolean
   readonly ecn: boolean

@@ -1,4 +1,5 @@
 /** Socket options by their Linux names: which setting of a connection each one is, and what values it takes. */
+import { congestionNamed } from '../../transport/congestion/controls.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { Errno, Misuse } from './errno.ts'
 
@@ -44,8 +45,8 @@ const number = (name: string, setting: NumberSetting, least: number, most: numbe
 
 const congestion: Option = {
   read: value => {
-    if (value === 'cubic' || value === 'newreno') return { congestion: value }
-    if (value === 'reno') return { congestion: 'newreno' }
+    const name = congestionNamed(value)
+    if (name !== undefined) return { congestion: name }
     throw new Errno('ENOENT', `TCP_CONGESTION: there is no ${JSON.stringify(value)}`)
   },
   // Under Linux's name.

@@ -1,5 +1,6 @@
 /** What a seed stands for: a link, two stacks, and what programs do on them. */
 import { Prng, type Random } from '../../base/prng.ts'
+import { CONGESTION_NAMES } from '../../transport/congestion/controls.ts'
 import type { ConnectionSettings, TcpSettings } from '../../transport/settings.ts'
 
 /** One side of a connection: what it sends, and how. */
@@ -104,7 +105,7 @@ function drawPart(random: Random, answers: boolean): Part {
     lingers: chance(random, 0.5),
     settings: {
       noDelay: chance(random, 0.5),
-      congestion: pick(random, ['cubic', 'newreno']),
+      congestion: pick(random, CONGESTION_NAMES),
       quickAck: chance(random, 0.1),
       ...(chance(random, 0.2) ? { receiveBytes: logarithmic(random, 4_096, 100_000) } : {}),
       ...(chance(random, 0.2) ? { sendBytes: logarithmic(random, 4_096, 100_000) } : {}),

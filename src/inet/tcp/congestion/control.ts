@@ -1,10 +1,10 @@
 /** What recovery and output ask of the congestion control, whichever it is. */
+
+import { CONGESTION_CONTROLS } from '../../../transport/congestion/controls.ts'
 import type { Flight } from '../flight.ts'
 import { initialWindow } from '../start.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { cubicAcked, cubicSsthresh } from './cubic.ts'
-import { renoAcked, renoSsthresh } from './newreno.ts'
 import { hystart, slowStartAcked } from './slow-start.ts'
 
 /** Larger windows than any buffer of ours, and small enough to count with. */
@@ -20,10 +20,8 @@ export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: numbe
   if (!isLimiting(tcb, flight)) return
   let left = bytes
   if (tcb.cwnd < tcb.ssthresh) left = slowStartAcked(tcb, flight, bytes)
-  if (left > 0 && tcb.cwnd >= tcb.ssthresh) {
-    if (tcb.settings.congestion === 'newreno') renoAcked(tcb, flight, left)
-    else cubicAcked(tcb, flight, tcp.nowUs, left)
-  }
+  if (left > 0 && tcb.cwnd >= tcb.ssthresh)
+    CONGESTION_CONTROLS[tcb.settings.congestion].acked(tcb, flight, left, tcp.nowUs)
   if (tcb.cwnd > CWND_MAX) tcb.cwnd = CWND_MAX
 }
 
@@ -38,9 +36,7 @@ export function congestionSsthresh(tcb: Tcb, flight: Flight): number {
   // RFC 5681 §3.1: not what the window allowed but what was in flight.
   const bytes = flight.cwndLimited ? tcb.cwnd : Math.min(tcb.cwnd, Math.max(out, flight.maxFlight))
   flight.cssRounds = 0
-  return tcb.settings.congestion === 'newreno'
-    ? renoSsthresh(tcb, flight, bytes)
-    : cubicSsthresh(tcb, flight, bytes)
+  return CONGESTION_CONTROLS[tcb.settings.congestion].ssthresh(tcb, flight, bytes)
 }
 
 /**

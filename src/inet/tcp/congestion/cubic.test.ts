@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { CUBIC_BETA, CUBIC_C, cubic, cubicK, cubicWindow } from '../../../transport/congestion/cubic.ts'
 import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
 import { Flight } from '../flight.ts'
 import { Tcb } from '../tcb.ts'
-import { CUBIC_BETA, CUBIC_C, cubicAcked, cubicK, cubicSsthresh, cubicWindow } from './cubic.ts'
 
 const MSS = 1_000
 
@@ -21,7 +21,7 @@ function grow(tcb: Tcb, flight: Flight, seconds: number, perAck: number, startUs
   let nowUs = startUs
   for (const endUs = startUs + seconds * 1e6; nowUs < endUs; ) {
     const acks = Math.max(1, Math.round(tcb.cwnd / perAck))
-    for (let i = 0; i < acks; i++) cubicAcked(tcb, flight, Math.round(nowUs + (i * tcb.srtt) / acks), perAck)
+    for (let i = 0; i < acks; i++) cubic.acked(tcb, flight, perAck, Math.round(nowUs + (i * tcb.srtt) / acks))
     nowUs += tcb.srtt
   }
   return nowUs
@@ -30,16 +30,16 @@ function grow(tcb: Tcb, flight: Flight, seconds: number, perAck: number, startUs
 describe('tcp/congestion/cubic', () => {
   it('RFC 9438 §4.6: multiplicative decrease by 0.7, and not below two segments', () => {
     const { tcb, flight } = connection(100, 100_000)
-    expect(cubicSsthresh(tcb, flight, tcb.cwnd)).toBe(70 * MSS)
+    expect(cubic.ssthresh(tcb, flight, tcb.cwnd)).toBe(70 * MSS)
     expect(tcb.wMax).toBe(100 * MSS)
     tcb.cwnd = 2 * MSS
-    expect(cubicSsthresh(tcb, flight, tcb.cwnd)).toBe(2 * MSS)
+    expect(cubic.ssthresh(tcb, flight, tcb.cwnd)).toBe(2 * MSS)
   })
 
   it('RFC 9438 §4.7: fast convergence remembers (1 + beta) / 2 of a window that shrinks', () => {
     const { tcb, flight } = connection(100, 100_000)
     tcb.wMax = 120 * MSS
-    cubicSsthresh(tcb, flight, tcb.cwnd)
+    cubic.ssthresh(tcb, flight, tcb.cwnd)
     expect(tcb.wMax).toBe(85 * MSS)
   })
 
@@ -70,7 +70,7 @@ describe('tcp/congestion/cubic', () => {
 
   it('RFC 9438 §4.3: with a short round trip it grows like Reno: alpha is 9/17 up to the old window, 1 above it', () => {
     const { tcb, flight } = connection(20, 1_000)
-    cubicSsthresh(tcb, flight, tcb.cwnd)
+    cubic.ssthresh(tcb, flight, tcb.cwnd)
     tcb.cwnd = 14 * MSS
     const alpha = (3 * (1 - CUBIC_BETA)) / (1 + CUBIC_BETA)
     // An independent count: alpha segments for each window.
@@ -91,18 +91,18 @@ describe('tcp/congestion/cubic', () => {
 
   it('RFC 9438 §4.4: however late an ACK comes, the window grows by half at most', () => {
     const { tcb, flight } = connection(100, 100_000)
-    cubicAcked(tcb, flight, 0, MSS)
-    cubicAcked(tcb, flight, 100_000_000, 100 * MSS)
+    cubic.acked(tcb, flight, MSS, 0)
+    cubic.acked(tcb, flight, 100 * MSS, 100_000_000)
     expect(tcb.cwnd).toBeLessThanOrEqual(151 * MSS)
   })
 
   it('an epoch of half an hour, over which the clock wraps, goes on', () => {
     const { tcb, flight } = connection(100, 100_000)
-    cubicAcked(tcb, flight, 0, MSS)
+    cubic.acked(tcb, flight, MSS, 0)
     tcb.cwnd = 100 * MSS
     for (const at of [2_100_000_000, -2_100_000_000, -100_000_000]) {
       const before = tcb.cwnd
-      cubicAcked(tcb, flight, at | 0, 10 * MSS)
+      cubic.acked(tcb, flight, 10 * MSS, at | 0)
       expect(tcb.cwnd).toBeGreaterThan(before)
       expect(tcb.cwnd).toBeLessThan(1.06 * before)
     }

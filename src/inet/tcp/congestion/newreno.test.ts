@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { newreno } from '../../../transport/congestion/newreno.ts'
 import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
 import { Flight } from '../flight.ts'
 import { Tcb } from '../tcb.ts'
-import { renoAcked, renoSsthresh } from './newreno.ts'
 import { ABC_LIMIT_BYTES, CSS_ROUNDS, hystart, slowStartAcked } from './slow-start.ts'
 
 const MSS = 1_000
@@ -25,7 +25,7 @@ describe('tcp/congestion/newreno', () => {
       for (let window = 10; window < 20; window++) {
         while (acked < window * MSS) {
           expect(tcb.cwnd).toBeLessThanOrEqual((window + 1) * MSS)
-          renoAcked(tcb, flight, perAck)
+          newreno.acked(tcb, flight, perAck, 0)
           acked += perAck
         }
         acked -= window * MSS
@@ -36,16 +36,16 @@ describe('tcp/congestion/newreno', () => {
 
   it('ACK division: a thousand ACKs of one byte each are worth a thousand bytes', () => {
     const { tcb, flight } = connection(10)
-    for (let i = 0; i < 9_999; i++) renoAcked(tcb, flight, 1)
+    for (let i = 0; i < 9_999; i++) newreno.acked(tcb, flight, 1, 0)
     expect(tcb.cwnd).toBe(10 * MSS)
-    renoAcked(tcb, flight, 1)
+    newreno.acked(tcb, flight, 1, 0)
     expect(tcb.cwnd).toBe(11 * MSS)
   })
 
   it('RFC 5681 §3.1 (4): half of what is in flight, at least two segments', () => {
     const { tcb, flight } = connection(10)
-    expect(renoSsthresh(tcb, flight, 10 * MSS)).toBe(5 * MSS)
-    expect(renoSsthresh(tcb, flight, 3 * MSS)).toBe(2 * MSS)
+    expect(newreno.ssthresh(tcb, flight, 10 * MSS)).toBe(5 * MSS)
+    expect(newreno.ssthresh(tcb, flight, 3 * MSS)).toBe(2 * MSS)
   })
 })
 
