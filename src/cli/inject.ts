@@ -10,7 +10,7 @@ import { type Joint, packetsOf } from './inject-packets.ts'
 import { nodeClient } from './node-target.ts'
 
 const PACKETS_PER_SECOND = 1_000
-/** Of one request: the control port takes 2 MiB, and Base64 makes four bytes of three. */
+/** Of one request: the control port takes 3 MiB, and Base64 makes four bytes of three. */
 const BATCH_PACKETS_MAX = 1_000
 const BATCH_BYTES_MAX = 1024 * 1024
 const TICK_MS = 10

@@ -116,6 +116,8 @@ function describe(command: Command): string {
       return `${name} lease ${command.finished}`
     case CommandKind.COMPACT:
       return `${name} up to revision ${command.compacted}`
+    case CommandKind.JUMP:
+      return `${name} to revision ${command.jumped}`
     case CommandKind.PREPARE:
       return `${name} ${hex(command.prepare.id)} ${command.prepare.change.txn.success.map(describeOperation).join(', ')}`
     case CommandKind.DECIDE:

@@ -32,7 +32,7 @@ const put: CommandSpec = {
   },
   examples: [
     { command: 'kv put n1 color green', text: 'when the command ends, no crash loses it' },
-    { command: 'kv put n1 logo --stdin <logo.png', text: 'a file, of 1 MiB at most' },
+    { command: 'kv put n1 logo --stdin <logo.png', text: 'a file, of 1.5 MiB at most' },
   ],
   load: async () => (await import('./kv.ts')).kvPut,
 }
@@ -125,14 +125,39 @@ const save: CommandSpec = {
 
 const load: CommandSpec = {
   name: 'kv load',
-  summary: 'fill a new store from a copy',
-  arguments: [NODE, { name: 'FOLDER', summary: 'of "kv save"' }],
-  options,
-  examples: [{ command: 'kv load n1 backup-monday', text: 'after a majority of the disks was lost' }],
+  summary: 'fill a store from a copy',
+  description:
+    'Keys that end with a lease are left out. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
+  arguments: [
+    NODE,
+    { name: 'FOLDER', summary: 'a folder of "kv save", or a file of "etcdctl snapshot save"' },
+  ],
+  options: {
+    ...options,
+    replace: {
+      type: 'flag',
+      summary: 'also if the store has keys: remove those that the copy does not have',
+    },
+  },
+  examples: [
+    { command: 'kv load n1 backup-monday', text: 'after a majority of the disks was lost' },
+    { command: 'kv load n1 snapshot.db --replace', text: 'back to a snapshot of etcd' },
+  ],
   load: async () => (await import('./kv-copy.ts')).kvLoad,
+}
+
+const init: CommandSpec = {
+  name: 'kv init',
+  summary: 'let a new store begin in a folder that exists, such as a mount point',
+  description:
+    'A node does not begin a store in a folder that exists, since its disk may not be mounted. Run this once while it is; the next node that starts with this directory begins the store. The same holds for the directory of services.election.',
+  arguments: [{ name: 'DIRECTORY', summary: 'as in services.store' }],
+  options: {},
+  examples: [{ command: 'kv init /mnt/store', text: 'for a store with a disk of its own' }],
+  load: async () => (await import('./kv-init.ts')).kvInit,
 }
 
 export const KV_COMMANDS: readonly CommandSpec[] = [
   ...[get, put, remove, del, list, watch, txn, lock],
-  ...[save, load],
+  ...[save, load, init],
 ]

@@ -69,12 +69,14 @@ it('kv list has a line for each key, whatever that contains', async () => {
 it('kv put takes stdin if it is told to, up to the size of a value', async () => {
   expect(await run('kv put n1 piped --stdin', { stdin: 'a\nb\n' })).toMatchObject({ code: 0 })
   expect((await run('kv get n1 piped')).stdout).toBe('a\nb\n\n')
-  const long = await run('kv put n1 piped --stdin', { stdin: 'x'.repeat(2 ** 20 + 1) })
-  expect(long).toMatchObject({ code: 2, stderr: expect.stringContaining('1048576 bytes at most') })
+  const long = await run('kv put n1 piped --stdin', { stdin: 'x'.repeat(1.5 * 2 ** 20 + 1) })
+  expect(long).toMatchObject({ code: 2, stderr: expect.stringContaining('1572864 bytes at most') })
   expect((await run('kv get n1 piped')).stdout).toBe('a\nb\n\n')
   expect(await run('kv put n1 piped')).toMatchObject({ code: 2 })
   expect(await run('kv put n1 piped x --stdin')).toMatchObject({ code: 2 })
-  expect(await run('kv put n1 piped --stdin', { stdin: 'x'.repeat(2 ** 20) })).toMatchObject({ code: 0 })
+  expect(await run('kv put n1 piped --stdin', { stdin: 'x'.repeat(1.5 * 2 ** 20) })).toMatchObject({
+    code: 0,
+  })
   await run('kv remove n1 piped')
 })
 

@@ -165,7 +165,7 @@ describe('node/control', () => {
 
   it('refuses what is no JSON, too long, nowhere, or by another method', async () => {
     expect(await raw('POST', '/plumbing', '{"op":')).toMatchObject({ status: 400 })
-    expect(await raw('POST', '/plumbing', Buffer.alloc(2 * 1024 * 1024 + 1, 0x20))).toMatchObject({
+    expect(await raw('POST', '/plumbing', Buffer.alloc(3 * 1024 * 1024 + 1, 0x20))).toMatchObject({
       status: 413,
     })
     expect(await raw('GET', '/stauts')).toMatchObject({ status: 404 })

@@ -15,7 +15,7 @@ import { didYouMean } from './did-you-mean.ts'
 import type { Node } from './node.ts'
 
 /** A value of a store, 1 MiB, with its key as base64. */
-const BODY_BYTES_MAX = 2 * 1024 * 1024
+const BODY_BYTES_MAX = 3 * 1024 * 1024
 const HEADER_TIMEOUT_MS = 10_000
 /** How often it is looked who has been silent for too long. */
 const LOOK_MS = 2_000

@@ -35,8 +35,8 @@ describe('dist/store: bad input', () => {
       message: 'a key has 65536 bytes at most, and this one 65537',
     })
     const txn = store.begin()
-    expect(() => txn.put('k', new Uint8Array(1_048_577))).toThrow(
-      'a value has 1048576 bytes at most, and this one',
+    expect(() => txn.put('k', new Uint8Array(1_572_865))).toThrow(
+      'a value has 1572864 bytes at most, and this one',
     )
     await isThere()
   })

@@ -155,3 +155,11 @@ it('no progress for a watch that begins in the future, and regular progress only
   expect(future.heard).toEqual([])
   expect(two.heard.map(({ watchId }) => watchId)).toEqual([1n])
 })
+
+it('a jump of the revision ends a watch that waits for a revision of an earlier store', async () => {
+  const { heard } = watch({ key: 'j', startRevision: 1_000_000n })
+  await world.run(100)
+  await world.until(site.store.jump(2n ** 50n))
+  await world.run(100)
+  expect(heard).toMatchObject([{ canceled: true, compactRevision: 2n ** 50n }])
+})

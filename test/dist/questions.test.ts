@@ -114,12 +114,12 @@ describe('dist/store: many clients', () => {
 })
 
 describe('dist/store: much to tell', () => {
-  it('a range and a revision of any size arrive whole; a value has 1 MiB at most', () =>
+  it('a range and a revision of any size arrive whole; a value has 1.5 MiB at most', () =>
     onNetwork(async connect => {
       const client = await connect()
       const keys = Array.from({ length: 7 }, (_, i) => `w/${i}`)
-      for (const key of keys) await client.put(key, new Uint8Array(MIB))
-      await expect(client.put('more', new Uint8Array(MIB + 1))).rejects.toThrow()
+      for (const key of keys) await client.put(key, new Uint8Array(key === 'w/3' ? 1.5 * MIB : MIB))
+      await expect(client.put('more', new Uint8Array(1.5 * MIB + 1))).rejects.toThrow()
 
       const { values, more, count } = await client.list('w/')
       expect(values.map(({ key }) => key)).toEqual(keys)

@@ -1,5 +1,5 @@
 /** What a client of a store says when that does not answer: it speaks of keys, not of remote procedures. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { foundGroup } from '../../src/dist/store/group.ts'
 import { STORE_PORT } from '../../src/dist/store/port.ts'
 import { StoreRefusal } from '../../src/dist/store/refusal.ts'
@@ -55,6 +55,33 @@ it('members without a majority: nobody leads', async () => {
   await expect(world.until(connected)).rejects.toMatchObject({
     reason: 'not-leader',
     message: expect.stringMatching(/^no member leads this store now/),
+  })
+})
+
+it('a majority is lost during a change of leaders: calls say so, and not that the client was closed', async () => {
+  const world = new World({ seed: 7 })
+  for (const member of [1, 2, 3]) await world.start(memberConfig(member))
+  const router = await world.start(routerConfig(3))
+  await world.until(foundGroup(router, [place(1), place(2), place(3)]))
+  const store = await world.until(connectStore(router, { address: '10.0.1.2', timeoutMs: 2_000 }))
+  await world.until(store.put('a', '1'))
+  await world.kill('n1')
+  // The client leaves n1 for the next leader, which stands still before it has the change.
+  const { close } = RpcClient.prototype
+  const closing = vi.spyOn(RpcClient.prototype, 'close').mockImplementation(function (this: RpcClient) {
+    const leads = (name: string): boolean =>
+      world
+        .node(name)
+        .events.since()
+        .some(event => event.name === 'store.leads')
+    if (leads('n2') || leads('n3')) world.machine(leads('n2') ? 'n2' : 'n3').isPaused = true
+    return close.call(this)
+  })
+  const error = await world.until(store.put('a', '2').catch(error => error))
+  closing.mockRestore()
+  expect(error).toMatchObject({
+    mayHaveRun: true,
+    message: expect.stringContaining('no member leads this store now'),
   })
 })
 

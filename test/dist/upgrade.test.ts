@@ -4,7 +4,7 @@ import { readRemains } from '../../src/dist/journal/anew.ts'
 import { isCommand } from '../../src/dist/raft/members.ts'
 import type { StoreClient } from '../../src/dist/store/client.ts'
 import { foundGroup, Group } from '../../src/dist/store/group.ts'
-import { LEVEL, SEVERAL_LEVEL } from '../../src/dist/store/levels.ts'
+import { JUMP_LEVEL, LEVEL, SEVERAL_LEVEL } from '../../src/dist/store/levels.ts'
 import { connectStore } from '../../src/dist/store/remote.ts'
 import { StoreServer } from '../../src/dist/store/server.ts'
 import { commandXdr } from '../../src/dist/store/store-codecs.ts'
@@ -117,10 +117,37 @@ it('who is down is not taken for new; once all are, a death changes nothing', as
   }
 })
 
+it('long values and jumps wait for the last member, and then survive snapshots and restarts', async () => {
+  await found(member => (member === 1 ? JUMP_LEVEL - 1 : LEVEL))
+  await restart(1, JUMP_LEVEL - 1)
+  const long = new Uint8Array(1024 * 1024 + 1)
+  const far = 1_800_000_000_000_000n
+  await expect(world.until(store.put('long', long))).rejects.toMatchObject({ reason: 'upgrade-needed' })
+  expect(await world.until(Promise.resolve(store.api.jump!(far)))).toBe('upgrade-needed')
+  await restart(1, LEVEL)
+  await world.run(3_000)
+  await write()
+  const waiting = store
+    .watch('k', 1_000_000n)
+    .next()
+    .catch(error => error)
+  await world.run(100)
+  expect(await world.until(Promise.resolve(store.api.jump!(far)))).toBe('')
+  expect(await world.until(waiting)).toMatchObject({ reason: 'compacted', revision: far })
+  expect(await world.until(store.put('long', long))).toBe(far + 1n)
+  await restart(2, LEVEL)
+  await world.run(1_000)
+  for (const server of servers.values()) {
+    const { history } = server.own()
+    expect([history.revision, history.compacted, history.count]).toEqual([far + 1n, far, 11])
+    expect(history.changesAt(far + 1n).map(({ now }) => now.value.length)).toEqual([long.length])
+  }
+})
+
 it('an older version does not open what it does not know, and is not taken in', async () => {
   await found(() => LEVEL)
   await expect(restart(3, OLD)).rejects.toThrow(
-    'the store uses commands of level 2, and this version knows 1',
+    'the store uses commands of level 3, and this version knows 1',
   )
   await world.stop('n3')
   await start(4, OLD)

@@ -40,7 +40,7 @@ export class KeptFile {
     // The lock comes first: a member that died right after that has promised nothing.
     if (names !== null && !names.includes(NAME) && !names.includes(LOCK))
       throw new StackError('ERR_NOT_FOUND', `${folder} is there, and has nothing of an election`, {
-        hint: 'if it is on a disk of its own, mount that; for a new member, name a folder that does not exist',
+        hint: `if it is on a disk of its own, mount that; to begin a new member there, run "putnext kv init ${folder}"`,
       })
     await disk.makeFolder(folder)
     const lock = await disk.lock(`${folder}/${LOCK}`)

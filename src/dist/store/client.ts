@@ -37,6 +37,8 @@ export interface StoreApi {
   renew(argument: Holder): Awaitable<number>
   release(argument: Holder): Awaitable<string>
   compact(argument: bigint): Awaitable<string>
+  /** Goes on at a later revision, and compacts all before it. */
+  jump?(argument: bigint): Awaitable<string>
   changes(argument: ChangesRequest): Awaitable<ChangesReply>
   status(): Awaitable<StoreStatus>
   together(argument: Together): Awaitable<TxnReply>

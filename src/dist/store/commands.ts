@@ -4,7 +4,7 @@ import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
-import { SEVERAL_LEVEL } from './levels.ts'
+import { isKnownAt, SEVERAL_LEVEL } from './levels.ts'
 import { refuseIf, StoreRefusal } from './refusal.ts'
 import { doneOf, refusalOf, replyOf } from './replies.ts'
 import type { Applied, StoreState } from './state.ts'
@@ -118,6 +118,7 @@ export class Commands {
   ): Promise<T> {
     const data = written ?? this.xdr.encode(commandXdr, command)
     refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
+    refuseIf(!isKnownAt(this.options.log.level, command, data.length), 'upgrade-needed')
     const index = this.place(data)
     this.bytes += data.length
     return new Promise((resolve, reject) => {

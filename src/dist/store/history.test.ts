@@ -53,3 +53,27 @@ it.each([1, 2, 3])(
     expect(history.bytes).toBeLessThan(written / 4)
   },
 )
+
+it('holds that overlap, with a jump between them: each reader has its revision, and all is forgotten behind the last', () => {
+  const history = new History()
+  const write = (value: string): bigint => {
+    history.put('k', Buffer.from(value), 0n)
+    history.commit()
+    return history.revision
+  }
+  const at = (revision: bigint): string =>
+    Buffer.from(history.changesAt(revision)[0]?.now.value ?? []).toString()
+  const first = write('a')
+  write('b')
+  const releaseFirst = history.hold()
+  history.jump(2n ** 50n)
+  const second = write('c')
+  const releaseSecond = history.hold()
+  history.compact(write('d'))
+  expect([at(first), at(second)]).toEqual(['a', 'c'])
+  expect([...history.values()]).toHaveLength(1)
+  releaseFirst()
+  expect([at(first), at(second)]).toEqual(['', 'c'])
+  releaseSecond()
+  expect([at(second), at(second + 1n), history.pastBytes]).toEqual(['', 'd', 0])
+})

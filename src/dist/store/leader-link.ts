@@ -50,6 +50,8 @@ export class LeaderLink {
   private heardAt: Instant
   /** Doubles while it is silent, and leads. */
   private slowness = 1
+  /** When a member last answered that it knows no leader; null if one named a leader since. */
+  private leaderlessAt: Instant | null = null
   private readonly timer = new Timer(() => this.look())
   private finding: Promise<boolean> | null = null
   isClosed = false
@@ -89,6 +91,11 @@ export class LeaderLink {
 
   private get now(): Instant {
     return this.host.runtime.clock.now()
+  }
+
+  /** Whether the members that answer have no leader. */
+  get isLeaderless(): boolean {
+    return this.leaderlessAt !== null && this.now < after(this.leaderlessAt, milliseconds(2 * SILENCE_MS_MAX))
   }
 
   private learn(place: Place): Known {
@@ -171,6 +178,7 @@ export class LeaderLink {
   private leads({ members, stage, term }: MembersTold): boolean {
     for (const { address, port } of members) this.learn({ address, port })
     if (stage === MemberStage.ALONE) return true
+    this.leaderlessAt = stage === MemberStage.WAITING || members.some(one => one.leads) ? null : this.now
     if (stage !== MemberStage.LEADING || term < this.term) return false
     this.term = term
     return true

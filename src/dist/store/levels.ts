@@ -4,7 +4,41 @@
  *
  * What a command does never changes: whatever is to be done otherwise is a new kind, with a level of its own. The same holds for parts of a snapshot.
  */
-export const LEVEL = 2
+import { type Command, CommandKind, type Operation, OperationKind, type Txn } from './store-types.ts'
+
+export const LEVEL = 3
 
 /** Several changes in one entry. */
 export const SEVERAL_LEVEL = 2
+
+/** A jump of the revision, and values longer than {@link SHORT_VALUE_BYTES}. */
+export const JUMP_LEVEL = 3
+const SHORT_VALUE_BYTES = 1024 * 1024
+
+/** @param bytes - of the command in the log @returns whether members of a level can read it */
+export function isKnownAt(level: number, command: Command, bytes: number): boolean {
+  if (level >= JUMP_LEVEL) return true
+  return (
+    command.kind !== CommandKind.JUMP && (bytes <= SHORT_VALUE_BYTES || !txnsOf(command).some(hasLongValue))
+  )
+}
+
+function txnsOf(command: Command): readonly Txn[] {
+  if (command.kind === CommandKind.CHANGE) return [command.change.txn]
+  if (command.kind === CommandKind.SEVERAL) return command.several.map(({ txn }) => txn)
+  if (command.kind === CommandKind.PREPARE) return [command.prepare.change.txn]
+  if (command.kind === CommandKind.COMMIT) return [command.commit.change.txn]
+  return command.kind === CommandKind.SITE && command.site.prepare !== null
+    ? [command.site.prepare.change.txn]
+    : []
+}
+
+const isLong = ({ value }: { readonly value: Uint8Array }): boolean => value.length > SHORT_VALUE_BYTES
+
+const putsLongValue = (operation: Operation): boolean =>
+  operation.kind === OperationKind.PUT
+    ? isLong(operation.put)
+    : operation.kind === OperationKind.TXN && hasLongValue(operation.txn)
+
+const hasLongValue = ({ compares, success, failure }: Txn): boolean =>
+  compares.some(isLong) || success.some(putsLongValue) || failure.some(putsLongValue)

@@ -58,6 +58,10 @@ export const REFUSALS = {
     'ERR_NOT_SUPPORTED',
     'that node runs an older version, which does not know all that this store uses',
   ],
+  'upgrade-needed': [
+    'ERR_NOT_SUPPORTED',
+    'a member of this store runs an older version, which knows neither values above 1 MiB nor a jump of the revision',
+  ],
   reopening: [
     'ERR_BUSY',
     'the disk of the store refused something, and it is opened anew; what was under way may have been done',
@@ -103,6 +107,7 @@ export const REFUSALS = {
   ],
   'etcd-away': ['ERR_BUSY', 'no member of etcd answers; what was under way may have been done'],
   'etcd-members': ['ERR_NOT_SUPPORTED', 'this store is kept in etcd, which has members of its own'],
+  'etcd-jump': ['ERR_NOT_SUPPORTED', 'the revision of a store that is kept in etcd cannot jump'],
   'etcd-savepoint': ['ERR_NOT_SUPPORTED', 'a lease that is kept in etcd has no savepoint'],
   'etcd-compare': ['ERR_NOT_SUPPORTED', 'etcd cannot compare with the last change of a range in this way'],
   'etcd-operations': [
@@ -123,6 +128,7 @@ const HINTS = new Map([
     'locked',
     'nothing was done: begin again after a short random pause; "putnext txn list NODE" shows who has to decide',
   ],
+  ['upgrade-needed', 'upgrade all members, and start those that are down'],
   ['store-twice', 'change all that is in one store by one transaction'],
   ['savepoint-shared', 'take a lease without a savepoint: the transaction is done as a whole or not at all'],
   ['key-claimed', 'nothing was done: try again when the lease has ended, or name its holder if that is you'],

@@ -70,6 +70,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
     release: (holder: Holder) => sure(api => api.release(holder), 'lease'),
     compact: (revision: bigint) => sure(api => api.compact(revision), 'compaction'),
+    jump: (revision: bigint) => sure(api => api.jump(revision), 'compaction'),
     changes: (request: ChangesRequest) => {
       const { waitMs } = request
       const ask = (api: StoreV1Client) =>

@@ -15,7 +15,7 @@ import { StoreRefusal } from './refusal.ts'
 import { writeSeveral } from './several.ts'
 import type { StoreV1Client } from './store-client.ts'
 import type { Change, TxnReply } from './store-types.ts'
-import { type AskedFor, inWordsOfStore } from './unanswered.ts'
+import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
 
 /** How long the store remembers answers for a client that it does not hear of. */
 const SESSION_MS = 60_000
@@ -161,7 +161,12 @@ export class SentChanges {
         if ((error instanceof RpcError || error instanceof StoreRefusal) && error.mayHaveRun) unsure = error
         const { gone, clock } = this.host.runtime
         if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= end)
-          throw inWordsOfStore(unsure ?? error, asked)
+          throw inWordsOfStore(
+            this.link.isClosed || gone !== null
+              ? (unsure ?? error)
+              : withCause(unsure ?? error, this.link.isLeaderless),
+            asked,
+          )
         await this.link.back(moves)
       }
   }

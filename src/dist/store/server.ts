@@ -8,9 +8,9 @@ import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { Peers } from '../commit/peers.ts'
 import { StoreSites } from '../commit/store-sites.ts'
-import { ANEW, isOfJournal } from '../journal/files.ts'
 import { handOver } from '../raft/hand-over.ts'
 import { raftV1Service } from '../raft/raft-server.ts'
+import { mayBegin } from './beginning.ts'
 import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
 import { ReplicaMembership } from './membership.ts'
 import { STORE_PORT } from './port.ts'
@@ -291,31 +291,6 @@ export class StoreServer {
     this.host.runtime.timers.cancel(this.retry)
     this.host.runtime.timers.cancel(this.asking)
   }
-}
-
-/**
- * Whether a new store may begin in a folder: in one that is made for it. An empty one may be where a disk belongs that is not mounted, and whoever
- * has a lease of the store on that disk must not meet another holder.
- * @throws StackError `ERR_NOT_FOUND` J1
- */
-async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
-  let names: string[]
-  try {
-    names = await disk.list(folder)
-  } catch (error) {
-    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return true
-    throw error
-  }
-  if (names.some(name => isOfJournal(name) || name === ANEW)) return false
-  // The first thing that a journal makes: this one was begun, and its program died.
-  if (names.includes('lock')) return true
-  throw new StackError(
-    'ERR_NOT_FOUND',
-    `J1: there is no store in ${folder}, and the folder is there already`,
-    {
-      hint: 'if it is on a disk of its own, mount that; for a new store, name a folder that does not exist',
-    },
-  )
 }
 
 const isDiskFull = (error: unknown): boolean =>

@@ -152,6 +152,10 @@ export class StoreService implements StoreV1Service {
     return (await refusalOr(() => this.current().compact(revision))) ?? ''
   }
 
+  async jump(revision: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().jump(revision))) ?? ''
+  }
+
   together(together: Together): Promise<TxnReply> {
     return this.commitParts().coordinator.together(together)
   }

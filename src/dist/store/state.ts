@@ -71,6 +71,9 @@ export class StoreState {
         return this.end(command.finished, true)
       case CommandKind.COMPACT:
         return this.compact(command.compacted)
+      case CommandKind.JUMP:
+        if (command.jumped > this.history.revision) this.history.jump(command.jumped)
+        return this.applied(null)
       case CommandKind.PREPARE:
         return this.prepare(command.prepare)
       case CommandKind.DECIDE:

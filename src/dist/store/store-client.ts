@@ -146,4 +146,9 @@ export class StoreV1Client {
   grantAs(argument: Grant, options?: RpcCallOptions): Promise<GrantReply> {
     return this.#caller.call(storeV1Procedures.grantAs, argument, options)
   }
+
+  /** goes on at this revision, as after a backup was loaded */
+  jump(argument: bigint, options?: RpcCallOptions): Promise<Refusal> {
+    return this.#caller.call(storeV1Procedures.jump, argument, options)
+  }
 }

@@ -93,7 +93,7 @@ export const keyXdr: XdrCodec<Key> = xdrLatin1(65536)
 export const keyValueXdr: XdrCodec<KeyValue> = {
   encode(xdr, value) {
     xdr.putLatin1('key', value.key, 65536)
-    xdr.putOpaque('value', value.value, 1048576)
+    xdr.putOpaque('value', value.value, 1572864)
     xdr.putHyper('createRevision', value.createRevision)
     xdr.putHyper('modRevision', value.modRevision)
     xdr.putHyper('changes', value.changes)
@@ -102,7 +102,7 @@ export const keyValueXdr: XdrCodec<KeyValue> = {
   decode(xdr) {
     return {
       key: xdr.latin1('key', 65536),
-      value: xdr.opaque('value', 1048576),
+      value: xdr.opaque('value', 1572864),
       createRevision: xdr.hyper('createRevision'),
       modRevision: xdr.hyper('modRevision'),
       changes: xdr.hyper('changes'),
@@ -155,7 +155,7 @@ export const rangeXdr: XdrCodec<Range> = {
 export const putXdr: XdrCodec<Put> = {
   encode(xdr, value) {
     xdr.putLatin1('key', value.key, 65536)
-    xdr.putOpaque('value', value.value, 1048576)
+    xdr.putOpaque('value', value.value, 1572864)
     xdr.putHyper('lease', value.lease)
     xdr.putBool('previous', value.previous)
     xdr.putBool('keepValue', value.keepValue)
@@ -164,7 +164,7 @@ export const putXdr: XdrCodec<Put> = {
   decode(xdr) {
     return {
       key: xdr.latin1('key', 65536),
-      value: xdr.opaque('value', 1048576),
+      value: xdr.opaque('value', 1572864),
       lease: xdr.hyper('lease'),
       previous: xdr.bool('previous'),
       keepValue: xdr.bool('keepValue'),
@@ -201,7 +201,7 @@ export const compareXdr: XdrCodec<Compare> = {
     xdr.putEnum('result', value.result, comparisonValues)
     xdr.putEnum('target', value.target, compareTargetValues)
     xdr.putHyper('number', value.number)
-    xdr.putOpaque('value', value.value, 1048576)
+    xdr.putOpaque('value', value.value, 1572864)
   },
   decode(xdr) {
     return {
@@ -210,7 +210,7 @@ export const compareXdr: XdrCodec<Compare> = {
       result: xdr.enum('result', comparisonValues),
       target: xdr.enum('target', compareTargetValues),
       number: xdr.hyper('number'),
-      value: xdr.opaque('value', 1048576),
+      value: xdr.opaque('value', 1572864),
     }
   },
 }
@@ -424,6 +424,9 @@ export const commandXdr: XdrCodec<Command> = {
       case CommandKind.SEVERAL:
         xdr.putArray('several', value.several, changeXdr, 1024)
         break
+      case CommandKind.JUMP:
+        xdr.putHyper('jumped', value.jumped)
+        break
     }
   },
   decode(xdr) {
@@ -453,6 +456,8 @@ export const commandXdr: XdrCodec<Command> = {
         return { kind: discriminant, site: xdr.nested('site', siteStateXdr) }
       case CommandKind.SEVERAL:
         return { kind: discriminant, several: xdr.array('several', changeXdr, 1024) }
+      case CommandKind.JUMP:
+        return { kind: discriminant, jumped: xdr.hyper('jumped') }
     }
   },
 }

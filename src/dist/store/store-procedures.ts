@@ -292,4 +292,14 @@ export const storeV1Procedures = {
     argument: grantXdr,
     result: grantReplyXdr,
   } satisfies RpcProcedure<Grant, GrantReply>,
+  /** goes on at this revision, as after a backup was loaded */
+  jump: {
+    name: 'STORE_JUMP',
+    program: 544239105,
+    version: 1,
+    procedure: 25,
+    isIdempotent: true,
+    argument: xdrHyper,
+    result: refusalXdr,
+  } satisfies RpcProcedure<bigint, Refusal>,
 }

@@ -69,6 +69,8 @@ export interface StoreV1Service {
   lease(argument: LeaseQuestion, context: RpcContext): Awaitable<LeaseSeen>
   /** its client chose the number, and the cookie by which a copy is known */
   grantAs(argument: Grant, context: RpcContext): Awaitable<GrantReply>
+  /** goes on at this revision, as after a backup was loaded */
+  jump(argument: bigint, context: RpcContext): Awaitable<Refusal>
 }
 
 /** The dispatch table of version 1 of STORE, to be registered with a server. */
@@ -104,6 +106,7 @@ export function storeV1Service(service: StoreV1Service): RpcService {
       rpcHandler(storeV1Procedures.changeAll, (argument, context) => service.changeAll(argument, context)),
       rpcHandler(storeV1Procedures.lease, (argument, context) => service.lease(argument, context)),
       rpcHandler(storeV1Procedures.grantAs, (argument, context) => service.grantAs(argument, context)),
+      rpcHandler(storeV1Procedures.jump, (argument, context) => service.jump(argument, context)),
     ],
   }
 }

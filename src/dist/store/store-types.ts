@@ -1,7 +1,7 @@
 // Made from store.x by putnext rpcgen. Edits are lost when it runs again.
 export const KEY_BYTES = 65536
 /** With what it was before, a value fits into one message. */
-export const VALUE_BYTES = 1048576
+export const VALUE_BYTES = 1572864
 /** Of one transaction. */
 export const OPERATIONS = 65536
 export const COOKIE_BYTES = 16
@@ -192,6 +192,7 @@ export const CommandKind = {
   FOUND: 9,
   SITE: 10,
   SEVERAL: 11,
+  JUMP: 12,
 } as const
 export type CommandKind = (typeof CommandKind)[keyof typeof CommandKind]
 
@@ -202,6 +203,7 @@ export type CommandKind = (typeof CommandKind)[keyof typeof CommandKind]
  * - FORGET: all participants have heard of a commit
  * - FOUND: who this store is, wherever it moves
  * - SEVERAL: each by itself: what one is refused for does not concern the others
+ * - JUMP: the revision from here on, if it is later; all before it is compacted
  */
 export type Command =
   | { readonly kind: typeof CommandKind.CHANGE; readonly change: Change }
@@ -216,6 +218,7 @@ export type Command =
   | { readonly kind: typeof CommandKind.FOUND; readonly cluster: bigint }
   | { readonly kind: typeof CommandKind.SITE; readonly site: SiteState }
   | { readonly kind: typeof CommandKind.SEVERAL; readonly several: readonly Change[] }
+  | { readonly kind: typeof CommandKind.JUMP; readonly jumped: bigint }
 
 /**
  * Numbers the changes of one client, so that one that is sent again has its effect once. A session is a lease: while it lasts, the store

@@ -70,6 +70,9 @@ function refuseToAnswer(): never {
   throw new StoreRefusal('not-leader')
 }
 
+/** Revisions are counted in 53 bits. This leaves room for decades of changes. */
+const JUMP_MAX = 2n ** 53n - 2n ** 50n
+
 /** A transaction over several stores may be over then. */
 const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
   CommandKind.DECIDE,
@@ -362,6 +365,12 @@ export class Store {
     return this.upkeep.compact(revision)
   }
 
+  /** Goes on at a revision, if that is later, and compacts all before it: clients that knew an earlier one have to read again. */
+  async jump(revision: bigint): Promise<void> {
+    refuseIf(revision > JUMP_MAX, 'future')
+    await this.commands.propose({ kind: CommandKind.JUMP, jumped: revision })
+  }
+
   /** Makes a snapshot now. */
   save(): Promise<void> {
     return this.upkeep.save()
@@ -406,6 +415,8 @@ export class Store {
     if (command.kind === CommandKind.GRANT && this.leads) this.clock.start(command.grant)
     if (command.kind === CommandKind.REVOKE) this.leaseEnded(command.revoked)
     if (command.kind === CommandKind.FINISH) this.leaseEnded(command.finished)
+    if (command.kind === CommandKind.JUMP && command.jumped === this.revision)
+      this.watches.skip(command.jumped - 1n)
     if (FREES_KEYS.has(command.kind)) this.locked.wake()
     if (hasChanged && this.watches.hasSome) this.watches.publish(this.state.history)
   }

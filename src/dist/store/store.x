@@ -5,7 +5,7 @@
 
 const KEY_BYTES = 65536;
 /** With what it was before, a value fits into one message. */
-const VALUE_BYTES = 1048576;
+const VALUE_BYTES = 1572864;
 /** Of one transaction. */
 const OPERATIONS = 65536;
 
@@ -122,7 +122,7 @@ struct grant {
 
 enum command_kind {
   CHANGE = 0, GRANT = 1, REVOKE = 2, COMPACT = 3, FINISH = 4, PREPARE = 5, DECIDE = 6, COMMIT = 7, FORGET = 8, FOUND = 9,
-  SITE = 10, SEVERAL = 11
+  SITE = 10, SEVERAL = 11, JUMP = 12
 };
 const AT_ONCE = 1024;
 
@@ -140,6 +140,7 @@ case FORGET: txn_id forgotten;                /* all participants have heard of 
 case FOUND: hyper cluster;                    /* who this store is, wherever it moves */
 case SITE: site_state site;
 case SEVERAL: change several<AT_ONCE>;        /* each by itself: what one is refused for does not concern the others */
+case JUMP: hyper jumped;                      /* the revision from here on, if it is later; all before it is compacted */
 };
 
 /**
@@ -430,5 +431,6 @@ program STORE {
     replies_at_once STORE_CHANGE_ALL(changes_at_once) = 22;               /* each by itself; "locked" without a pause */
     lease_seen STORE_LEASE(lease_question) = 23;                          /* @idempotent */
     grant_reply STORE_GRANT_AS(grant) = 24;   /* @idempotent its client chose the number, and the cookie by which a copy is known */
+    refusal STORE_JUMP(hyper) = 25;           /* @idempotent goes on at this revision, as after a backup was loaded */
   } = 1;
 } = 0x20706e01;

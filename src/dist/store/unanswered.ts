@@ -1,6 +1,7 @@
 /** What a client of a store says when a remote call failed: its users know keys and leases, and never wrote a procedure. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
+import { REFUSALS } from './refusal.ts'
 
 const HINTS = {
   refused: 'nothing was done: look at address and port, and whether the node there runs and has a store',
@@ -21,6 +22,24 @@ const OWN = new Map<ErrorCode, string>([
 const ONLY_READ = 'nothing was changed: ask again'
 
 export type AskedFor = keyof typeof UNSURE | 'read'
+
+/**
+ * Says why an attempt got no answer, for a client that is still open: it closes a connection itself when another member takes over.
+ * @param isLeaderless - the members that answer have no leader
+ */
+export function withCause(error: unknown, isLeaderless: boolean): unknown {
+  if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
+  const hasMoved = error.code === 'ERR_STREAM_CLOSED'
+  if (!hasMoved && !isLeaderless) return error
+  const why = isLeaderless
+    ? REFUSALS['not-leader'][1]
+    : 'its leader changed, and the next one did not answer in time'
+  const cause = new StackError('ERR_BUSY', why, {
+    cause: error,
+    hint: 'nothing was done: start members, or mend the network between them',
+  })
+  return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
+}
 
 /** The same error in words of the store; any other one as it is. */
 export function inWordsOfStore(error: unknown, asked: AskedFor): unknown {

@@ -165,6 +165,7 @@ class EtcdStoreService implements StoreV1Service {
     }
   }
 
+  jump = (): Refusal => 'etcd-jump'
   // Members of a store ask each other this.
   lease = () => ({ refusal: MEMBERS, ttlMs: 0, leftMs: 0, revision: 0n })
   grantAs = () => ({ isGranted: false, refusal: MEMBERS }) as const

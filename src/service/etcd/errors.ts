@@ -58,6 +58,7 @@ const REFUSED: Readonly<Record<string, EtcdErrorName>> = {
   'lease-taken': 'lease-exists',
   'ttl-range': 'ttl-too-large',
   'leases-full': 'too-many-requests',
+  'upgrade-needed': 'too-large',
   'too-deep': 'too-many-operations',
   compacted: 'compacted',
   future: 'future',

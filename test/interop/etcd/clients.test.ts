@@ -1,10 +1,13 @@
 /** Other clients than etcdctl: the npm package etcd3, curl's way of asking, clients that make mistakes, and etcd itself, which takes over a snapshot. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
 import http2 from 'node:http2'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { openBackup } from '../../../src/cli/kv-backup.ts'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { programPath } from '../tcp/site.ts'
 import { Loopback } from './loopback.ts'
@@ -161,6 +164,37 @@ describe.skipIf(reason !== '')(titled('interop/etcd/clients', reason), () => {
     expect(await get('/metrics')).toContain(
       `\netcd_debugging_mvcc_current_revision ${loopback.store.revision}\n`,
     )
+  })
+
+  it('kv load reads the snapshots of etcd and our own, and refuses damaged ones', async () => {
+    const file = join(loopback.folder, 'backup')
+    for (const place of [theirs, ours]) {
+      const client = new Etcd3({ hosts: place })
+      await Promise.all(
+        Array.from({ length: 100 }, (_, i) =>
+          client
+            .put(`b/${i % 80}`)
+            .value('v'.repeat(i * 90))
+            .exec(),
+        ),
+      )
+      await client.delete().prefix('b/1')
+      const expected = await client.getAll().strings()
+      client.close()
+      await promisify(execFile)('etcdctl', ['--endpoints', place, 'snapshot', 'save', file])
+      const backup = await openBackup(file)
+      const found: Record<string, string> = {}
+      for await (const { key, value } of backup.keys()) found[key] = Buffer.from(value).toString()
+      await backup.close()
+      expect(found).toEqual(expected)
+    }
+    const whole = readFileSync(file)
+    const changed = Buffer.from(whole)
+    changed[20_000]! ^= 1
+    for (const damaged of [changed, whole.subarray(0, 16_384), whole.subarray(0, -1)]) {
+      writeFileSync(file, damaged)
+      await expect(openBackup(file)).rejects.toMatchObject({ code: 'ERR_DAMAGED' })
+    }
   })
 
   it('etcd goes on with a snapshot: the same keys, with the same history', async () => {

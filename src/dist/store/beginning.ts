@@ -1,0 +1,40 @@
+/**
+ * Where a new store may begin: in a folder that is made for it. An empty one may be the mount point of a disk that is not mounted, and the holder of a lease
+ * of the store on that disk must not meet a second holder.
+ */
+import { StackError } from '../../base/errors.ts'
+import type { Disk } from '../../machine/disk.ts'
+import { ANEW, isOfJournal } from '../journal/files.ts'
+
+/** The first file that a journal makes. Alone, it shows that a store was to begin here. */
+const LOCK = 'lock'
+
+const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)
+
+/** @returns false if the folder has a store @throws StackError `ERR_NOT_FOUND` J1 */
+export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
+  let names: string[]
+  try {
+    names = await disk.list(folder)
+  } catch (error) {
+    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return true
+    throw error
+  }
+  if (hasStore(names)) return false
+  if (names.includes(LOCK)) return true
+  throw new StackError(
+    'ERR_NOT_FOUND',
+    `J1: there is no store in ${folder}, and the folder is there already`,
+    {
+      hint: `if it is on a disk of its own, mount that; to begin a new store there, run "putnext kv init ${folder}"`,
+    },
+  )
+}
+
+/** Lets a new store begin in a folder that exists. @throws StackError `ERR_ALREADY` it has a store; `ERR_NOT_FOUND` */
+export async function allowBeginning(disk: Disk, folder: string): Promise<void> {
+  if (hasStore(await disk.list(folder)))
+    throw new StackError('ERR_ALREADY', `${folder} has a store already`, { hint: 'start its node' })
+  await (await disk.lock(`${folder}/${LOCK}`)).release()
+  await disk.syncFolder(folder)
+}

@@ -1,0 +1,62 @@
+/** The keys in a file of `etcdctl snapshot save`, or in the database file of an etcd that has ended. */
+import { createHash } from 'node:crypto'
+import { decode } from '../protobuf/decode.ts'
+import { BoltFault, BoltReader, type ReadableFile } from './bolt-reader.ts'
+import { type KeyValueMessage, keyValue } from './messages/kv.ts'
+
+/** Behind the pages of a snapshot. A database file has none. */
+const HASH_BYTES = 32
+const SECTOR_BYTES = 512
+const READ_BYTES = 1024 * 1024
+/** Of the key of an entry: see `revisionKey`. That of a deletion has one more. */
+const REVISION_KEY_BYTES = 17
+
+export class SnapshotReader {
+  /** Of its last change. */
+  readonly revision: bigint = 0n
+  private readonly bolt: BoltReader
+  /** For each key that exists, the number of its last entry. */
+  private readonly latest = new Map<string, number>()
+
+  /** Reads the whole file, so that damage is found before any key is used. @throws BoltFault */
+  constructor(file: ReadableFile) {
+    this.bolt = new BoltReader(file)
+    checkHash(file)
+    for (const { number, revision, isDeletion, value } of this.changes()) {
+      this.revision = revision
+      if (isDeletion) this.latest.delete(value.key)
+      else this.latest.set(value.key, number)
+    }
+  }
+
+  /** The keys that exist at its end. */
+  *values(): Generator<KeyValueMessage> {
+    for (const { number, value } of this.changes()) if (this.latest.get(value.key) === number) yield value
+  }
+
+  private *changes(): Generator<{
+    number: number
+    revision: bigint
+    isDeletion: boolean
+    value: KeyValueMessage
+  }> {
+    let number = 0
+    for (const entry of this.bolt.bucket('key')) {
+      const value = decode(keyValue, entry.value)
+      if (typeof value === 'string' || entry.key.length < REVISION_KEY_BYTES)
+        throw new BoltFault('an entry is damaged')
+      const revision = Buffer.from(entry.key).readBigInt64BE(0)
+      yield { number: number++, revision, isDeletion: entry.key.length > REVISION_KEY_BYTES, value }
+    }
+  }
+}
+
+function checkHash(file: ReadableFile): void {
+  const rest = file.size % SECTOR_BYTES
+  if (rest === 0) return
+  if (rest !== HASH_BYTES) throw new BoltFault('it is cut off')
+  const end = file.size - HASH_BYTES
+  const hash = createHash('sha256')
+  for (let at = 0; at < end; at += READ_BYTES) hash.update(file.read(at, Math.min(READ_BYTES, end - at)))
+  if (!hash.digest().equals(file.read(end, HASH_BYTES))) throw new BoltFault('its checksum is wrong')
+}
