@@ -2,9 +2,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { EtherFixture } from '../../../test/support/inet/ether-fixture.ts'
 import { icmpMessage, ipv6Packet, pattern } from '../../../test/support/inet/packets.ts'
+import { formatAddress, parseAddress } from '../../base/address.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { addRoute } from '../ip/control.ts'
+import { addRoute, sourceFor } from '../ip/control.ts'
 import { ARP_REPLY, ARP_REQUEST, ARP_SIZE, emitArp } from '../wire/arp.ts'
 import { ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../wire/ethernet.ts'
 
@@ -114,6 +115,33 @@ describe('ether: routers that die', () => {
     expect(traffic(FAR4, 5)).toEqual(new Array(10).fill(12))
     alive.add(11)
     expect(traffic(FAR4, 60).at(-1)).toBe(11)
+  })
+
+  it('RFC 6724 rule 5.5: new packets come from the prefix of the router that they leave by', () => {
+    for (const router of [11, 12]) {
+      const lifetimes = [0, 0, 7, 8, 0, 0, 7, 8, 0, 0, 0, 0]
+      advertise(
+        router,
+        MEDIUM,
+        3,
+        4,
+        64,
+        0xc0,
+        ...lifetimes,
+        0x20,
+        1,
+        0xd,
+        0xb8,
+        0,
+        router,
+        ...new Uint8Array(10),
+      )
+    }
+    const source = (): string => formatAddress(sourceFor(f.ip, parseAddress(FAR6)!)!)
+    expect(source()).toBe('2001:db8:b::ff:fe00:2')
+    alive.delete(11)
+    traffic(FAR6, 10)
+    expect(source()).toBe('2001:db8:c::ff:fe00:2')
   })
 
   it('RFC 4861 §6.3.6: dead routers take turns', () => {

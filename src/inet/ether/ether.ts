@@ -154,6 +154,10 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.groups.change(group, sources)
   }
 
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean {
+    return this.slaac?.isAdvertisedBy(address, nextHop) === true
+  }
+
   detached(): void {
     this.slaac?.forget()
     this.dhcp?.forget()

@@ -35,6 +35,8 @@ export interface AddressGiver extends LinkConfigurer {
 /** Who listens to routers. */
 export interface RouterListener extends LinkConfigurer {
   advertised(router: AddressWords, told: Advertisement): void
+  /** Whether an address was made of a prefix that this gateway advertises. @param nextHop - the gateway's number */
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean
   /** A router says that it no longer forwards. */
   resigned(router: AddressWords): void
 }

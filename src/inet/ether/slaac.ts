@@ -12,7 +12,7 @@ import type { Ether } from './ether.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
 import type { NameServers, RouterListener } from './link-configurer.ts'
 import { sendRouterSolicitation } from './ndp-send.ts'
-import { PREFIXES_MAX, type RouterHost, Routers } from './routers.ts'
+import { PREFIXES_MAX, ROUTERS_MAX, type RouterHost, Routers } from './routers.ts'
 
 /** Above those of routes that people add, so that theirs win; each route has one of its own. */
 const METRIC = 1_024
@@ -29,6 +29,8 @@ export class Slaac implements RouterHost, RouterListener {
   private link: Interface | null = null
   private readonly servers = new AdvertisedNames()
   private readonly search = new AdvertisedNames()
+  /** The routers that advertise the prefix of each of these addresses. */
+  private readonly advertisers = Array.from({ length: PREFIXES_MAX }, (): AddressWords[] => [])
   /** The metric of each slot's route, by which it is found again. */
   private readonly metrics = new Map<number, number>()
   /** The address that was made of each prefix. */
@@ -89,8 +91,29 @@ export class Slaac implements RouterHost, RouterListener {
     if (told.mtu >= IPV6_MTU_MIN && told.mtu < link.mtu && link.learn(told.mtu, link.capabilities, link.up))
       ip.destinations.invalidate()
     this.routers.advertised(router, told, now)
+    for (const prefix of told.prefixes) this.noteAdvertiser(router, prefix)
     this.servers.hear(told.servers, now)
     this.search.hear(told.search, now)
+  }
+
+  private noteAdvertiser(router: AddressWords, { words }: AdvertisedPrefix): void {
+    const slot = this.addresses.findIndex(own => own?.[0] === words[0] && own[1] === words[1])
+    const known = this.advertisers[slot]
+    if (known === undefined || known.some(each => each[2] === router[2] && each[3] === router[3])) return
+    if (known.push(router) > ROUTERS_MAX) known.shift()
+    this.ether.ip.destinations.invalidate()
+  }
+
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean {
+    const { words } = this.ether.ip.routes.gateways
+    for (let slot = 0; slot < PREFIXES_MAX; slot++) {
+      const own = this.addresses[slot]
+      if (own?.[0] !== address[0] || own[1] !== address[1]) continue
+      // Routers have link-local addresses, which differ in their last 64 bits.
+      for (const router of this.advertisers[slot]!)
+        if (router[2] === words[4 * nextHop + 2] && router[3] === words[4 * nextHop + 3]) return true
+    }
+    return false
   }
 
   schedule(at: number): void {
@@ -150,6 +173,7 @@ export class Slaac implements RouterHost, RouterListener {
       // With the length of the prefix its neighbours are on the link, too.
       addAddress(ip, link.name, `${text}/${onLink ? length : 128}`)
       this.addresses[slot] = address
+      this.advertisers[slot] = []
       ip.runtime.event('info', 'ether.address', `${link.name}: ${text}`)
     } catch (error) {
       this.tell(error)

@@ -265,7 +265,7 @@ export class Destinations {
       table[at + DEST_MTU] = tables.pathMtu.mtu(known)
       table[at + MTU_EXPIRES] = tables.pathMtu.expiresAt(known)
     }
-    const source = selectSource(tables.addresses.all, family, wanted, out)
+    const source = selectSource(tables.addresses.all, family, wanted, out, this.hop)
     if (source === null) return
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!

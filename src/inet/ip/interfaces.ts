@@ -43,6 +43,8 @@ export interface AddressKeeper {
   addressRemoved(address: IpAddress): void
   /** @param sources - from whom datagrams to the group are wanted: null for everybody, none if nobody is in it any more */
   groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void
+  /** Whether an address was made of a prefix that this gateway advertises. @param nextHop - the gateway's number */
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean
   /** The link is no longer below IP. */
   detached(): void
 }

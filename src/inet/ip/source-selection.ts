@@ -1,8 +1,8 @@
 /**
- * Which of our addresses a packet gets as its source: the rules of RFC 6724 §5 that can differ for addresses that were
- * configured by hand: 1 (same address), 2 (scope), 5 (outgoing interface), 6 (label), 8 (longest matching prefix). The
- * same rules serve IPv4. Ties keep the order of configuration. Nothing is allocated: whoever floods us from addresses
- * that he invents makes us choose each time.
+ * Which of our addresses a packet gets as its source, by these rules of RFC 6724 §5: 1 (same address), 2 (scope),
+ * 5 (outgoing interface), 5.5 (prefix of the next hop), 6 (label), 8 (longest matching prefix). The same rules serve
+ * IPv4. Ties keep the order of configuration. Nothing is allocated: a flood from forged addresses causes a choice for
+ * each packet.
  */
 import {
   type AddressWords,
@@ -59,6 +59,7 @@ function commonPrefix(source: OwnAddress, destination: AddressWords): number {
 /**
  * @param candidates - all addresses of the stack
  * @param out - the interface that the packet leaves by
+ * @param nextHop - number of the route's gateway; 0 or less for none
  * @returns null if there is none of the family that may be used
  */
 export function selectSource(
@@ -66,6 +67,7 @@ export function selectSource(
   family: Family,
   destination: AddressWords,
   out: Interface,
+  nextHop = 0,
 ): OwnAddress | null {
   let best: OwnAddress | null = null
   for (const candidate of candidates) {
@@ -75,7 +77,7 @@ export function selectSource(
     const scope = scopeOf(family, address.words)
     if (scope === SCOPE_HOST && !out.loopback) continue
     if (scope === SCOPE_LINK && candidate.interface !== out && !out.loopback) continue
-    if (best === null || isBetter(candidate, best, family, destination, out)) best = candidate
+    if (best === null || isBetter(candidate, best, family, destination, out, nextHop)) best = candidate
   }
   return best
 }
@@ -90,6 +92,7 @@ function isBetter(
   family: Family,
   destination: AddressWords,
   out: Interface,
+  nextHop: number,
 ): boolean {
   const of = a.prefix.address.words
   const other = b.prefix.address.words
@@ -104,6 +107,11 @@ function isBetter(
   if (scopeB < scopeA) return scopeB < wanted
   // Rule 5
   if ((a.interface === out) !== (b.interface === out)) return a.interface === out
+  // Rule 5.5: another router may have no way back to that prefix (RFC 8028).
+  if (family === 6 && nextHop > 0 && out.keeper !== null) {
+    const isAdvertised = out.keeper.isAdvertisedBy(of, nextHop)
+    if (isAdvertised !== out.keeper.isAdvertisedBy(other, nextHop)) return isAdvertised
+  }
   // Rule 6
   const label = labelOf(family, destination)
   const fits = labelOf(family, of) === label
