@@ -1,6 +1,7 @@
 /** The part of a lab that the kernel holds: namespaces, links between them, addresses, routes, settings. */
 import { mkdirSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
+import { turnOffFeature } from '../host/ethtool.ts'
 import { orThrow } from '../host/host-error.ts'
 import { LinkControl } from '../host/links.ts'
 import {
@@ -154,6 +155,9 @@ function finishEnd(site: NamespaceSite, end: CableEnd): void {
   // A kernel that speaks there does need its link-local address: it asks neighbours from it for packets that come from elsewhere.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
+  // A stack at the other end has a packet socket, which cannot receive super-packets of SCTP.
+  if (!isSilent)
+    turnOffFeature(site.shim, netnsPath(namespace, site.directory), device, 'tx-sctp-segmentation')
   const mac = isSilent ? null : macOfEnd(addresses)
   using(site, namespace, control => {
     control.set(device, {

@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Tun } from '../../src/driver/tun.ts'
-import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
+import { turnOffFeature } from '../../src/host/ethtool.ts'
+import { createNamespace, deleteNamespace, netnsPath } from '../../src/host/namespace.ts'
 import { findProgram } from '../../src/host/privilege.ts'
 import type { Shim } from '../../src/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
@@ -91,6 +92,18 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
       expect(errors.match(/(?<=Errors +)\d+/g)).toEqual(['0', '0', '0'])
       expect(devices[0]!.counters['rx-super']).toBeGreaterThan(0)
       expect(devices[1]!.counters['tx-errors']).toBe(0)
+    },
+  )
+
+  it.skipIf(findProgram(['ethtool']) === null)(
+    'segmentation of SCTP can be turned off, and nothing else changes',
+    async () => {
+      const features = async (): Promise<string[]> => (await inside(a, 'ethtool -k eth0')).split('\n')
+      const before = await features()
+      const turnOff = (device: string): boolean =>
+        turnOffFeature(loaded as Shim, netnsPath(a), device, 'tx-sctp-segmentation')
+      expect([turnOff('eth0'), turnOff('eth9')]).toEqual([true, false])
+      expect((await features()).filter(line => !before.includes(line))).toEqual(['tx-sctp-segmentation: off'])
     },
   )
 
