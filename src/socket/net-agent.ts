@@ -9,6 +9,7 @@ import type { SocketHost } from './host.ts'
 import { readCall } from './net-arguments.ts'
 import { Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
+import { nextBuffer, type OnRead, readOnread } from './net-types.ts'
 
 /** What an agent knows of a connection to be made; more than a socket may be told: `path` is that of the URL. */
 interface AgentRequest {
@@ -17,12 +18,15 @@ interface AgentRequest {
   readonly port?: number | string | null | undefined
   readonly socketPath?: string | null | undefined
   readonly signal?: AbortSignal | null | undefined
+  /** A connection that is there already, such as a tunnel through a proxy. */
+  readonly socket?: unknown
+  readonly onread?: net.OnReadOpts | undefined
 }
 
 const SOCKET_FIELDS = [
   ...['localAddress', 'localPort', 'family', 'hints', 'lookup', 'autoSelectFamily'],
   ...['autoSelectFamilyAttemptTimeout', 'noDelay', 'keepAlive', 'keepAliveInitialDelay', 'timeout'],
-  'signal',
+  ...['signal', 'allowHalfOpen'],
 ] as const
 
 /** A socket on its way to where a request goes. Nothing is opened before the next turn. */
@@ -74,7 +78,25 @@ function openSecure(
   for (const event of CONNECT_EVENTS)
     (socket as EventEmitter).on(event, (...args: unknown[]) => (secure as EventEmitter).emit(event, ...args))
   if (timeout) secure.setTimeout(timeout)
+  readInto(secure, readOnread(request.onread, secure))
   return secure
+}
+
+/** Node's TLS ignores `onread` over a socket that it was given, so the program's buffer is filled from the stream. */
+function readInto(secure: net.Socket, onread: OnRead | null): void {
+  if (onread === null) return
+  nextBuffer(onread)
+  secure.on('data', (data: Buffer) => {
+    for (let at = 0; at < data.length && !secure.destroyed; ) {
+      const { buffer } = onread
+      if (buffer === null || buffer.length === 0) return
+      const size = data.copy(buffer, 0, at)
+      at += size
+      if (onread.callback(size, buffer) === false) secure.pause()
+      nextBuffer(onread)
+      if (secure.isPaused()) return secure.unshift(data.subarray(at))
+    }
+  })
 }
 
 /** Node's own `createConnection` of an agent for https: sessions are its business. */
@@ -120,7 +142,15 @@ const secureAgentOf = forEachStack(
         super(args.find(arg => arg !== host) as https.AgentOptions)
       }
 
-      override createConnection(request: AgentRequest): net.Socket {
+      /** As Node's, it takes `(options)`, `(port, options)` and `(port, host, options)`. */
+      override createConnection(...args: readonly unknown[]): net.Socket {
+        const [port, name] = args
+        const request: AgentRequest = {
+          ...args.find((arg): arg is object => typeof arg === 'object' && arg !== null),
+          ...(typeof port === 'number' ? { port } : {}),
+          ...(typeof name === 'string' ? { host: name } : {}),
+        }
+        if (request.socket) return connectAgent.call(this, request)
         return openSecure(host, request, socket => connectAgent.call(this, { ...request, socket }))
       }
     },

@@ -35,7 +35,7 @@ export function serve<S extends net.Server | ConnectionInjector>(server: S, list
     return server
   }
   copySettings(server as SocketSettings, listener)
-  listener.on('connection', socket => server.emit('connection', socket))
+  listener.on('connection', socket => server.emit('connection', Object.assign(socket, { server })))
   for (const event of ['error', 'drop'] as const)
     listener.on(event, (...args: unknown[]) => server.emit(event, ...args))
   // HTTP servers begin to watch over their connections here.

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
+import https from 'node:https'
 import type net from 'node:net'
 import { pipeline } from 'node:stream'
 import tls from 'node:tls'
@@ -35,6 +36,34 @@ const scenarios: Record<string, Scenario> = {
     client.on('connect', () => log.add('client', client.connecting, names(client)))
     client.on('data', data => log.add('client', String(data)))
     await once(client, 'close')
+    await stop(server)
+  },
+
+  'allowHalfOpen, onread, and the server of a socket': async ({ tlsConnect, served }, log) => {
+    const server = served(tls.createServer({ ...IDENTITY, allowHalfOpen: true }))
+    server.on('connection', socket => log.add('server', (socket as { server?: unknown }).server === server))
+    const port = await listen(log, server)
+    const callback = (size: number, buffer: Buffer): boolean => {
+      log.add('client', buffer.toString('latin1', 0, size))
+      setImmediate(() => client.resume())
+      return size < 4
+    }
+    const options = { allowHalfOpen: true, onread: { buffer: Buffer.alloc(4), callback } }
+    const client = tlsConnect({ ...TRUST, port, host: '127.0.0.1', ...options })
+    client.on('end', () => setImmediate(() => client.end('after the end')))
+    const [peer] = await once(server, 'secureConnection')
+    peer.end('0123456789')
+    log.add('server', String(Buffer.concat(await peer.toArray())))
+    await stop(server)
+  },
+
+  'https over a socket that is given, as a tunnel': async ({ net, served, secureAgent }, log) => {
+    const server = served(https.createServer(IDENTITY, (_request, response) => response.end()))
+    const socket = net.connect(await listen(log, server), '127.0.0.1')
+    await once(socket, 'connect')
+    const options = { ...TRUST, host: '127.0.0.1', port: 9, socket, agent: secureAgent() }
+    const [response] = await once(https.get(options), 'response')
+    log.add('client', response.resume().statusCode)
     await stop(server)
   },
 
