@@ -103,7 +103,7 @@ function withPort(
   mapped: boolean,
   env: Readonly<Record<string, string | undefined>>,
 ): NodeConfig {
-  const before = config.ipc ?? { path: '', mapped: false, clients: 64, connections: 4_096 }
+  const before = config.ipc ?? { path: '', mapped: false, clients: 256, connections: 4_096 }
   const own = config.ipc?.path === '' ? defaultPortPath(config.name, env) : before.path
   const ipc = { ...before, path: path ?? own, mapped: mapped || before.mapped }
   if (ipc.path !== '') return { ...config, ipc }

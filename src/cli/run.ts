@@ -1,8 +1,8 @@
 /** `putnext run`: a program of Node's whose sockets are those of a node. */
 import type { StdioOptions } from 'node:child_process'
 import { basename, dirname } from 'node:path'
-import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { loadShim } from '../host/shim.ts'
+import { dropsPreload, withPreload } from '../ipc/program/environment.ts'
 import { execInNode, kernelAdvice } from '../lab/exec.ts'
 import { LabDirectory } from '../lab/lab-directory.ts'
 import { runInLab } from '../lab/privileges.ts'
@@ -31,10 +31,11 @@ export const run: CommandRun = async invocation => {
     lab === null ? null : { lab: new RunningLab(lab, loadShim()), name: basename(client.path, '.sock') }
   const [program] = args.rest
   if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(inside)))
+  const advice = dropsPreload(args.rest)
+  if (advice !== null) out.warn(advice)
   const path = await client.programs(portPathBeside(client.path))
   // Programs that this one starts get it, too.
-  const preload = `--require=${quoted(`${PACKAGE_ROOT}dist/ipc/program/preload.js`)}`
-  const NODE_OPTIONS = [host.env['NODE_OPTIONS'], preload].filter(Boolean).join(' ')
+  const NODE_OPTIONS = withPreload(host.env['NODE_OPTIONS'])
   const env = { NODE_OPTIONS, PUTNEXT_PORT: path, PUTNEXT_CONTROL: client.path }
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
   const exitCode =
@@ -53,9 +54,6 @@ function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } |
   if (inside === null) return 'host'
   return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'
 }
-
-/** As NODE_OPTIONS takes a path with spaces. */
-const quoted = (path: string): string => `"${path.replace(/["\\]/g, '\\$&')}"`
 
 /** In a lab with namespaces the program runs in that of the node, where it knows the others by their names. */
 function labOf(socket: string): string | null {

@@ -13,7 +13,17 @@ import type { Channel, ChannelEnd, ChannelUser } from './channel.ts'
 import { CreditBudget } from './credit.ts'
 import type { MappedText } from './mapped-node.ts'
 import { type FoundAddresses, NameQuestions } from './name-questions.ts'
-import { type ErrorText, errorFrom, FOUND, REFUSED, takeText, textMessage, WELCOME } from './protocol.ts'
+import {
+  ABORT,
+  type ErrorText,
+  errorFrom,
+  FOUND,
+  INCOMING,
+  REFUSED,
+  takeText,
+  textMessage,
+  WELCOME,
+} from './protocol.ts'
 import { ANY_MEMORY, Cutter, type SendMemory } from './send-data.ts'
 
 /** A stream that has its other part in the node. */
@@ -130,10 +140,12 @@ export class ClientPort implements ChannelUser {
   frame(id: number, kind: number, detail: number, mp: Mblk | null): boolean {
     if (id !== 0) {
       const stream = this.streams.get(id)
-      // It was closed here while the node sent something.
-      if (stream === undefined) {
+      if (stream !== undefined) stream.frame(kind, detail, mp)
+      else {
+        // The stream was closed here while this frame was on its way. A connection that a listener announced would stay open.
+        if (kind === INCOMING) this.send(detail, ABORT, 0, null)
         if (mp !== null) freemsg(mp)
-      } else stream.frame(kind, detail, mp)
+      }
       return true
     }
     const text = takeText(mp)

@@ -9,6 +9,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
+import type { ListenOptions } from '../transport/tcp-options.ts'
 
 /** Both ends must say the same. */
 export const PROTOCOL_VERSION = 3
@@ -74,6 +75,8 @@ export const ANSWER = 41
 export const REFUSAL = 42
 /** JSON, on stream 0: what FIND of this number found. */
 export const FOUND = 43
+/** JSON, as of OVER: the connection failed, so writes fail from now on. Data that came before, and OVER, follow as credit allows. */
+export const BROKEN = 44
 
 /** Of a mapped port: on the socket, wakes a sleeper; in a ring, gives the block with the number in the detail back. */
 export const WAKE = 48
@@ -83,6 +86,14 @@ export const TAGS_MAX = 4_096
 
 /** The cost of a message against the credit. */
 export const costOf = (bytes: number): number => bytes + MESSAGE_COST_BYTES
+
+/** The body of LISTEN. */
+export interface PortListenOptions extends ListenOptions {
+  /** Shares the listener that a program has at this address and port, if there is one: they get its connections in turn. */
+  readonly joins?: boolean
+  /** Gets no connections, and only keeps the listener open. */
+  readonly onlyHolds?: boolean
+}
 
 export interface Hello {
   readonly version: number

@@ -37,6 +37,7 @@ import {
   ABORT,
   ANSWER,
   BODY_BYTES_MAX,
+  BROKEN,
   CLOSE,
   CONNECTED,
   CREDIT,
@@ -107,6 +108,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   /** Closed by its program, with data that the node has no credit for yet. */
   private readonly leftover: Mblk[] = []
   private closing = false
+  /** The node has no stream for it any more. A failure sets `reason` earlier, while data may still be unread there. */
+  private isOver = false
   private readonly requests: RemoteRequests
 
   constructor(q: AnyQueue, port: ClientPort, id: number, names: StreamNames, state: StateName) {
@@ -163,9 +166,12 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
       case TROUBLE:
         this.interrupt(TROUBLE_IND, detail)
         break
+      case BROKEN:
       case OVER: {
-        const { reason, error } = readText(mp) as OverText
-        this.over(reason, error === null ? null : errorFrom(error))
+        const text = readText(mp) as OverText
+        const error = text.error === null ? null : errorFrom(text.error)
+        if (kind === OVER) this.over(text.reason, error)
+        else this.broken(text.reason, error)
         break
       }
       case ANSWER:
@@ -201,7 +207,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   private up(mp: Mblk): void {
     const cost = costOf(messageBytes(mp))
     putnext(this.q, mp)
-    if (this.reason !== null) return
+    if (this.isOver) return
     const { read } = this
     // What the head took in is read only then.
     const given = this.giver.took(cost, read !== this.readThen)
@@ -247,21 +253,27 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     putnext(this.q, mp)
   }
 
-  /** It is over: the program hears of it behind the data. */
-  over(reason: CloseReason, error: StackError | null): void {
+  /** Nothing can be sent any more. A writer learns of it at once, also if the program does not read. */
+  private broken(reason: CloseReason, error: StackError | null): void {
     if (this.reason !== null) return
     this.reason = reason
     this.error = error
     this.stateName = 'CLOSED'
-    this.giver.close()
-    this.port.forget(this.id)
     for (const mp of this.leftover) freemsg(mp)
     this.leftover.length = 0
     this.requests.fail(error ?? streamOver())
-    if (this.closing) return
-    // Nothing is sent any more: whoever waits for room may come and hear it.
-    flushq(this.q.other, FLUSHALL)
-    this.tell(0)
+    if (this.closing) this.abort()
+    else flushq(this.q.other, FLUSHALL)
+  }
+
+  /** The connection has ended. A reader learns of it behind the data. */
+  over(reason: CloseReason, error: StackError | null): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.giver.close()
+    this.port.forget(this.id)
+    this.broken(reason, error)
+    if (!this.closing) this.tell(0)
   }
 
   // ---- to the node
@@ -374,8 +386,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   // ---- the end
 
   abort(): void {
-    if (this.reason === null)
-      this.reset(new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
+    if (!this.isOver) this.reset(new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
   }
 
   private reset(error: StackError): void {
@@ -387,7 +398,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   close(): void {
     this.silent = true
     const { q } = this
-    if (this.reason !== null) return
+    if (this.reason !== null) return this.abort()
     for (const { mp } of this.early) if (mp !== null) freemsg(mp)
     const unread = this.early.length > 0
     this.early.length = 0
@@ -407,6 +418,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     }
     this.port.send(this.id, CLOSE, this.losesData ? 1 : 0, null)
     this.reason = 'done'
+    this.isOver = true
     this.stateName = 'CLOSED'
     this.giver.close()
     this.port.forget(this.id)

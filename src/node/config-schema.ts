@@ -309,7 +309,7 @@ const ipcSchema = v.pipe(
           v.optional(v.boolean(), false),
           described("Let programs map the node's memory: each is trusted like the node itself"),
         ),
-        clients: v.optional(integer(1, 1_024, 'Programs at a time (64)'), 64),
+        clients: v.optional(integer(1, 1_024, 'Programs at a time (256)'), 256),
         connections: v.optional(
           integer(1, 1_048_576, 'Connections and listeners of one program (4096)'),
           4_096,
@@ -321,7 +321,7 @@ const ipcSchema = v.pipe(
   v.transform(value =>
     typeof value === 'object'
       ? value
-      : { path: value === true ? '' : value, mapped: false, clients: 64, connections: 4_096 },
+      : { path: value === true ? '' : value, mapped: false, clients: 256, connections: 4_096 },
   ),
 )
 

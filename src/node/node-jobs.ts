@@ -1,6 +1,6 @@
 /** A node that runs programs for the members of its cluster. */
 import { StackError } from '../base/errors.ts'
-import { PACKAGE_ROOT } from '../host/package-path.ts'
+import { withPreload } from '../ipc/program/environment.ts'
 import type { Disk } from '../machine/disk.ts'
 import { HostDisk } from '../machine/host-disk.ts'
 import type { SocketHost } from '../rpc/index.ts'
@@ -75,9 +75,8 @@ async function stackEnvironment(node: JobsHost): Promise<Record<string, string>>
   const control = node.config.control ?? controlSocketPath(node.name)
   const port = control === false ? defaultPortPath(node.name) : portPathBeside(control)
   const { path } = await node.openPrograms(port)
-  const preload = `${PACKAGE_ROOT}dist/ipc/program/preload.js`.replace(/["\\]/g, '\\$&')
   return {
-    NODE_OPTIONS: `--require="${preload}"`,
+    NODE_OPTIONS: withPreload(''),
     PUTNEXT_PORT: path,
     ...(control === false ? {} : { PUTNEXT_CONTROL: control }),
   }

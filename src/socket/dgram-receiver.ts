@@ -8,7 +8,7 @@ import { qenable } from '../streams/queue.ts'
 import type { Stream } from '../streams/stream.ts'
 import { ERROR_IND, KIND, REMOTE, REMOTE_PORT } from '../transport/unitdata.ts'
 import type { RemoteInfo } from './dgram-types.ts'
-import { readUdpError } from './endpoint.ts'
+import { readUdpError, type UdpError } from './endpoint.ts'
 import { systemError } from './errors.ts'
 
 /** Messages handed to the program before other streams have their turn. */
@@ -18,6 +18,8 @@ const TURN_MESSAGES = 64
 export interface DatagramReceiver {
   onData(data: Buffer, remote: RemoteInfo): void
   onError(error: Error): void
+  /** A node in another process refused a datagram, after `send` had returned. */
+  onRefused?(refusal: UdpError): void
 }
 
 export class DgramReceiver {
@@ -81,11 +83,12 @@ export class DgramReceiver {
     return this.lastText
   }
 
-  /** As on Linux, only what is final is an error; and what the stack said of a `send` long done concerns nobody. */
+  /** As on Linux, only a hard error from the network is an error of the socket. */
   private receiveError(mp: Mblk): void {
     const told = readUdpError(mp)
     freemsg(mp)
-    if (!told.hard || told.refusedHere) return
+    if (told.refusedHere) return this.to.onRefused?.(told)
+    if (!told.hard) return
     this.to.onError(systemError(told.error.errnoName, 'recvmsg', undefined, undefined, told.error))
   }
 }

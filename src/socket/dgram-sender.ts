@@ -22,7 +22,7 @@ import {
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
 import type { SendCallback } from './dgram-arguments.ts'
-import { readUdpError } from './endpoint.ts'
+import { readUdpError, type UdpError } from './endpoint.ts'
 import { errnoNameOf, systemError } from './errors.ts'
 
 /** Bytes of datagrams that may wait for room; more is `ENOBUFS`. */
@@ -43,6 +43,7 @@ export class DgramSender {
   private readonly family: 4 | 6
   private waiting: Waiting[] = []
   private nextTag = 1
+  private lateRefusal: UdpError | null = null
   waitingBytes = 0
   limitBytes = LIMIT_BYTES
 
@@ -137,6 +138,17 @@ export class DgramSender {
     const { error } = readUdpError(mp)
     freemsg(mp)
     return error.errnoName
+  }
+
+  refusedLate(refusal: UdpError): void {
+    this.lateRefusal = refusal
+  }
+
+  /** Waits until a node in another process has seen the last datagram. @returns the errno name of its refusal, or null */
+  async verdict(): Promise<string | null> {
+    const tag = (this.nextTag - 1) & 0x7fffffff
+    await this.stream.ioctl('udp.name')
+    return this.lateRefusal?.tag === tag ? this.lateRefusal.error.errnoName : null
   }
 
   private wait(one: Waiting): void {

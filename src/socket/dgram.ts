@@ -87,6 +87,7 @@ export class DatagramSocket extends DgramSettings {
           this.emit('message', data, remote)
       },
       onError: error => this.emit('error', error),
+      onRefused: refusal => this.sender.refusedLate(refusal),
     })
     this.stream.onUncaught = rethrow
     this.stream.onDown = () => this.down()

@@ -13,10 +13,12 @@ import { acceptSocket, type Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { infoOf, type ServerOptions } from './net-types.ts'
 import { zeroLetsNobodyIn } from './net-version.ts'
-import { type TcpConnection, TcpListener } from './tcp-endpoint.ts'
+import { type TcpConnection, TcpListener, type TcpListenOptions } from './tcp-endpoint.ts'
 
 const serverSockets = channel('net.server.socket')
 const ANY_ADDRESS = '::'
+/** The method that opens a server's listener. A subclass can add options there. */
+export const OPEN_LISTENER: unique symbol = Symbol('openListener')
 
 /** Listens while it is open: as a handle of libuv, it keeps the program running. */
 interface Listening {
@@ -111,7 +113,7 @@ export class Server extends net.Server {
   #open(address: string, family: 4 | 6, { port, backlog, ipv6Only }: ListenCall & { kind: 'port' }): void {
     let listener: TcpListener
     try {
-      listener = TcpListener.open(this.#host.runtime, {
+      listener = this[OPEN_LISTENER]({
         address,
         port,
         ...(backlog > 0 ? { backlog } : {}),
@@ -136,6 +138,10 @@ export class Server extends net.Server {
         process.nextTick(() => this.#opened(listening, told))
       }
     return undefined
+  }
+
+  [OPEN_LISTENER](options: TcpListenOptions): TcpListener {
+    return TcpListener.open(this.#host.runtime, options)
   }
 
   #opened(listening: Listening, error: Error | null): void {

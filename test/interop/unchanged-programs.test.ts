@@ -1,11 +1,12 @@
 /** `putnext run`: programs that know nothing of us say the same on a node as on this host, while their bytes pass through the node. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findChromium } from '../../scripts/project/browser.mjs'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
@@ -54,6 +55,7 @@ async function runAlone(...words: string[]): Promise<Said> {
 /** Without a node. Programs listen on fixed ports, which others may have on this host. */
 const runPlainly = (program: string): Promise<Said> => (ownNetwork ? runAlone : run)(program)
 
+const CONFIG = { version: 1, name: 'n1', hosts: { several: ['192.0.2.1', '127.0.0.1', '::1'] } }
 const CHROMIUM = findChromium()
 const PAGE = '<p>not yet</p><script>document.querySelector("p").textContent = "at " + location.host</script>'
 
@@ -67,7 +69,7 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-run-'))
     socket = join(directory, 'n1.sock')
     const file = join(directory, 'n1.json')
-    writeFileSync(file, JSON.stringify({ version: 1, name: 'n1' }))
+    writeFileSync(file, JSON.stringify(CONFIG))
     node = spawn(process.execPath, [COMMAND, 'node', 'run', file, '--control', socket], { stdio: 'ignore' })
     await until(() => existsSync(socket), 'the node')
     client = new ControlClient(socket)
@@ -111,7 +113,7 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
     await once(serving.stderr, 'data')
     const url = 'http://localhost:8088/n1.json'
     const got = await run(COMMAND, 'socks', socket, '--', 'curl', '-sS', url)
-    expect(got).toEqual({ code: 0, text: '{"version":1,"name":"n1"}' })
+    expect(got).toEqual({ code: 0, text: JSON.stringify(CONFIG) })
     const refused = await run(COMMAND, 'socks', socket, '--', 'curl', '-s', 'http://localhost:9/')
     expect(refused.code).toBe(97)
     const many = ['--parallel', '--parallel-immediate', '--parallel-max', '40', '-sS', `${url}?[1-40]`]
@@ -139,6 +141,33 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
     })
   })
 
+  it('a program stays on the node, or is warned', async () => {
+    // On the kernel's loopback. The program has a server of its own at the second port.
+    const helpers = [0, 1].map(() => createServer(each => each.end('helper')).listen(0, '127.0.0.1'))
+    onTestFinished(() => {
+      for (const helper of helpers) helper.close()
+    })
+    await Promise.all(helpers.map(helper => once(helper, 'listening')))
+    const ports = helpers.map(helper => String((helper.address() as AddressInfo).port))
+    const addOn = join(directory, 'other.node')
+    copyFileSync(here('../../build/putnext.node'), addOn)
+    const words = [process.execPath, here('stays-on-node.mjs'), addOn, ...ports]
+    const { text, errors } = await runAloud(COMMAND, 'run', socket, '--', ...words)
+    expect(JSON.parse(text)).toEqual({
+      threadsBeforeSockets: 0,
+      worker: 'node',
+      child: 'node',
+      childThatOptsOut: 'helper',
+      helper: 'helper',
+      otherFamily: 'ECONNREFUSED',
+      order: ['::1', '127.0.0.1', '192.0.2.1'],
+      withoutRoute: 'ENETUNREACH',
+      keptOfBurst: 2,
+    })
+    expect(errors).toMatch(/warning: the native add-on .*other\.node can open sockets/)
+    expect(errors).toMatch(/warning: a command replaces NODE_OPTIONS/)
+  })
+
   it("the exit code is the program's own", async () => {
     const { code } = await run(COMMAND, 'run', socket, '--', process.execPath, '-e', 'process.exit(7)')
     expect(code).toBe(7)
@@ -148,9 +177,12 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
     const env = { ...process.env, PUTNEXT_PORT: join(directory, 'nobody.ipc') }
     const preload = `--import=${here('../../dist/ipc/program/preload.js')}`
     const said = await new Promise<string>(resolve => {
-      execFile(process.execPath, [preload, '-p', '1'], { env }, (_, _out, text) => resolve(text))
+      execFile(process.execPath, [preload, '-e', 'net.createServer().listen()'], { env }, (_, _out, text) =>
+        resolve(text),
+      )
     })
     expect(said).toMatch(/nobody\.ipc/)
     expect(said).toMatch(/hint/)
+    expect(said).toMatch(/listen ENETDOWN/)
   })
 })

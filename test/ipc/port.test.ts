@@ -458,7 +458,7 @@ describe.skipIf(absent).each(HOWS)(`ipc, $port${absent ? ' (skipped: no native s
     // As if the process had died: the socket closes, and nothing is said.
     for (const stream of [...gone.runtime.streams])
       if (stream.bottom.info.name === 'tcp')
-        (stream.bottom.state as { reason: string | null }).reason = 'aborted'
+        Object.assign(stream.bottom.state as object, { reason: 'aborted', isOver: true })
     await gone.close()
     await until(() => ends.length === 1)
     expect(ends).toEqual([20_000])

@@ -1,6 +1,6 @@
 /**
  * What a program asks of an endpoint, by ioctl or when it opens one: `udp.bind`, `udp.connect`, `udp.disconnect`,
- * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.links`; of the control stream `udp.ports`. Arguments come from outside and are checked here.
+ * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.share`, `udp.links`; of the control stream `udp.ports`. Arguments come from outside and are checked here.
  */
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V6 } from '../../base/address.ts'
@@ -35,6 +35,10 @@ export function request(udp: Udp, e: Endpoint, command: string, argument: unknow
     case 'udp.set':
       set(udp, e, fields(command, argument, SETTINGS))
       return settingsOf(e)
+    case 'udp.share':
+      // As SO_REUSEADDR after bind: another process gets this socket, and binds to the same port.
+      e.reuseAddress = true
+      return e.names
     case 'udp.links':
       return udp.sources?.links?.() ?? []
     case 'udp.join':

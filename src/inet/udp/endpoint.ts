@@ -33,7 +33,7 @@ export class Endpoint implements DatagramEnd {
   readonly q: AnyQueue
   /** 6 takes IPv4 too, as v4-mapped addresses, unless `ipv6Only`. */
   readonly family: 4 | 6
-  readonly reuseAddress: boolean
+  reuseAddress: boolean
   readonly ipv6Only: boolean
 
   /** 0: not bound. */

@@ -2,12 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { linkNames } from '../../base/zone.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
-import {
-  TcpConnection,
-  type TcpConnectOptions,
-  TcpListener,
-  type TcpListenOptions,
-} from '../../socket/tcp-endpoint.ts'
+import { TcpConnection, type TcpConnectOptions } from '../../socket/tcp-endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -28,6 +23,7 @@ import {
   LISTEN,
   NAMES,
   OVER,
+  type PortListenOptions,
   PROTOCOL_VERSION,
   REFUSED,
   takeText,
@@ -37,6 +33,7 @@ import {
 import { IpcConnection } from './connection.ts'
 import { IpcEndpoint } from './endpoint.ts'
 import { IpcListener } from './listener.ts'
+import type { SharedListeners } from './shared-listener.ts'
 import type { IpcStream, LingerHome, StreamAgent } from './stream.ts'
 
 /** Whom an agent belongs to. */
@@ -46,6 +43,7 @@ export interface AgentHome extends LingerHome {
   readonly version: string
   /** Streams that one client may have. */
   readonly streamsMax: number
+  readonly listeners: SharedListeners
   /** As its own sockets do. */
   readonly findName: ((name: string, family: 0 | 4 | 6) => Promise<FoundAddresses>) | undefined
   /** @throws StackError if the client is not taken */
@@ -221,9 +219,10 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       this.sendText(id, NAMES, 0, { ...endpoint.names, zones: linkNames() })
       this.add(id, new IpcEndpoint(this, id, endpoint))
     } else {
-      const listener = TcpListener.open(runtime, options as TcpListenOptions)
-      this.sendText(id, NAMES, 0, { local: listener.local })
-      const agent = new IpcListener(this, id, listener)
+      const { joins, onlyHolds, ...listen } = { ...(options as PortListenOptions) }
+      const shared = this.home.listeners.open(runtime, listen, joins === true)
+      const agent = new IpcListener(this, id, shared, onlyHolds !== true)
+      this.sendText(id, NAMES, 0, { local: shared.listener.local })
       this.add(id, agent)
       agent.pump()
     }

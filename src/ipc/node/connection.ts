@@ -16,6 +16,7 @@ import {
   ABORT,
   ANSWER,
   BODY_BYTES_MAX,
+  BROKEN,
   CLOSE,
   CONNECTED,
   CREDIT,
@@ -67,6 +68,7 @@ export class IpcConnection implements IpcStream {
   /** The client ended its data. */
   private ended = false
   private over = false
+  private saidBroken = false
 
   constructor(agent: StreamAgent, id: number, connection: TcpConnection) {
     this.agent = agent
@@ -202,9 +204,17 @@ export class IpcConnection implements IpcStream {
     try {
       return this.connection.putmsg(mp)
     } catch {
-      // It is over, or was shut down: onClosed tells, or told.
+      this.sayBroken()
       return true
     }
+  }
+
+  /** `onClosed` comes only after all data was read, and a client that waits to write may never read. */
+  private sayBroken(): void {
+    const { reason, error } = this.connection.stream.bottom.state as ConnectionEnd
+    if (error === null || this.saidBroken) return
+    this.saidBroken = true
+    this.say(BROKEN, 0, { reason, error: errorText(error) })
   }
 
   private took(cost: number): void {

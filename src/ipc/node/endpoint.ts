@@ -162,6 +162,8 @@ export class IpcEndpoint implements IpcStream {
     this.endpoint.stream.ioctl(typeof command === 'string' ? command : '', argument).then(
       answer => {
         if (this.over) return
+        // Refusals of datagrams that were sent before the request go in front of its answer.
+        this.pump()
         this.tellNames()
         this.agent.sendText(this.id, ANSWER, number, answer)
       },

@@ -1,6 +1,6 @@
 /** A listener whose program is in another process: connections are accepted ahead of it, as many as it may have untaken. */
 
-import type { TcpListener } from '../../socket/tcp-endpoint.ts'
+import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import {
@@ -15,47 +15,47 @@ import {
   takeText,
 } from '../protocol.ts'
 import { IpcConnection } from './connection.ts'
+import type { ListenerMember, SharedListener } from './shared-listener.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
-export class IpcListener implements IpcStream {
+export class IpcListener implements IpcStream, ListenerMember {
   private readonly agent: StreamAgent
   private readonly id: number
-  private readonly listener: TcpListener
+  private readonly shared: SharedListener
+  private readonly accepts: boolean
   /** Connections that may go to the program before it takes one. */
   private ahead = ACCEPT_AHEAD
 
-  constructor(agent: StreamAgent, id: number, listener: TcpListener) {
+  /** @param accepts - false if it only keeps the listener open */
+  constructor(agent: StreamAgent, id: number, shared: SharedListener, accepts: boolean) {
     this.agent = agent
     this.id = id
-    this.listener = listener
-    listener.onConnection = () => this.pump()
-    listener.onDown = error => {
-      agent.sendText(id, OVER, 0, {
-        reason: 'aborted',
-        error: errorText(error ?? new Error('the stack is gone')),
-      })
-      this.end()
-    }
+    this.shared = shared
+    this.accepts = accepts
+    shared.join(this)
+  }
+
+  get hasRoom(): boolean {
+    return this.accepts && this.ahead > 0 && this.agent.hasRoom
   }
 
   pump(): void {
+    this.shared.distribute()
+  }
+
+  take(connection: TcpConnection): void {
     const { agent } = this
-    while (this.ahead > 0 && agent.hasRoom) {
-      let connection: ReturnType<TcpListener['accept']>
-      try {
-        connection = this.listener.accept()
-      } catch {
-        // A module that is pushed on every connection refused this one.
-        continue
-      }
-      if (connection === null) return
-      this.ahead--
-      const id = agent.number()
-      const { local, remote, settings } = connection
-      // Told first: its data comes behind.
-      agent.sendText(this.id, INCOMING, id, { local, remote, settings })
-      agent.add(id, new IpcConnection(agent, id, connection))
-    }
+    this.ahead--
+    const id = agent.number()
+    const { local, remote, settings } = connection
+    // Announced first: its data comes behind.
+    agent.sendText(this.id, INCOMING, id, { local, remote, settings })
+    agent.add(id, new IpcConnection(agent, id, connection))
+  }
+
+  down(error: Error): void {
+    this.agent.sendText(this.id, OVER, 0, { reason: 'aborted', error: errorText(error) })
+    this.end()
   }
 
   frame(kind: number, detail: number, mp: Mblk | null): boolean {
@@ -63,7 +63,7 @@ export class IpcListener implements IpcStream {
     switch (kind) {
       case SET:
         try {
-          this.listener.set(text as Partial<ConnectionSettings>)
+          this.shared.listener.set(text as Partial<ConnectionSettings>)
         } catch {
           // The client has checked them: this one is none of ours.
           return false
@@ -91,6 +91,6 @@ export class IpcListener implements IpcStream {
 
   private end(): void {
     this.agent.forget(this.id, this)
-    this.listener.close()
+    this.shared.leave(this)
   }
 }

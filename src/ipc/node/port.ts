@@ -17,9 +17,10 @@ import { MappedNodeSide } from '../mapped-node.ts'
 import { SocketChannel } from '../socket-channel.ts'
 import { type AgentHome, IpcAgent } from './agent.ts'
 import { BACKLOG, IpcDoor } from './door.ts'
+import { SharedListeners } from './shared-listener.ts'
 import type { Lingering } from './stream.ts'
 
-const CLIENTS_MAX = 64
+const CLIENTS_MAX = 256
 const STREAMS_MAX = 4_096
 /** How long a client may take to say hello. */
 const HELLO_MS = 5_000
@@ -49,7 +50,7 @@ export interface IpcPortOptions {
   readonly path: string
   /** Descriptor of the memory that the arena is made of, for clients that map it; the caller closes it, after the port. */
   readonly memory?: number
-  /** Clients at a time, 64 by default. */
+  /** Clients at a time, 256 by default. */
   readonly clients?: number
   /** Connections and listeners of one client, 4,096 by default. */
   readonly connections?: number
@@ -87,6 +88,7 @@ export class IpcPort implements AgentHome {
   readonly name: string
   readonly version: string
   readonly streamsMax: number
+  readonly listeners: SharedListeners = new SharedListeners()
   readonly findName: AgentHome['findName']
   private readonly clientsMax: number
   private readonly shim: Shim
@@ -194,7 +196,9 @@ export class IpcPort implements AgentHome {
   judge(): void {
     if (this.clients.size <= this.clientsMax) return
     this.counters['refused-hello']++
-    throw new StackError('ERR_BUSY', `the port has ${this.clientsMax} clients already`)
+    throw new StackError('ERR_BUSY', `the port has ${this.clientsMax} clients already`, {
+      hint: 'raise "clients" under "ipc" in the file of the node',
+    })
   }
 
   map(): MappedNodeSide {

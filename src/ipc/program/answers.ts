@@ -1,34 +1,29 @@
-/** How a relay speaks to the program that it serves. */
-import { writeSync } from 'node:fs'
+/** Messages from a relay to the program that it serves. */
 import { parentPort, workerData } from 'node:worker_threads'
+import { StackError } from '../../base/errors.ts'
 import { ERRNO } from '../../host/host-error.ts'
-import { ANSWERED, ERROR, type News, PORT, type RelayData } from './messages.ts'
+import type { Asked, News, RelayData } from './messages.ts'
 
-const STDERR = 2
-const { answer } = workerData as RelayData
+const { answers, answerCount } = workerData as RelayData
 
 export const tell = (news: News): void => parentPort!.postMessage(news)
 
-export const codeOf = (error: Error): string => (error as NodeJS.ErrnoException).code ?? 'EIO'
+export const codeOf = (error: Error): string =>
+  error instanceof StackError ? error.errnoName : ((error as NodeJS.ErrnoException).code ?? 'EIO')
 
-/** What the program's thread waits for. */
-export function reply(error: Error | null, port = 0): void {
-  answer[ERROR] = error === null ? 0 : (ERRNO[codeOf(error) as keyof typeof ERRNO] ?? ERRNO.EIO)
-  answer[PORT] = port
-  Atomics.store(answer, ANSWERED, 1)
-  Atomics.notify(answer, ANSWERED)
+export async function reply({ number, blocks }: Asked, result: Promise<unknown>): Promise<void> {
+  const answer = await result.then(
+    value => ({ status: 0, value }),
+    error => ({ status: -(ERRNO[codeOf(error) as keyof typeof ERRNO] ?? ERRNO.EIO), value: null }),
+  )
+  if (!blocks) return tell({ kind: 'answer', number, ...answer })
+  answers.postMessage({ number, ...answer })
+  Atomics.add(answerCount, 0, 1)
+  Atomics.notify(answerCount, 0)
 }
 
-/** For whoever runs the program. */
-export function say(text: string): void {
-  try {
-    writeSync(STDERR, `putnext: ${text}\n`)
-  } catch {
-    // Nobody reads it.
-  }
-}
+/** @param code - an errno name */
+export const failure = (code: string): Error => Object.assign(new Error(code), { code })
 
-export const notOpen = (): Error => Object.assign(new Error('not open'), { code: 'EBADF' })
-
-/** As of an interface that is down: the node has gone. */
-export const nodeDown = (): Error => Object.assign(new Error('the node has gone'), { code: 'ENETDOWN' })
+/** The node has gone: as for an interface that is down. */
+export const nodeDown = (): Error => failure('ENETDOWN')

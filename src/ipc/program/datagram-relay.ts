@@ -1,16 +1,23 @@
 /** The relay's part of UDP: the sockets on the node that stand for those of the program. */
 import { DatagramSocket } from '../../socket/dgram.ts'
 import type { IpcClient } from '../interface.ts'
-import { nodeDown, notOpen, reply, tell } from './answers.ts'
-import { GROUP_OPTIONS, type Name, type Order, type UdpOption } from './messages.ts'
-
-type Bind = Order & { readonly kind: 'bind' }
-type Setting = Order & { readonly kind: 'set' }
+import { codeOf, failure, nodeDown, tell } from './answers.ts'
+import {
+  type DatagramState,
+  GROUP_OPTIONS,
+  type Name,
+  QUEUED,
+  QUEUED_MAX,
+  queuedCost,
+  type Send,
+  type Setting,
+  UDP_IPV6ONLY,
+  UDP_REUSEADDR,
+  type UdpOption,
+} from './messages.ts'
 
 /** Calls that the node answers; the others are done when they return. */
 const ANSWERED_BY_NODE: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
-const UDP_IPV6ONLY = 1
-const UDP_REUSEADDR = 4
 
 class ProgramSocket extends DatagramSocket {
   private onAnswer: (error: Error | null) => void = () => {}
@@ -30,6 +37,22 @@ class ProgramSocket extends DatagramSocket {
     })
   }
 
+  pass({ data, to }: Send, done: (error: Error | null) => void): void {
+    if (to === null) this.send(data, done)
+    else this.send(data, to.port, to.address, done)
+  }
+
+  /** @throws the node's refusal */
+  async passChecked(order: Send): Promise<void> {
+    const error = await new Promise<Error | null>(resolve => this.pass(order, resolve))
+    const code = error === null ? await this.sender.verdict() : codeOf(error)
+    if (code !== null) throw failure(code)
+  }
+
+  share(): Promise<unknown> {
+    return this.stream.ioctl('udp.share')
+  }
+
   /** It closes itself when the node ends. */
   get isOpen(): boolean {
     return !this.closed
@@ -44,14 +67,16 @@ class ProgramSocket extends DatagramSocket {
   }
 }
 
-/** One socket of the program, and all that the node's next life has to know of it. */
+/** One socket of the program. */
 interface Bound {
-  readonly order: Bind
+  state: DatagramState
   /** Null while the node is away. */
   socket: ProgramSocket | null
-  peer: Name | null
-  readonly settings: Map<string, Setting>
+  /** See {@link QUEUED}. */
+  readonly queue: Int32Array
 }
+
+const ignore = (): void => {}
 
 export class DatagramRelay {
   private readonly all = new Map<number, Bound>()
@@ -60,21 +85,30 @@ export class DatagramRelay {
     return [...this.all.keys()]
   }
 
-  bind(client: IpcClient | null, order: Bind): void {
-    if (client === null) return reply(nodeDown())
-    open(client, order).then(socket => {
-      const { port } = socket.address()
-      const at = { ...order.at, port }
-      this.all.set(order.id, { order: { ...order, at }, socket, peer: null, settings: new Map() })
-      reply(null, port)
-    }, reply)
+  nameOf(id: number): Name | null {
+    return this.all.get(id)?.state.at ?? null
   }
 
-  /** What cannot be sent is lost, as on the way. */
-  send({ id, data, to }: Order & { readonly kind: 'send' }): void {
-    const socket = this.socketOf(id)
-    if (to === null) socket?.send(data, () => {})
-    else socket?.send(data, to.port, to.address, () => {})
+  /** @returns the port */
+  async bind(client: IpcClient, id: number, state: DatagramState, queue: Int32Array): Promise<number> {
+    const bound: Bound = { state, socket: null, queue }
+    bound.socket = await open(client, id, bound)
+    const { port } = bound.socket.address()
+    bound.state = { ...state, at: { ...state.at, port } }
+    this.all.set(id, bound)
+    return port
+  }
+
+  /** While the node is away a datagram is lost, as on the way. */
+  send(order: Send): void {
+    this.socketOf(order.id)?.pass(order, ignore)
+  }
+
+  async sendChecked(order: Send): Promise<void> {
+    const socket = this.socketOf(order.id)
+    await socket?.passChecked(order).catch(error => {
+      if (this.socketOf(order.id) === socket) throw error
+    })
   }
 
   private socketOf(id: number): ProgramSocket | null {
@@ -82,27 +116,36 @@ export class DatagramRelay {
     return socket?.isOpen ? socket : null
   }
 
-  join({ id, to }: Order & { readonly kind: 'join' }): void {
+  /** @throws EBADF, ENETDOWN */
+  private use(id: number): [Bound, ProgramSocket] {
     const bound = this.all.get(id)
     const socket = this.socketOf(id)
-    if (bound === undefined || socket === null) return reply(bound === undefined ? notOpen() : nodeDown())
-    const done = (): void => {
-      bound.peer = to
-      reply(null)
-    }
-    if (to !== null) return void socket.join(to).then(done, reply)
-    socket.disconnect()
-    done()
+    if (bound === undefined) throw failure('EBADF')
+    if (socket === null) throw nodeDown()
+    return [bound, socket]
   }
 
-  set(order: Setting): void {
-    const bound = this.all.get(order.id)
-    const socket = this.socketOf(order.id)
-    if (bound === undefined || socket === null) return reply(bound === undefined ? notOpen() : nodeDown())
-    socket.change(order).then(() => {
-      remember(bound.settings, order)
-      reply(null)
-    }, reply)
+  /** @returns the local name */
+  async join(id: number, peer: Name | null): Promise<Name> {
+    const [bound, socket] = this.use(id)
+    if (peer === null) socket.disconnect()
+    else await socket.join(peer)
+    bound.state = { ...bound.state, peer }
+    const { address, port } = peer === null ? bound.state.at : socket.address()
+    return { address, port }
+  }
+
+  async set(id: number, setting: Setting): Promise<void> {
+    const [bound, socket] = this.use(id)
+    await socket.change(setting)
+    bound.state = { ...bound.state, settings: remember(bound.state.settings, setting) }
+  }
+
+  async share(id: number): Promise<DatagramState> {
+    const [bound, socket] = this.use(id)
+    await socket.share()
+    bound.state = { ...bound.state, flags: bound.state.flags | UDP_REUSEADDR }
+    return bound.state
   }
 
   close(id: number): void {
@@ -115,54 +158,51 @@ export class DatagramRelay {
     for (const bound of this.all.values()) bound.socket = null
   }
 
-  nameOf(id: number): Name | null {
-    return this.all.get(id)?.order.at ?? null
-  }
-
-  /** Makes a socket anew, as the program had it. */
   async restore(client: IpcClient, id: number): Promise<void> {
     const bound = this.all.get(id)
     if (bound === undefined) return
-    const socket = await open(client, bound.order)
-    try {
-      for (const setting of bound.settings.values()) await socket.change(setting)
-      if (bound.peer !== null) await socket.join(bound.peer)
-    } catch (error) {
-      socket.end()
-      throw error
-    }
+    const socket = await open(client, id, bound)
     if (this.all.has(id)) bound.socket = socket
     else socket.end()
   }
 }
 
-function open(client: IpcClient, { id, at, family, flags }: Bind): Promise<ProgramSocket> {
-  return new Promise((resolve, reject) => {
-    const socket = new ProgramSocket(client, {
-      type: family === 4 ? 'udp4' : 'udp6',
-      reuseAddr: (flags & UDP_REUSEADDR) !== 0,
-      ipv6Only: (flags & UDP_IPV6ONLY) !== 0,
-    })
-    socket.once('error', error => {
-      socket.end()
-      reject(error)
-    })
-    socket.on('message', (data, { address, port }) =>
-      tell({ kind: 'datagram', id, data, from: { address, port } }),
-    )
-    socket.bind(at.port, at.address, () => {
-      socket.removeAllListeners('error')
-      // What ICMP reports of a datagram that was sent reaches no program that did not connect.
-      socket.on('error', () => {})
-      resolve(socket)
-    })
+async function open(client: IpcClient, id: number, bound: Bound): Promise<ProgramSocket> {
+  const { at, family, flags, peer, settings } = bound.state
+  const { queue } = bound
+  const socket = new ProgramSocket(client, {
+    type: family === 4 ? 'udp4' : 'udp6',
+    reuseAddr: (flags & UDP_REUSEADDR) !== 0,
+    ipv6Only: (flags & UDP_IPV6ONLY) !== 0,
   })
+  socket.on('message', (data, { address, port }) => {
+    // The receive buffer is full. As in Linux, one datagram may go over the limit.
+    if (Atomics.load(queue, QUEUED) >= Atomics.load(queue, QUEUED_MAX)) return
+    Atomics.add(queue, QUEUED, queuedCost(data))
+    tell({ kind: 'datagram', id, data, from: { address, port } })
+  })
+  socket.on('error', error => {
+    // udp(7): only a connected socket gets the errors that ICMP reports.
+    if (socket.isOpen && bound.socket === socket && bound.state.peer !== null)
+      tell({ kind: 'broken', id, code: codeOf(error) })
+  })
+  try {
+    await new Promise<void>((resolve, reject) =>
+      socket.once('error', reject).bind(at.port, at.address, resolve),
+    )
+    for (const setting of settings) await socket.change(setting)
+    if (peer !== null) await socket.join(peer)
+    return socket
+  } catch (error) {
+    socket.end()
+    throw error
+  }
 }
 
-/** Of each setting the last, and the groups that were not left. */
-function remember(settings: Map<string, Setting>, order: Setting): void {
-  const { name, args } = order
-  const group = JSON.stringify(args)
-  if (name.startsWith('drop')) settings.delete(name.replace('drop', 'add') + group)
-  else settings.set(name.startsWith('add') ? name + group : name, order)
+/** Keeps the last value of each setting, and the groups that were not left. */
+function remember(settings: readonly Setting[], setting: Setting): Setting[] {
+  const keyOf = ({ name, args }: Setting): string =>
+    name.startsWith('set') ? name : name.replace('drop', 'add') + JSON.stringify(args)
+  const others = settings.filter(each => keyOf(each) !== keyOf(setting))
+  return setting.name.startsWith('drop') ? others : [...others, setting]
 }

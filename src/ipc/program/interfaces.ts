@@ -9,8 +9,7 @@ import type { RelayLink } from './link.ts'
 export function leadInterfaces(link: RelayLink): void {
   os.networkInterfaces = () =>
     Object.fromEntries(
-      link
-        .links()
+      (link.ask({ kind: 'links' }).value ?? [])
         .filter(({ addresses }) => addresses.length > 0)
         .map(each => [each.name, each.addresses.map(cidr => infoOf(each, cidr))]),
     )

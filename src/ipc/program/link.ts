@@ -1,117 +1,117 @@
-/** The program's side of its relay. */
-import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads'
-import { StackError } from '../../base/errors.ts'
+/** The program's side of its relay. The relay starts with the first order, so a thread without sockets never attaches to the node. */
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
-import type { LinkAddresses } from '../../transport/link-addresses.ts'
-import {
-  ANSWER_WORDS,
-  ANSWERED,
-  ERROR,
-  type Names,
-  type News,
-  type Order,
-  PORT,
-  type RelayData,
-  type Start,
-} from './messages.ts'
+import type { Answer, Answers, Asked, News, Order, Question, RelayData } from './messages.ts'
 
-/** For an answer that Node expects within a call. */
-const PATIENCE_MS = 5_000
-/** For the thread to start, and to attach to the node. */
-const START_MS = 20_000
-/** Until what a program wrote has left, when it ends. */
+/** Longest wait for an answer, in ms. The first one includes the start of the relay. */
+const ANSWER_MS = 25_000
+/** Longest wait at the end of a program until what it wrote has left, in ms. */
 const END_MS = 30_000
 
-export interface Answer {
-  /** 0, or as libuv says it: negative. */
-  readonly status: number
-  readonly port: number
+/** Node's own class: `children.ts` replaces the exported one. */
+const RelayThread = Worker
+
+interface Relay {
+  readonly worker: Worker
+  readonly answers: MessagePort
+  readonly answerCount: Int32Array
 }
 
 export class RelayLink {
-  onNews: (news: News) => void = () => {}
-  /** What the node said of names at first. */
-  readonly names: Names
-  private readonly worker: Worker
-  private readonly answer: Int32Array
+  private readonly settings: Pick<RelayData, 'path' | 'control' | 'lateMs'>
+  private readonly listeners: ((news: News) => void)[] = []
+  /** Callbacks of {@link askLater}, by the question's number. */
+  private readonly waiting = new Map<number, (answer: Answer<never>) => void>()
+  private relay: Relay | null = null
   private lastId = 0
-  /** Sockets that keep the program running, and have no descriptor that does. */
+  /** Connections that the relay has announced. */
+  private taken = 0
+  /** Sockets and questions that keep the program running, and have no descriptor that does. */
   private holds = 0
 
-  private constructor(worker: Worker, answer: Int32Array, names: Names) {
-    this.names = names
-    this.worker = worker
-    this.answer = answer
+  /** @param lateMs - how long a node may be away before the program gets errors */
+  constructor(path: string, control: string | null, lateMs: number) {
+    this.settings = { path, control, lateMs }
   }
 
-  /**
-   * Does not return before the relay is there: Node loads nothing that waits into a worker thread whose code is a text.
-   * @param lateMs - how long a node may be away before the program hears of it
-   * @throws StackError the node cannot be reached
-   */
-  static open(path: string, control: string | null, lateMs: number): RelayLink {
-    const answer = new Int32Array(new SharedArrayBuffer(ANSWER_WORDS * Int32Array.BYTES_PER_ELEMENT))
+  private start(): Relay {
+    if (this.relay !== null) return this.relay
+    const answerCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
     const { port1, port2 } = new MessageChannel()
-    const workerData: RelayData = { isRelay: true, path, control, lateMs, answer, start: port2 }
-    const worker = new Worker(new URL('relay.js', import.meta.url), {
+    const workerData: RelayData = { ...this.settings, answers: port2, answerCount }
+    const worker = new RelayThread(new URL('relay.js', import.meta.url), {
       workerData,
       transferList: [port2],
       execArgv: [],
+      // Neither this preload nor the program's own ones belong into the relay.
+      env: { ...process.env, NODE_OPTIONS: '' },
       name: 'putnext',
     })
+    worker.on('message', (news: News) => this.hear(news))
+    // After the listener is added, which would keep the program running.
     worker.unref()
-    const isLate = Atomics.wait(answer, ANSWERED, 0, START_MS) === 'timed-out'
-    const start = receiveMessageOnPort(port1)?.message as Start | undefined
-    port1.close()
-    if (isLate || start === undefined)
-      throw new StackError('ERR_TIMED_OUT', `${path} did not answer within ${START_MS / 1_000} s`)
-    if (start.names === null) throw new StackError('ERR_NOT_CONNECTED', start.message, { hint: start.hint })
-    const link = new RelayLink(worker, answer, start.names)
-    worker.on('message', (news: News) => link.onNews(news))
-    // A listener for messages keeps the program running.
-    worker.unref()
-    return link
+    this.relay = { worker, answers: port1, answerCount }
+    return this.relay
+  }
+
+  private hear(news: News): void {
+    if (news.kind === 'connected' || news.kind === 'accepted') this.taken++
+    if (news.kind !== 'answer') {
+      for (const listener of this.listeners) listener(news)
+      return
+    }
+    const done = this.waiting.get(news.number)!
+    this.waiting.delete(news.number)
+    this.release()
+    done(news as Answer<never>)
+  }
+
+  onNews(listener: (news: News) => void): void {
+    this.listeners.push(listener)
   }
 
   newId(): number {
     return ++this.lastId
   }
 
-  tell(order: Order): void {
-    this.worker.postMessage(order)
+  tell(order: Order | Asked): void {
+    this.start().worker.postMessage(order)
   }
 
-  /** Waits for the answer within the call. */
-  ask(order: Order, patienceMs = PATIENCE_MS): Answer {
-    const { answer } = this
-    Atomics.store(answer, ANSWERED, 0)
-    this.tell(order)
-    if (Atomics.wait(answer, ANSWERED, 0, patienceMs) === 'timed-out')
-      return { status: -ERRNO.ETIMEDOUT, port: 0 }
-    return { status: -answer[ERROR]!, port: answer[PORT]! }
+  /** Blocks until the answer is there: Node expects it within a call. */
+  ask<Q extends Question>(question: Q, patienceMs = ANSWER_MS): Answer<Answers[Q['kind']]> {
+    const { answers, answerCount } = this.start()
+    const number = this.newId()
+    this.tell({ kind: 'question', number, question, blocks: true })
+    for (const end = performance.now() + patienceMs; ; ) {
+      const count = Atomics.load(answerCount, 0)
+      const answer = receiveMessageOnPort(answers)?.message
+      // An answer with another number came too late for an earlier question.
+      if (answer?.number === number) return answer
+      if (
+        answer === undefined &&
+        Atomics.wait(answerCount, 0, count, end - performance.now()) === 'timed-out'
+      )
+        return { status: -ERRNO.ETIMEDOUT, value: null }
+    }
   }
 
-  /** The links of the node; none if it does not answer. */
-  links(): readonly LinkAddresses[] {
-    const { port1, port2 } = new MessageChannel()
-    Atomics.store(this.answer, ANSWERED, 0)
-    const order: Order = { kind: 'links', to: port2 }
-    this.worker.postMessage(order, [port2])
-    Atomics.wait(this.answer, ANSWERED, 0, PATIENCE_MS)
-    const told = receiveMessageOnPort(port1)?.message as readonly LinkAddresses[] | undefined
-    port1.close()
-    return told ?? []
+  askLater<Q extends Question>(question: Q): Promise<Answer<Answers[Q['kind']]>> {
+    const number = this.newId()
+    this.hold()
+    this.tell({ kind: 'question', number, question, blocks: false })
+    return new Promise(resolve => this.waiting.set(number, resolve))
   }
 
   end(): void {
-    this.ask({ kind: 'end' }, END_MS)
+    if (this.relay !== null) this.ask({ kind: 'end', taken: this.taken }, END_MS)
   }
 
   hold(): void {
-    if (this.holds++ === 0) this.worker.ref()
+    if (this.holds++ === 0) this.start().worker.ref()
   }
 
   release(): void {
-    if (--this.holds === 0) this.worker.unref()
+    if (--this.holds === 0) this.start().worker.unref()
   }
 }

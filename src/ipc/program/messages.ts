@@ -1,5 +1,6 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Hosts } from '../../socket/host.ts'
+import type { LinkAddresses } from '../../transport/link-addresses.ts'
 
 /**
  * What a program's thread and its relay tell each other. The relay is another thread of the same process, which is attached to the node: so a question
@@ -22,24 +23,63 @@ export const UDP_OPTIONS = [
   ...(['setMulticastTTL', 'setMulticastLoopback', 'setMulticastInterface'] as const),
   ...GROUP_OPTIONS,
 ] as const
-export type UdpOption = (typeof UDP_OPTIONS)[number]
+export type UdpOption = (typeof UDP_OPTIONS)[number] | 'setRecvBufferSize' | 'setSendBufferSize'
 
-/** From the program's thread. Each socket has a number of its own. */
+/** A call of a method of a UDP socket. */
+export interface Setting {
+  readonly name: UdpOption
+  readonly args: readonly (string | number)[]
+}
+
+/** All that is needed to make a UDP socket again: in another process, or after the node has restarted. */
+export interface DatagramState {
+  readonly at: Name
+  readonly family: Family
+  readonly flags: number
+  readonly peer: Name | null
+  readonly settings: readonly Setting[]
+}
+
+export const UDP_IPV6ONLY = 1
+export const UDP_REUSEADDR = 4
+
+/** Words of a UDP socket's shared memory: the cost of datagrams that wait for the program, and its limit. */
+export const QUEUED = 0
+export const QUEUED_MAX = 1
+/** What a waiting datagram counts for, in bytes. The addition also bounds the number of small ones. */
+export const queuedCost = (data: Uint8Array): number => data.length + 256
+
+export interface Listen {
+  readonly kind: 'listen'
+  readonly id: number
+  readonly at: Name
+  readonly isOnly6: boolean
+  readonly backlog: number
+  /** See `PortListenOptions`. */
+  readonly joins: boolean
+  readonly onlyHolds: boolean
+}
+
+export interface Connect {
+  readonly kind: 'connect'
+  readonly id: number
+  readonly to: Name
+  readonly from: Name | null
+  readonly family: Family
+}
+
+export interface Send {
+  readonly kind: 'send'
+  readonly id: number
+  readonly data: Uint8Array
+  /** Null for the connected peer. */
+  readonly to: Name | null
+}
+
+/** From the program's thread, without an answer. Each socket has a number of its own. */
 export type Order =
-  | {
-      readonly kind: 'connect'
-      readonly id: number
-      readonly to: Name
-      readonly from: Name | null
-      readonly family: Family
-    }
-  | {
-      readonly kind: 'listen'
-      readonly id: number
-      readonly at: Name
-      readonly isOnly6: boolean
-      readonly backlog: number
-    }
+  | Connect
+  | Send
   | {
       readonly kind: 'noDelay' | 'keepAlive'
       readonly id: number
@@ -48,38 +88,70 @@ export type Order =
     }
   | { readonly kind: 'typeOfService'; readonly id: number; readonly value: number }
   /** `give`: another process has the program's end of this connection from now on. */
-  | { readonly kind: 'reset' | 'close' | 'give'; readonly id: number }
-  | {
-      readonly kind: 'bind'
-      readonly id: number
-      readonly at: Name
-      readonly family: Family
-      readonly flags: number
-    }
-  /** Of a socket for datagrams, as its method is called. */
-  | {
-      readonly kind: 'set'
-      readonly id: number
-      readonly name: UdpOption
-      readonly args: readonly (string | number)[]
-    }
-  /** From now on with this peer only; with null, with all again. */
+  | { readonly kind: 'close' | 'give'; readonly id: number }
+  /** Reports the node's names, if they have changed. */
+  | { readonly kind: 'renewNames' }
+
+/** From the program's thread, with an answer. */
+export type Question =
+  | Listen
+  /** Answered when the node has accepted or refused the datagram. */
+  | Send
+  | { readonly kind: 'reset'; readonly id: number }
+  | { readonly kind: 'bind'; readonly id: number; readonly state: DatagramState; readonly queue: Int32Array }
+  | { readonly kind: 'set'; readonly id: number; readonly setting: Setting }
+  /** Connects a UDP socket; null disconnects it. */
   | { readonly kind: 'join'; readonly id: number; readonly to: Name | null }
-  /** Without a peer, to the one that it is joined to. */
-  | { readonly kind: 'send'; readonly id: number; readonly data: Uint8Array; readonly to: Name | null }
-  /** The node's links, as `transport/link-addresses.ts` has them, to a port of their own. */
-  | { readonly kind: 'links'; readonly to: MessagePort }
-  /** Answered by the port of this host's loopback that leads to a name server. */
+  /** Lets another process bind to the port of this UDP socket. */
+  | { readonly kind: 'share'; readonly id: number }
+  /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
+  | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
+  /** For the port of this host's loopback that leads to a name server. */
   | { readonly kind: 'askServer'; readonly server: Name }
-  /** Tells what the node says of names, if that has changed. */
-  | { readonly kind: 'names' }
-  | { readonly kind: 'end' }
+  /** The program ends. `taken` counts the connections that it has heard of. */
+  | { readonly kind: 'end'; readonly taken: number }
+  | { readonly kind: 'links' | 'names' }
+
+export interface Answers {
+  /** The port. */
+  readonly listen: number
+  readonly send: unknown
+  readonly reset: unknown
+  /** The port. */
+  readonly bind: number
+  readonly set: unknown
+  /** The local address, which a connected socket has even if it was bound to none. */
+  readonly join: Name
+  readonly share: DatagramState
+  readonly sort: readonly string[]
+  readonly askServer: number
+  readonly links: readonly LinkAddresses[]
+  readonly names: Names
+  readonly end: unknown
+}
+
+export interface Asked {
+  readonly kind: 'question'
+  readonly number: number
+  readonly question: Question
+  /** The program's thread sleeps until the answer is in `RelayData.answers`; otherwise it comes as news. */
+  readonly blocks: boolean
+}
+
+export interface Answer<T> {
+  /** 0, or a negative errno as in libuv. */
+  readonly status: number
+  /** Null after an error. */
+  readonly value: T | null
+}
 
 /** What a node says of names. */
 export interface Names {
   readonly hosts: Hosts
   readonly dns: { readonly servers: readonly string[]; readonly search: readonly string[] }
 }
+
+export const NO_NAMES: Names = { hosts: {}, dns: { servers: [], search: [] } }
 
 /** From the relay. `code` is a name as `ECONNREFUSED`; `fd` is the program's end of a connection. */
 export type News =
@@ -98,31 +170,20 @@ export type News =
       readonly local: Name
       readonly remote: Name
     }
-  /** Of a connection, or of what has a port on the node. */
-  | { readonly kind: 'broken'; readonly id: number; readonly code: string }
+  /** An error of a socket. The program answers that of an established connection with `close`. */
+  | { readonly kind: 'broken'; readonly id: number; readonly code: string; readonly isConnection?: true }
   | { readonly kind: 'names'; readonly names: Names }
+  | ({ readonly kind: 'answer'; readonly number: number } & Answer<unknown>)
   | { readonly kind: 'datagram'; readonly id: number; readonly data: Uint8Array; readonly from: Name }
 
-/** Words of the memory in which the relay answers what cannot wait: whether it has, an errno or 0, and a port. */
-export const ANSWERED = 0
-export const ERROR = 1
-export const PORT = 2
-export const ANSWER_WORDS = 3
-
-/** What a relay tells when it has started, or why it could not. */
-export type Start =
-  | { readonly names: Names }
-  | { readonly names: null; readonly message: string; readonly hint: string }
-
 export interface RelayData {
-  readonly isRelay: true
-  /** Of the node's port for programs. */
+  /** Path of the node's port for programs. */
   readonly path: string
-  /** Of the node's control port; null if that is not known. */
+  /** Path of the node's control port; null if that is not known. */
   readonly control: string | null
-  readonly answer: Int32Array
-  /** When a program hears of a node that has gone and does not come back. */
+  /** How long the node may be away before the program gets errors, in ms. */
   readonly lateMs: number
-  /** For a {@link Start}, before the first answer. */
-  readonly start: MessagePort
+  readonly answers: MessagePort
+  /** One word, which grows with each message in `answers`: the program's thread sleeps on it. */
+  readonly answerCount: Int32Array
 }

@@ -27,13 +27,9 @@ const HEADER_BYTES = 12
 
 export class NameRelay {
   /** Null while the node is away. */
-  client: IpcClient | null
+  client: IpcClient | null = null
   /** Ports of the loopback that lead to servers. */
   private readonly ports = new Map<string, Promise<number>>()
-
-  constructor(client: IpcClient) {
-    this.client = client
-  }
 
   /** @returns the port at which the kernel's loopback leads to this server */
   portTo(server: Name): Promise<number> {

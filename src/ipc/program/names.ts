@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
-import type { Name, Names, News } from './messages.ts'
+import { type Name, type Names, NO_NAMES } from './messages.ts'
 import { bindingOf, type LookupRequest, type Resolver, type ServerWords } from './node-handles.ts'
 
 const DNS_PORT = 53
@@ -17,6 +17,9 @@ const TRIES = 2
 /** Of libuv, for `getaddrinfo`. */
 const EAI_AGAIN = -3_001
 const EAI_NONAME = -3_008
+/** Node's status for `setServers` while questions are open. */
+const ESETSRVPENDING = -1_000
+const AI_ADDRCONFIG = 0x20
 const ORDER_4_FIRST = 1
 const ORDER_6_FIRST = 2
 const HOSTS_FILE = '/etc/hosts'
@@ -25,8 +28,9 @@ const UNKNOWN = ['ENOTFOUND', 'ENODATA']
 
 type Found = readonly string[] | string
 
-export function leadNames(link: RelayLink, first: Names): (news: News) => void {
-  let names = first
+export function leadNames(link: RelayLink): void {
+  let current: Names | null = null
+  const names = (): Names => (current ??= link.ask({ kind: 'names' }).value ?? NO_NAMES)
   const cares = bindingOf('cares_wrap')
   const { ChannelWrap, QueryReqWrap } = cares
   const own = ChannelWrap.prototype
@@ -34,18 +38,20 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
   /** Servers that the program chose itself. */
   const chosen = new WeakMap<Resolver, readonly ServerWords[]>()
   const applied = new WeakMap<Resolver, string>()
+  /** Questions that the tables answer in the next tick. */
+  const answering = new WeakMap<Resolver, number>()
   const ports = new Map<string, number>()
 
   const portTo = (server: Name): number => {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known
-    const { status, port } = link.ask({ kind: 'askServer', server })
-    if (status === 0) ports.set(key, port)
-    return status === 0 ? port : status
+    const { status, value: port } = link.ask({ kind: 'askServer', server })
+    if (port !== null) ports.set(key, port)
+    return port ?? status
   }
   const serversOf = (resolver: Resolver): readonly ServerWords[] =>
-    chosen.get(resolver) ?? names.dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
+    chosen.get(resolver) ?? names().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
   /** Has the resolver ask those who count now. @returns 0, or why it cannot */
   const apply = (resolver: Resolver): number => {
     const servers = serversOf(resolver)
@@ -64,6 +70,7 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
 
   Object.assign(own, {
     setServers(this: Resolver, servers: readonly ServerWords[]) {
+      if (answering.get(this)) return ESETSRVPENDING
       const before = chosen.get(this)
       chosen.set(this, servers)
       const status = servers.length === 0 ? base.setServers.call(this, servers) : apply(this)
@@ -79,7 +86,7 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
   })
 
   const known = (name: string, family: number): readonly string[] => {
-    const own = addressesOfHost(names.hosts, name)
+    const own = addressesOfHost(names().hosts, name)
     const found = own.length > 0 ? own : hostsIn(HOSTS_FILE, name)
     return found.filter(address => family === 0 || isIP(address) === family)
   }
@@ -96,20 +103,19 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
         if (wrong !== 0 && !applied.has(this)) return wrong
         return query.call(this, request, name)
       }
-      process.nextTick(() =>
-        request.oncomplete(
-          null,
-          [...found],
-          found.map(() => 0),
-        ),
-      )
+      answering.set(this, (answering.get(this) ?? 0) + 1)
+      process.nextTick(() => {
+        answering.set(this, answering.get(this)! - 1)
+        const ttls = found.map(() => 0)
+        request.oncomplete(null, [...found], ttls)
+      })
       return 0
     }
     Object.assign(own, { [method]: ask })
   }
 
   /** The next question knows what the node says by then. */
-  const refresh = (): void => link.tell({ kind: 'names' })
+  const refresh = (): void => link.tell({ kind: 'renewNames' })
 
   const ask = (resolver: Resolver, name: string, family: 4 | 6): Promise<Found> =>
     new Promise(resolve => {
@@ -122,11 +128,12 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
 
   /** @returns addresses, or an error as of `getaddrinfo` */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
-    if (names.dns.servers.length === 0) return EAI_NONAME
+    const { servers, search } = names().dns
+    if (servers.length === 0) return EAI_NONAME
     const resolver = newResolver()
     const families = family === 0 ? ([4, 6] as const) : [family as 4 | 6]
     let failure = EAI_NONAME
-    for (const whole of candidates(name, names.dns.search)) {
+    for (const whole of candidates(name, search)) {
       const answers = await Promise.all(families.map(each => ask(resolver, whole, each)))
       const found = answers.flatMap(answer => (typeof answer === 'string' ? [] : answer))
       if (found.length > 0) return found
@@ -137,24 +144,28 @@ export function leadNames(link: RelayLink, first: Names): (news: News) => void {
 
   const { getaddrinfo } = cares
   cares.getaddrinfo = (request: LookupRequest, name, family, hints, order) => {
+    if (isIP(name) !== 0) return getaddrinfo.call(cares, request, name, family, hints, order)
     refresh()
     const lower = name.toLowerCase()
-    const isOwn = addressesOfHost(names.hosts, lower).length > 0
-    const isForUs = isOwn || (names.dns.servers.length > 0 && lower !== 'localhost')
-    if (isIP(name) !== 0 || !isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
     const there = known(lower, family)
-    const answer = (found: readonly string[] | number): void => {
-      if (typeof found === 'number') request.oncomplete(found)
-      else request.oncomplete(null, inOrder(found, order))
+    const isKnown = there.length > 0 || names().dns.servers.length > 0
+    const isForUs = addressesOfHost(names().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
+    if (!isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
+    const lookUp = async (): Promise<void> => {
+      const addresses = there.length > 0 ? there : await find(name, family)
+      if (typeof addresses === 'number') return process.nextTick(() => request.oncomplete(addresses))
+      const onlyConfigured = (hints & AI_ADDRCONFIG) !== 0
+      const sorted =
+        addresses.length > 1 ? (await link.askLater({ kind: 'sort', addresses, onlyConfigured })).value : null
+      process.nextTick(() => request.oncomplete(null, inOrder(sorted ?? addresses, order)))
     }
-    if (there.length > 0) process.nextTick(answer, there)
-    else void find(name, family).then(found => process.nextTick(answer, found))
+    void lookUp()
     return 0
   }
 
-  return news => {
-    if (news.kind === 'names') names = news.names
-  }
+  link.onNews(news => {
+    if (news.kind === 'names') current = news.names
+  })
 }
 
 /** Loaded late: what the module takes over from its binding as it begins has to be ours by then. */

@@ -1,7 +1,10 @@
 /** What Node's own sockets stand on: handles of libuv, as its modules use them. The same from Node 20 to 26. */
+import { ERRNO } from '../../host/host-error.ts'
 import type { Name } from './messages.ts'
 
 export interface Handle {
+  /** Negative without a descriptor. */
+  readonly fd: number
   close(done?: () => void): void
   ref(): void
   unref(): void
@@ -26,6 +29,7 @@ export interface ConnectRequest {
 }
 
 export interface TcpHandle extends Handle {
+  readonly bytesRead: number
   /** Takes over a descriptor. */
   open(fd: number): number
   bind(address: string, port: number): number
@@ -97,12 +101,20 @@ interface Cares {
   ): number
 }
 
+/** What Node has made of the arguments of `spawn`, `exec`, `fork` and their synchronous forms. */
+export interface SpawnOptions {
+  readonly args?: readonly string[]
+  /** As `NAME=VALUE`. */
+  envPairs?: readonly string[]
+}
+
 interface Bindings {
   readonly cares_wrap: Cares
   readonly tcp_wrap: {
     readonly TCP: new (type: number) => TcpHandle
-    readonly constants: { readonly SOCKET: number }
+    readonly constants: { readonly SOCKET: number; readonly SERVER: number }
   }
+  readonly spawn_sync: { spawn(options: SpawnOptions): unknown }
   readonly udp_wrap: { readonly UDP: new () => UdpHandle }
 }
 
@@ -117,10 +129,31 @@ export function tellName({ address, port }: Name, out: NameOut): number {
   return 0
 }
 
+/** A field that Node keeps under a symbol of its own. */
+export function hiddenField(object: object, description: string): unknown {
+  const symbol = Object.getOwnPropertySymbols(object).find(each => each.description === description)
+  return symbol === undefined ? undefined : (object as Record<symbol, unknown>)[symbol]
+}
+
 /** The socket of `node:net` or `node:tls` that a handle belongs to. */
-export function ownerOf(handle: object): { destroy(error: Error): void } | null {
-  const owner = Object.getOwnPropertySymbols(handle).find(({ description }) => description === 'owner_symbol')
-  return owner === undefined
-    ? null
-    : ((handle as Record<symbol, { destroy(error: Error): void } | null>)[owner] ?? null)
+export const ownerOf = (handle: object): { destroy(error: Error): void } | undefined =>
+  hiddenField(handle, 'owner_symbol') as ReturnType<typeof ownerOf>
+
+/** @param code - an errno name @returns its number as in libuv: negative */
+export const statusOf = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
+
+/** Replaces methods of a class of handles. A socket of the kernel, which a program got as a descriptor, keeps Node's methods. */
+export function replaceMethods<H extends Handle>(
+  prototype: H,
+  isOfKernel: (handle: H) => boolean,
+  methods: Record<string, (this: H, ...args: never[]) => unknown>,
+): void {
+  const all = prototype as unknown as typeof methods
+  for (const [name, ours] of Object.entries(methods)) {
+    const nodes = all[name]
+    if (nodes === undefined) continue
+    all[name] = function (...args) {
+      return (isOfKernel(this) ? nodes : ours).apply(this, args)
+    }
+  }
 }

@@ -4,14 +4,15 @@
  */
 import { AsyncResource } from 'node:async_hooks'
 import { ERRNO } from '../../host/host-error.ts'
-import type { Ends } from './cluster.ts'
 import type { RelayLink } from './link.ts'
-import type { Name, News } from './messages.ts'
+import type { Name } from './messages.ts'
 import {
   bindingOf,
   type ConnectRequest,
   type NameOut,
   ownerOf,
+  replaceMethods,
+  statusOf,
   type TcpHandle,
   tellName,
 } from './node-handles.ts'
@@ -28,14 +29,39 @@ interface State {
   isRefed: boolean
   /** Of a connection that is not there yet. */
   done: ((status: number) => void) | null
+  /** Keeps the port of a server open that is shared with another process; null if it is not shared. */
+  reservation: Reservation | null
+}
+
+/** A listener that accepts nothing. Connections wait in it while the server is on its way to another process. */
+interface Reservation {
+  readonly id: number
+  /** The handle, and each message with it that was not acknowledged yet. */
+  users: number
+}
+
+/** Both ends of a connection. */
+export interface Ends {
+  readonly local: Name
+  readonly remote: Name
+}
+
+/** A server, as another process is told of it. */
+export interface SharedServer {
+  readonly at: Name
+  readonly isOnly6: boolean
+  /** False if the sender could not have the port: then `listen` fails in the receiver, too. */
+  readonly isOpen: boolean
 }
 
 const DEFAULT_BACKLOG = 511
 
 export interface TcpPart {
-  hear(news: News): void
   /** Another process gets a connection. @returns its names; null if it is none of the node's */
-  handOver(handle: TcpHandle): Ends | null
+  handOver(handle: object): Ends | null
+  /** Another process gets a server. @returns null if it is none of the node's; `done` is to be called when it has arrived */
+  share(handle: object): { readonly server: SharedServer; done(): void } | null
+  adopt(server: SharedServer): TcpHandle
 }
 
 export function leadTcp(link: RelayLink): TcpPart {
@@ -48,7 +74,7 @@ export function leadTcp(link: RelayLink): TcpPart {
   const begin = (handle: TcpHandle, id = link.newId()): State => {
     const state: State = {
       ...{ id, local: null, remote: null, isOnly6: false, isListening: false, typeOfService: 0 },
-      ...{ holds: false, isRefed: true, done: null },
+      ...{ holds: false, isRefed: true, done: null, reservation: null },
     }
     states.set(handle, state)
     handles.set(id, handle)
@@ -56,7 +82,8 @@ export function leadTcp(link: RelayLink): TcpPart {
   }
   const stateOf = (handle: TcpHandle): State => states.get(handle) ?? begin(handle)
   const hold = (state: State, holds: boolean): void => {
-    const wants = holds && state.isRefed
+    // As a request of libuv, an attempt to connect keeps the program running even after `unref()`.
+    const wants = holds && (state.isRefed || state.done !== null)
     if (wants === state.holds) return
     state.holds = wants
     if (wants) link.hold()
@@ -80,7 +107,30 @@ export function leadTcp(link: RelayLink): TcpPart {
     hold(state, false)
   }
 
-  const typeOfService = {
+  const listen = (state: State, id: number, backlog: number, joins: boolean, onlyHolds: boolean): number => {
+    const at = state.local ?? { address: '::', port: 0 }
+    const { status, value } = link.ask({
+      kind: 'listen',
+      id,
+      at,
+      isOnly6: state.isOnly6,
+      backlog,
+      joins,
+      onlyHolds,
+    })
+    if (value !== null) state.local = { ...at, port: value }
+    return status
+  }
+  const reserve = (state: State, joins: boolean): void => {
+    const id = link.newId()
+    if (listen(state, id, DEFAULT_BACKLOG, joins, true) === 0) state.reservation = { id, users: 1 }
+  }
+  const release = (reservation: Reservation | null): void => {
+    if (reservation !== null && --reservation.users === 0) link.tell({ kind: 'close', id: reservation.id })
+  }
+  const isOfKernel = (handle: TcpHandle): boolean => !states.get(handle)?.remote && handle.fd >= 0
+
+  replaceMethods(own, isOfKernel, {
     setTypeOfService(this: TcpHandle, value: number) {
       const state = stateOf(this)
       state.typeOfService = value
@@ -90,8 +140,6 @@ export function leadTcp(link: RelayLink): TcpPart {
     getTypeOfService(this: TcpHandle) {
       return stateOf(this).typeOfService
     },
-  }
-  Object.assign(own, {
     bind(this: TcpHandle, address: string, port: number) {
       stateOf(this).local = { address, port }
       return 0
@@ -104,11 +152,9 @@ export function leadTcp(link: RelayLink): TcpPart {
     },
     listen(this: TcpHandle, backlog: number) {
       const state = stateOf(this)
-      const at = state.local ?? { address: '::', port: 0 }
-      const order = { id: state.id, at, isOnly6: state.isOnly6, backlog: backlog || DEFAULT_BACKLOG }
-      const { status, port } = link.ask({ kind: 'listen', ...order })
+      if (state.isListening) return 0
+      const status = listen(state, state.id, backlog || DEFAULT_BACKLOG, state.reservation !== null, false)
       if (status !== 0) return status
-      state.local = { ...at, port }
       state.isListening = true
       hold(state, true)
       return 0
@@ -128,16 +174,16 @@ export function leadTcp(link: RelayLink): TcpPart {
       return remote === null ? -ERRNO.ENOTCONN : tellName(remote, out)
     },
     setNoDelay(this: TcpHandle, isOn: boolean) {
-      link.tell({ kind: 'noDelay', id: stateOf(this).id, isOn, delayMs: 0 })
+      link.tell({ kind: 'noDelay', id: stateOf(this).id, isOn: Boolean(isOn), delayMs: 0 })
       return 0
     },
     setKeepAlive(this: TcpHandle, isOn: boolean, seconds: number) {
       link.tell({ kind: 'keepAlive', id: stateOf(this).id, isOn, delayMs: seconds * 1_000 })
       return 0
     },
-    ...(own.setTypeOfService === undefined ? {} : typeOfService),
     reset(this: TcpHandle, done?: () => void) {
-      link.tell({ kind: 'reset', id: stateOf(this).id })
+      // Waits, or the relay might see the descriptor close first and end the connection in order.
+      link.ask({ kind: 'reset', id: stateOf(this).id })
       this.close(done)
       return 0
     },
@@ -146,6 +192,7 @@ export function leadTcp(link: RelayLink): TcpPart {
       if (state !== undefined && handles.delete(state.id)) {
         // A connection ends with its descriptor.
         if (state.isListening || state.done !== null) link.tell({ kind: 'close', id: state.id })
+        release(state.reservation)
         hold(state, false)
       }
       base.close.call(this, done)
@@ -159,7 +206,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     unref(this: TcpHandle) {
       const state = stateOf(this)
       state.isRefed = false
-      hold(state, false)
+      hold(state, state.done !== null)
       base.unref.call(this)
     },
   })
@@ -178,17 +225,32 @@ export function leadTcp(link: RelayLink): TcpPart {
     for (const handle of handles.values()) base.close.call(handle)
   })
 
-  const hear = (news: News): void => {
+  /** Reports the failure of a connection when the program has read the data that came before it, or does not read. */
+  const fail = (id: number, code: string, bytesBefore: number): void => {
+    const handle = handles.get(id)
+    if (handle !== undefined && handle.bytesRead > bytesBefore)
+      // Two turns include a poll.
+      return void setImmediate(bytes => setImmediate(fail, id, code, bytes), handle.bytesRead)
+    if (handle !== undefined) ownerOf(handle)?.destroy(readError(code))
+    link.tell({ kind: 'close', id })
+  }
+
+  link.onNews(news => {
     if (news.kind === 'connected') {
       const handle = handles.get(news.id)
       const status = take(handle, news.fd)
       if (handle === undefined) return
       const state = stateOf(handle)
       state.local = news.local
+      state.remote = news.remote
       finish(state, status)
     } else if (news.kind === 'accepted') {
       const listener = handles.get(news.listener)
-      if (listener?.onconnection === undefined) return void take(undefined, news.fd)
+      if (listener?.onconnection === undefined) {
+        // The server was closed meanwhile: the kernel resets connections that were not accepted.
+        link.ask({ kind: 'reset', id: news.id })
+        return void take(undefined, news.fd)
+      }
       const handle = new TCP(constants.SOCKET)
       const state = begin(handle, news.id)
       state.local = news.local
@@ -196,28 +258,44 @@ export function leadTcp(link: RelayLink): TcpPart {
       listener.onconnection(take(handle, news.fd), handle)
     } else if (news.kind === 'broken') {
       const handle = handles.get(news.id)
-      if (handle === undefined) return
-      const state = stateOf(handle)
-      const errno = -(ERRNO[news.code as keyof typeof ERRNO] ?? ERRNO.EIO)
-      if (state.isListening) handle.onconnection?.(errno, undefined)
-      else if (state.done !== null) finish(state, errno)
-      else ownerOf(handle)?.destroy(readError(news.code, errno))
+      const state = handle && stateOf(handle)
+      if (state?.isListening) handle!.onconnection?.(statusOf(news.code), undefined)
+      else if (state?.done) finish(state, statusOf(news.code))
+      else if (news.isConnection) fail(news.id, news.code, -1)
     }
-  }
+  })
 
-  const handOver = (handle: TcpHandle): Ends | null => {
-    const { id, local, remote } = states.get(handle) ?? {}
-    if (id === undefined || !local || !remote) return null
-    link.tell({ kind: 'give', id })
-    return { local, remote }
+  return {
+    handOver(handle) {
+      const { id, local, remote } = states.get(handle as TcpHandle) ?? {}
+      if (id === undefined || !local || !remote) return null
+      link.tell({ kind: 'give', id })
+      return { local, remote }
+    },
+    share(handle) {
+      const state = states.get(handle as TcpHandle)
+      if (!state?.local || state.remote !== null || !handles.has(state.id)) return null
+      if (state.reservation === null) reserve(state, state.isListening)
+      const { local, isOnly6, reservation } = state
+      if (reservation !== null) reservation.users++
+      return {
+        server: { at: local, isOnly6, isOpen: reservation !== null },
+        done: () => release(reservation),
+      }
+    },
+    adopt({ at, isOnly6, isOpen }) {
+      const handle = new TCP(constants.SERVER)
+      const state = Object.assign(begin(handle), { local: at, isOnly6 })
+      if (isOpen) reserve(state, true)
+      return handle
+    },
   }
-  return { hear, handOver }
 }
 
 const UV_TCP_IPV6ONLY = 1
 
-const readError = (code: string, errno: number): Error =>
-  Object.assign(new Error(`read ${code}`), { errno, code, syscall: 'read' })
+const readError = (code: string): Error =>
+  Object.assign(new Error(`read ${code}`), { errno: statusOf(code), code, syscall: 'read' })
 
 /** As they are before they are replaced, those of the classes above too. */
 function methodsOf({

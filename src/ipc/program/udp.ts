@@ -1,160 +1,327 @@
-/** UDP of a program that knows nothing of us: Node's sockets keep their handles, and none of these has a descriptor. */
+/** UDP of an unchanged program: Node's sockets keep their handles, and none of these has a descriptor. */
 import { ERRNO } from '../../host/host-error.ts'
 import { UDP_PAYLOAD_MAX_V4, UDP_PAYLOAD_MAX_V6 } from '../../transport/unitdata.ts'
 import type { RelayLink } from './link.ts'
-import { type Family, GROUP_OPTIONS, type Name, type News, UDP_OPTIONS, type UdpOption } from './messages.ts'
-import { bindingOf, type NameOut, tellName, type UdpHandle } from './node-handles.ts'
+import {
+  type DatagramState,
+  type Family,
+  GROUP_OPTIONS,
+  type Name,
+  QUEUED,
+  QUEUED_MAX,
+  queuedCost,
+  type Send,
+  UDP_OPTIONS,
+  UDP_REUSEADDR,
+  type UdpOption,
+} from './messages.ts'
+import {
+  bindingOf,
+  type NameOut,
+  replaceMethods,
+  statusOf,
+  tellName,
+  type UdpHandle,
+} from './node-handles.ts'
+
+export interface Datagram {
+  readonly data: Uint8Array
+  readonly from: Name
+}
 
 interface State {
   readonly id: number
   local: Name | null
   remote: Name | null
-  /** It keeps the program running while it is bound. */
+  /** It keeps the program running while it receives. */
   holds: boolean
   isRefed: boolean
   isReceiving: boolean
+  /** The handle, and each message with it that another process has not acknowledged yet. */
+  users: number
+  sendBytes: number
+  /** Shared with the relay: see {@link QUEUED}. */
+  readonly queue: Int32Array
+  /** Datagrams that came while it did not receive; they count against the receive buffer. */
+  readonly unread: Datagram[]
 }
 
-/** What Linux gives a socket. */
-const BUFFER_BYTES = 212_992
-const UDP_REUSEADDR = 4
-const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
-/** Above it, Node knows that a datagram has left within the call. */
-const SENT = 1
+/** A socket, as another process is told of it. */
+export interface SharedSocket {
+  readonly state: DatagramState
+  readonly receiveBytes: number
+  readonly sendBytes: number
+}
 
-export function leadUdp(link: RelayLink): (news: News) => void {
+export interface UdpPart {
+  /**
+   * Another process gets a socket.
+   * @returns null if it is none of the node's; `done` is to be called when it has arrived, and returns the datagrams that came meanwhile
+   */
+  share(handle: object): { readonly socket: SharedSocket; done(): readonly Datagram[] } | null
+  adopt(socket: SharedSocket): UdpHandle
+  /** Gives an adopted socket the datagrams that came before it arrived. */
+  receive(handle: UdpHandle, datagrams: readonly Datagram[]): void
+}
+
+/** Linux's default size of both buffers, and the smallest sizes. */
+const BUFFER_BYTES = 212_992
+const RECEIVE_BYTES_MIN = 2_304
+const SEND_BYTES_MIN = 4_608
+const BUFFER_BYTES_MAX = 64 * 1024 * 1024
+const INT_MAX = 0x7fff_ffff
+const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
+/** Added to the length, it tells Node that a datagram has left within the call. */
+const SENT = 1
+/** How long a destination that the node accepted is not checked again, in ms; and how many are kept. */
+const ACCEPTED_MS = 1_000
+const ACCEPTED_MAX = 4_096
+
+export function leadUdp(link: RelayLink): UdpPart {
   const { UDP } = bindingOf('udp_wrap')
   const own = UDP.prototype
   const { close, ref, unref } = own
   const states = new WeakMap<UdpHandle, State>()
   const handles = new Map<number, UdpHandle>()
+  /** Until when a socket may send to an address without waiting for the node. */
+  const accepted = new Map<string, number>()
 
   const stateOf = (handle: UdpHandle): State => {
     let state = states.get(handle)
     if (state === undefined) {
-      state = { id: link.newId(), local: null, remote: null, holds: false, isRefed: true, isReceiving: false }
+      const queue = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
+      queue[QUEUED_MAX] = BUFFER_BYTES
+      state = {
+        ...{ id: link.newId(), local: null, remote: null, holds: false, isRefed: true, isReceiving: false },
+        ...{ users: 1, sendBytes: BUFFER_BYTES, queue, unread: [] },
+      }
       states.set(handle, state)
     }
     return state
   }
-  const hold = (state: State, holds: boolean): void => {
-    if (holds === state.holds) return
+  const update = (handle: UdpHandle, change: Partial<Pick<State, 'isRefed' | 'isReceiving'>>): State => {
+    const state = Object.assign(stateOf(handle), change)
+    const holds = state.isRefed && state.isReceiving
+    if (holds && !state.holds) link.hold()
+    if (!holds && state.holds) link.release()
     state.holds = holds
-    if (holds) link.hold()
-    else link.release()
+    return state
   }
-  const bind = (handle: UdpHandle, at: Name, flags: number, family: Family): number => {
+  const release = (state: State): void => {
+    if (--state.users === 0 && handles.delete(state.id)) link.tell({ kind: 'close', id: state.id })
+  }
+  const open = (handle: UdpHandle, wanted: DatagramState): number => {
     const state = stateOf(handle)
     if (state.local !== null) return -ERRNO.EINVAL
-    const { status, port } = link.ask({ kind: 'bind', id: state.id, at, flags, family })
-    if (status !== 0) return status
-    state.local = { ...at, port }
+    const { status, value: port } = link.ask({
+      kind: 'bind',
+      id: state.id,
+      state: wanted,
+      queue: state.queue,
+    })
+    if (port === null) return status
+    state.local = { ...wanted.at, port }
+    state.remote = wanted.peer
     handles.set(state.id, handle)
-    hold(state, state.isRefed)
     return 0
   }
+  /** Node passes on any value as the port, even the callback of `bind(callback)`; its own handle reads 16 bits of a number. */
+  const bind = (handle: UdpHandle, address: string, port: unknown, flags: number, family: Family): number =>
+    open(handle, { at: { address, port: Number(port) & 0xffff }, family, flags, peer: null, settings: [] })
   const join = (handle: UdpHandle, to: Name | null): number => {
     const state = stateOf(handle)
-    const { status } = link.ask({ kind: 'join', id: state.id, to })
-    if (status === 0) state.remote = to
+    const { status, value: local } = link.ask({ kind: 'join', id: state.id, to })
+    if (local !== null) Object.assign(state, { local, remote: to })
     return status
   }
+  /** Waits for the node's verdict, unless it has just accepted a datagram to this address. */
+  const sendChecked = (order: Send): number => {
+    const key = `${order.id} ${order.to?.address}`
+    if (performance.now() < (accepted.get(key) ?? 0)) {
+      link.tell(order)
+      return 0
+    }
+    const { status } = link.ask(order)
+    if (accepted.size >= ACCEPTED_MAX) accepted.clear()
+    if (status === 0) accepted.set(key, performance.now() + ACCEPTED_MS)
+    return status
+  }
+  /** @param rest - port and address unless it is connected, then whether the program gave a callback */
   const sendUpTo = (most: number) =>
     function (
       this: UdpHandle,
       _request: unknown,
-      list: readonly Uint8Array[],
+      list: ArrayBufferView[],
       _count: number,
-      port?: number | boolean,
-      address?: string,
-    ): number {
-      const data = Buffer.concat(list)
+      ...rest: unknown[]
+    ) {
+      const data = joined(list)
       if (data.length > most) return -ERRNO.EMSGSIZE
-      const to = typeof port === 'number' ? { address: address!, port } : null
-      link.tell({ kind: 'send', id: stateOf(this).id, data, to })
+      const [port, address] = rest as [unknown, string]
+      const to = typeof port === 'number' ? { address, port } : null
+      const order: Send = { kind: 'send', id: stateOf(this).id, data, to }
+      // Without a callback Node reports no failure.
+      if (rest.at(-1) === true) return sendChecked(order) || data.length + SENT
+      link.tell(order)
       return data.length + SENT
     }
   /** As libuv does: a socket that is not bound gets a port for its group. */
   const bindForGroup = (handle: UdpHandle, args: readonly (string | number)[]): number => {
     if (stateOf(handle).local !== null) return 0
     const is6 = args.some(each => String(each).includes(':'))
-    return bind(handle, { address: is6 ? '::' : '0.0.0.0', port: 0 }, UDP_REUSEADDR, is6 ? 6 : 4)
+    return bind(handle, is6 ? '::' : '0.0.0.0', 0, UDP_REUSEADDR, is6 ? 6 : 4)
   }
   const set = (name: UdpOption) =>
     function (this: UdpHandle, ...args: (string | number)[]): number {
+      accepted.clear()
       const status = GROUPS.has(name) ? bindForGroup(this, args) : 0
-      return status || link.ask({ kind: 'set', id: stateOf(this).id, name, args }).status
+      const ask = (args: (string | number)[]): number =>
+        link.ask({ kind: 'set', id: stateOf(this).id, setting: { name, args } }).status
+      const result = status || ask(args)
+      // libuv reads an unknown zone as the default link.
+      const isUnknownZone = result === -ERRNO.EADDRNOTAVAIL && String(args[0]).includes('%')
+      return name === 'setMulticastInterface' && isUnknownZone ? ask(['::']) : result
     }
+  const deliver = (handle: UdpHandle): void => {
+    const state = stateOf(handle)
+    while (state.isReceiving && state.unread.length > 0) {
+      const { data, from } = state.unread.shift()!
+      Atomics.sub(state.queue, QUEUED, queuedCost(data))
+      const family = from.address.includes(':') ? 'IPv6' : 'IPv4'
+      const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
+      handle.onmessage?.(data.length, handle, bytes, {
+        address: from.address,
+        family,
+        port: from.port,
+        size: data.length,
+      })
+    }
+  }
 
-  Object.assign(own, {
-    bind(this: UdpHandle, address: string, port: number, flags: number) {
-      return bind(this, { address, port }, flags, 4)
+  replaceMethods(own, handle => handle.fd >= 0, {
+    bind(address: string, port: unknown, flags: number) {
+      return bind(this, address, port, flags, 4)
     },
-    bind6(this: UdpHandle, address: string, port: number, flags: number) {
-      return bind(this, { address, port }, flags, 6)
+    bind6(address: string, port: unknown, flags: number) {
+      return bind(this, address, port, flags, 6)
     },
-    connect(this: UdpHandle, address: string, port: number) {
+    connect(address: string, port: number) {
       return join(this, { address, port })
     },
-    connect6(this: UdpHandle, address: string, port: number) {
+    connect6(address: string, port: number) {
       return join(this, { address, port })
     },
-    disconnect(this: UdpHandle) {
+    disconnect() {
       return join(this, null)
     },
     send: sendUpTo(UDP_PAYLOAD_MAX_V4),
     send6: sendUpTo(UDP_PAYLOAD_MAX_V6),
     ...Object.fromEntries(UDP_OPTIONS.map(name => [name, set(name)])),
-    recvStart(this: UdpHandle) {
-      stateOf(this).isReceiving = true
+    recvStart() {
+      if (update(this, { isReceiving: true }).unread.length > 0) setImmediate(deliver, this)
       return 0
     },
-    recvStop(this: UdpHandle) {
-      stateOf(this).isReceiving = false
+    recvStop() {
+      update(this, { isReceiving: false })
       return 0
     },
-    getsockname(this: UdpHandle, out: NameOut) {
+    getsockname(out: NameOut) {
       const { local } = stateOf(this)
       return local === null ? -ERRNO.EBADF : tellName(local, out)
     },
-    getpeername(this: UdpHandle, out: NameOut) {
+    getpeername(out: NameOut) {
       const { remote } = stateOf(this)
       return remote === null ? -ERRNO.ENOTCONN : tellName(remote, out)
     },
-    bufferSize: (bytes: number) => bytes || BUFFER_BYTES,
+    /** @param bytes - 0 asks for the size @param context - gets the error */
+    bufferSize(bytes: number, isReceive: boolean, context: object) {
+      const state = stateOf(this)
+      if (bytes > INT_MAX) return refuse(context, 'EINVAL', 'invalid argument', isReceive)
+      if (state.local === null) return refuse(context, 'EBADF', 'bad file descriptor', isReceive)
+      if (bytes === 0) return isReceive ? state.queue[QUEUED_MAX] : state.sendBytes
+      // socket(7): Linux doubles the size.
+      const size = Math.max(
+        isReceive ? RECEIVE_BYTES_MIN : SEND_BYTES_MIN,
+        Math.min(BUFFER_BYTES_MAX, 2 * bytes),
+      )
+      if (isReceive) Atomics.store(state.queue, QUEUED_MAX, size)
+      else state.sendBytes = size
+      // The buffers between relay and node never shrink: they would lose bursts that Linux does not lose.
+      set(isReceive ? 'setRecvBufferSize' : 'setSendBufferSize').call(this, Math.max(size, BUFFER_BYTES))
+      return bytes
+    },
     getSendQueueSize: () => 0,
     getSendQueueCount: () => 0,
-    close(this: UdpHandle, done?: () => void) {
-      const state = stateOf(this)
-      if (handles.delete(state.id)) link.tell({ kind: 'close', id: state.id })
-      hold(state, false)
+    close(done?: () => void) {
+      release(update(this, { isReceiving: false }))
       close.call(this, done)
     },
-    ref(this: UdpHandle) {
-      const state = stateOf(this)
-      state.isRefed = true
-      hold(state, handles.has(state.id))
+    ref() {
+      update(this, { isRefed: true })
       ref.call(this)
     },
-    unref(this: UdpHandle) {
-      const state = stateOf(this)
-      state.isRefed = false
-      hold(state, false)
+    unref() {
+      update(this, { isRefed: false })
       unref.call(this)
     },
   })
 
-  return news => {
+  link.onNews(news => {
     if (news.kind !== 'datagram' && news.kind !== 'broken') return
     const handle = handles.get(news.id)
-    if (handle === undefined || !stateOf(handle).isReceiving) return
-    if (news.kind === 'broken') {
-      handle.onmessage?.(-(ERRNO[news.code as keyof typeof ERRNO] ?? ERRNO.EIO), handle)
-      return
-    }
-    const { data, from } = news
-    const family = from.address.includes(':') ? 'IPv6' : 'IPv4'
-    const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
-    handle.onmessage?.(data.length, handle, bytes, { ...from, family, size: data.length })
+    if (handle === undefined) return
+    const state = stateOf(handle)
+    if (news.kind === 'datagram') {
+      state.unread.push(news)
+      deliver(handle)
+    } else if (state.isReceiving) handle.onmessage?.(statusOf(news.code), handle)
+  })
+
+  return {
+    share(handle) {
+      const state = states.get(handle as UdpHandle)
+      const shared = state?.local ? link.ask({ kind: 'share', id: state.id }).value : null
+      if (state === undefined || shared === null) return null
+      state.users++
+      const done = (): readonly Datagram[] => {
+        const unread = state.unread.splice(0)
+        for (const { data } of unread) Atomics.sub(state.queue, QUEUED, queuedCost(data))
+        release(state)
+        return unread
+      }
+      return {
+        socket: { state: shared, receiveBytes: state.queue[QUEUED_MAX]!, sendBytes: state.sendBytes },
+        done,
+      }
+    },
+    adopt({ state, receiveBytes, sendBytes }) {
+      const handle = new UDP()
+      Object.assign(stateOf(handle), { sendBytes }).queue[QUEUED_MAX] = receiveBytes
+      open(handle, state)
+      return handle
+    },
+    receive(handle, datagrams) {
+      const { queue, unread } = stateOf(handle)
+      for (const { data } of datagrams) Atomics.add(queue, QUEUED, queuedCost(data))
+      unread.push(...datagrams)
+      deliver(handle)
+    },
   }
+}
+
+/** In memory of its own: of a pooled Buffer, a message to the relay would copy the whole pool. */
+function joined(list: readonly ArrayBufferView[]): Uint8Array {
+  const data = new Uint8Array(list.reduce((sum, part) => sum + part.byteLength, 0))
+  let at = 0
+  for (const { buffer, byteOffset, byteLength } of list) {
+    data.set(new Uint8Array(buffer, byteOffset, byteLength), at)
+    at += byteLength
+  }
+  return data
+}
+
+/** Fails `bufferSize` as Node's own handle does. */
+function refuse(context: object, code: string, message: string, isReceive: boolean): undefined {
+  const syscall = isReceive ? 'uv_recv_buffer_size' : 'uv_send_buffer_size'
+  Object.assign(context, { errno: statusOf(code), code, message, syscall })
 }

@@ -9,6 +9,23 @@ say(socket.address())
 const taken = dgram.createSocket('udp4').bind(7100, '127.0.0.1')
 say((await once(taken, 'error'))[0].message)
 
+const short = dgram.createSocket('udp4')
+try {
+  short.getRecvBufferSize()
+} catch (error) {
+  say(error.message)
+}
+await new Promise(resolve => short.bind(resolve))
+short.setRecvBufferSize(10_000)
+short.setSendBufferSize(20_000)
+say(short.getRecvBufferSize(), short.getSendBufferSize())
+const sent = () => new Promise(resolve => short.send(new Int8Array(3), resolve))
+short.connect(7109, '127.0.0.1')
+await once(short, 'connect')
+say(short.address().address, await sent())
+say((await once(short, 'error'))[0].message)
+short.close()
+
 const client = dgram.createSocket({ type: 'udp4', recvBufferSize: 65_536 })
 client.connect(7100, '127.0.0.1')
 await once(client, 'connect')

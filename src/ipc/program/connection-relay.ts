@@ -1,0 +1,176 @@
+/** The relay's part of TCP connections: each one on the node is joined to a connection within this process, whose other end the program has. */
+import kernelNet from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isLoopback, isUnspecified, parseAddress } from '../../base/address.ts'
+import { orThrow } from '../../host/host-error.ts'
+import { loadShim } from '../../host/shim.ts'
+import { Socket } from '../../socket/net-socket.ts'
+import { TcpListener } from '../../socket/tcp-listener.ts'
+import type { IpcClient } from '../interface.ts'
+import { codeOf, tell } from './answers.ts'
+import type { Connect, Name } from './messages.ts'
+import { NearEnd } from './near-end.ts'
+
+/** Sockets have `setTypeOfService` from Node 24 on. A program that calls it runs on the same Node. */
+type FarEnd = kernelNet.Socket & { setTypeOfService?(value: number): unknown }
+
+export class ConnectionRelay {
+  private readonly shim = loadShim()
+  private readonly all = new Map<number, FarEnd>()
+  /** Near ends of failed connections. They stay open until the program has the error, or it would see an orderly end. */
+  private readonly failed = new Map<number, NearEnd>()
+  /** Connections whose other end another process has. */
+  private readonly given = new WeakSet<FarEnd>()
+  /** Accepted connections count down, those that the program opens count up. */
+  private lastAccepted = 0
+  /** In which order connections were announced to the program, from 0. */
+  private readonly announced = new WeakMap<FarEnd, number>()
+  private announcedCount = 0
+
+  get(id: number): FarEnd | undefined {
+    return this.all.get(id)
+  }
+
+  connect(client: IpcClient | null, order: Connect): void {
+    const { id, to } = order
+    if (client === null) return tell({ kind: 'broken', id, code: 'ENETDOWN' })
+    const fail = (error: Error): void => {
+      this.all.delete(id)
+      tell({ kind: 'broken', id, code: codeOf(error) })
+    }
+    const connected = (socket: FarEnd): void => {
+      const fd = this.join(id, socket)
+      tell({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
+    }
+    this.open(new Socket(client, { allowHalfOpen: true }), order, connected, refusal => {
+      if (codeOf(refusal) !== 'ECONNREFUSED' || !isThisHost(to.address)) return fail(refusal)
+      // A helper that Node does not run, such as a browser or a database, listens on the kernel's loopback.
+      const reached = async (socket: FarEnd): Promise<void> => {
+        socket.on('error', () => {})
+        const isShadowed = await listensOnOtherLoopback(client, to)
+        if (!isShadowed && !socket.destroyed) return connected(socket)
+        socket.destroy()
+        fail(refusal)
+      }
+      this.open(new kernelNet.Socket({ allowHalfOpen: true }), order, reached, () => fail(refusal))
+    })
+  }
+
+  private open(
+    socket: FarEnd,
+    { id, to, from, family }: Connect,
+    onConnect: (socket: FarEnd) => unknown,
+    onError: (error: Error) => void,
+  ): void {
+    const bound = from === null ? {} : { localAddress: from.address, localPort: from.port }
+    this.all.set(id, socket)
+    socket.once('error', onError)
+    socket.connect({ host: to.address, port: to.port, family, ...bound }, () => {
+      socket.off('error', onError)
+      onConnect(socket)
+    })
+  }
+
+  accept(listener: number, socket: FarEnd): void {
+    const id = --this.lastAccepted
+    this.all.set(id, socket)
+    const fd = this.join(id, socket)
+    const remote = remoteOf(socket, { address: '', port: 0 })
+    tell({ kind: 'accepted', listener, id, fd, local: localOf(socket), remote })
+  }
+
+  /** @returns the descriptor of the program's end */
+  private join(id: number, socket: FarEnd): number {
+    const ends = new Int32Array(2)
+    orThrow(this.shim.unixPair(ends), 'making a connection within this process')
+    const own = new NearEnd(ends[0]!)
+    this.announced.set(socket, this.announcedCount++)
+    socket.on('error', error => {
+      if (this.given.has(socket)) return void own.destroy()
+      this.failed.set(id, own)
+      tell({ kind: 'broken', id, code: codeOf(error), isConnection: true })
+    })
+    // The program has closed its end, and the peer still sends. As from the kernel, it gets what was written for it.
+    own.on('error', () => {
+      for (const part of own.rest) socket.write(part)
+      socket.destroySoon()
+    })
+    own.on('close', () => {
+      if (!socket.writableEnded) socket.destroy()
+    })
+    socket.on('close', () => {
+      this.all.delete(id)
+      if (!this.failed.has(id) && !own.writableEnded) own.destroy()
+    })
+    socket.pipe(own)
+    own.pipe(socket)
+    return ends[1]!
+  }
+
+  /** Another process cannot change how this connection sends, and servers of HTTP want this. */
+  give(id: number): void {
+    const socket = this.all.get(id)
+    if (socket === undefined) return
+    this.given.add(socket)
+    socket.setNoDelay(true)
+  }
+
+  async reset(id: number): Promise<void> {
+    // Two turns include a poll, in which data that the program wrote before is passed on.
+    await nextTurn()
+    await nextTurn()
+    const socket = this.all.get(id)
+    if (socket?.connecting === false && !socket.destroyed) socket.resetAndDestroy()
+    else socket?.destroy()
+  }
+
+  close(id: number): void {
+    for (const sockets of [this.all, this.failed]) {
+      sockets.get(id)?.destroy()
+      sockets.delete(id)
+    }
+  }
+
+  /**
+   * The program ends. Resolves when all that it wrote has left.
+   * @param taken - connections that it has heard of; it will never close the others
+   */
+  async finish(taken: number): Promise<void> {
+    const known = [...this.all.values()].filter(socket => (this.announced.get(socket) ?? taken) < taken)
+    const open = known.filter(
+      socket => !socket.writableFinished && !socket.destroyed && !this.given.has(socket),
+    )
+    await Promise.all(
+      open.map(socket => new Promise(resolve => socket.once('finish', resolve).once('close', resolve))),
+    )
+  }
+}
+
+const localOf = (socket: FarEnd): Name => ({
+  address: socket.localAddress ?? '',
+  port: socket.localPort ?? 0,
+})
+
+const remoteOf = (socket: FarEnd, otherwise: Name): Name => ({
+  address: socket.remoteAddress ?? otherwise.address,
+  port: socket.remotePort ?? otherwise.port,
+})
+
+function isThisHost(text: string): boolean {
+  const address = parseAddress(text)
+  return address !== null && (isLoopback(address) || isUnspecified(address))
+}
+
+/** `localhost` has two addresses. A server on the node must win over one on the kernel, whichever of them is tried first. */
+function listensOnOtherLoopback(client: IpcClient, { address, port }: Name): Promise<boolean> {
+  return new Promise<boolean>(resolve => {
+    const probe = TcpListener.open(client.runtime, {
+      address: address.includes(':') ? '127.0.0.1' : '::1',
+      port,
+    })
+    probe.onOpen = error => {
+      probe.close()
+      resolve(error?.code === 'ERR_ADDR_IN_USE')
+    }
+  }).catch(() => false)
+}

@@ -1,0 +1,150 @@
+/**
+ * Sockets in messages between processes: `child.send(message, socket)`, and `node:cluster`, which is built on it.
+ * A connection has a descriptor, which Node sends; it arrives as a pipe, so its names travel in front of it. A server or a UDP socket has none:
+ * its description is sent instead, and the receiver shares it on the node.
+ */
+import type { EventEmitter } from 'node:events'
+import { Server, Socket } from 'node:net'
+import type { Name } from './messages.ts'
+import { hiddenField, type NameOut, tellName, type UdpHandle } from './node-handles.ts'
+import type { Ends, SharedServer, TcpPart } from './tcp.ts'
+import type { SharedSocket, UdpPart } from './udp.ts'
+
+export interface Sockets {
+  readonly tcp: TcpPart
+  readonly udp: UdpPart
+}
+
+/** Node's own fields of a process with a channel. */
+interface Peer extends EventEmitter {
+  readonly connected: boolean
+  readonly channel: unknown
+  /** Messages that wait until a handle is acknowledged; null if none is on its way. */
+  _handleQueue: unknown[] | null
+  _send?(message: unknown, handle?: unknown, options?: unknown, callback?: unknown): boolean
+}
+
+/** Node's message with a handle, without its `cmd`. */
+interface Envelope {
+  readonly type: string
+  readonly dgramType?: unknown
+  readonly msg: unknown
+}
+
+/** Node hands messages whose `cmd` begins with `NODE_` to `internalMessage`, and not to the program. */
+type Message =
+  | { readonly cmd: 'NODE_PUTNEXT_ENDS'; readonly ends: Ends }
+  | { readonly cmd: 'NODE_PUTNEXT_SERVER'; readonly envelope: Envelope; readonly server: SharedServer }
+  | { readonly cmd: 'NODE_PUTNEXT_SOCKET'; readonly envelope: Envelope; readonly socket: SharedSocket }
+  | { readonly cmd: 'NODE_PUTNEXT_UNREAD'; readonly unread: readonly { base64: string; from: Name }[] }
+  | { readonly cmd: 'NODE_HANDLE' | 'NODE_HANDLE_ACK' }
+
+const QUIETLY = { swallowErrors: true }
+/** Names of connections that came from another process, for passing them on. */
+const received = new WeakMap<object, Ends>()
+
+/** @param target - `process`, or a child that runs on the same node */
+export function passHandles(target: EventEmitter, sockets: Sockets): void {
+  const peer = target as Peer
+  if (peer._send === undefined) return
+  sendHandles(peer, sockets)
+  receiveHandles(peer, sockets)
+}
+
+function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
+  const send = peer._send!.bind(peer)
+  /** Ends the hold on the server or socket that is on its way. */
+  let onArrival: (() => void) | null = null
+  const arrived = (): void => {
+    onArrival?.()
+    onArrival = null
+  }
+  /** @returns null unless it is a server or UDP socket of the node */
+  const describe = (msg: unknown, sent: object, handle: object): Message | null => {
+    const listening = tcp.share(handle)
+    if (listening !== null) {
+      onArrival = listening.done
+      const envelope = { type: sent === handle ? 'net.Native' : 'net.Server', msg }
+      return { cmd: 'NODE_PUTNEXT_SERVER', envelope, server: listening.server }
+    }
+    const bound = udp.share(handle)
+    if (bound === null) return null
+    onArrival = () => {
+      const unread = bound
+        .done()
+        .map(({ data, from }) => ({ base64: Buffer.from(data).toString('base64'), from }))
+      if (unread.length > 0 && peer.channel) send({ cmd: 'NODE_PUTNEXT_UNREAD', unread }, null, QUIETLY)
+    }
+    const type = sent === handle ? 'dgram.Native' : 'dgram.Socket'
+    const envelope = { type, dgramType: (sent as { type?: string }).type, msg }
+    return { cmd: 'NODE_PUTNEXT_SOCKET', envelope, socket: bound.socket }
+  }
+
+  peer._send = (message, sent, options, callback) => {
+    // Node refuses other kinds of messages; and it calls again for a message that it has queued.
+    const isDue =
+      peer._handleQueue === null && ['string', 'object', 'number', 'boolean'].includes(typeof message)
+    const handle = isDue ? handleOf(sent) : null
+    if (handle === null) return send(message, sent, options, callback)
+    const shared = describe(message, sent as object, handle)
+    if (shared === null) {
+      const ends = tcp.handOver(handle) ?? received.get(handle)
+      if (ends !== undefined) send({ cmd: 'NODE_PUTNEXT_ENDS', ends }, null, QUIETLY)
+      return send(message, sent, options, callback)
+    }
+    const hasRoom = send(shared, null, options, callback)
+    // As after any handle, further messages wait for the acknowledgement.
+    peer._handleQueue = []
+    return hasRoom
+  }
+  peer.prependListener('internalMessage', ({ cmd }: Message) => {
+    if (cmd === 'NODE_HANDLE_ACK') arrived()
+  })
+  // Not 'disconnect': a listener for it keeps a child running.
+  peer.once('exit', arrived)
+}
+
+function receiveHandles(peer: Peer, { tcp, udp }: Sockets): void {
+  let nextEnds: Ends | null = null
+  let lastSocket: UdpHandle | null = null
+  /** Node acknowledges the handle, and makes the program's object of it. */
+  const handOn = (envelope: Envelope, handle: object): void =>
+    void peer.emit('internalMessage', { ...envelope, cmd: 'NODE_HANDLE' }, handle)
+
+  peer.prependListener('internalMessage', (message: Message, handle?: object) => {
+    switch (message.cmd) {
+      case 'NODE_PUTNEXT_SERVER':
+        return handOn(message.envelope, tcp.adopt(message.server))
+      case 'NODE_PUTNEXT_SOCKET':
+        lastSocket = udp.adopt(message.socket)
+        return handOn(message.envelope, lastSocket)
+      case 'NODE_PUTNEXT_UNREAD':
+        return udp.receive(
+          lastSocket!,
+          message.unread.map(({ base64, from }) => ({ data: Buffer.from(base64, 'base64'), from })),
+        )
+      case 'NODE_PUTNEXT_ENDS':
+        nextEnds = message.ends
+        return
+      case 'NODE_HANDLE':
+        if (nextEnds !== null && handle) nameConnection(handle, nextEnds)
+        nextEnds = null
+    }
+  })
+}
+
+function nameConnection(handle: object, ends: Ends): void {
+  received.set(handle, ends)
+  Object.assign(handle, {
+    getsockname: (out: NameOut) => tellName(ends.local, out),
+    getpeername: (out: NameOut) => tellName(ends.remote, out),
+  })
+}
+
+/** @param sent - a socket, a server, or a bare handle @returns null if there is none, or it is closed */
+function handleOf(sent: unknown): object | null {
+  if (typeof sent !== 'object' || sent === null) return null
+  if (sent instanceof Socket || sent instanceof Server) return (sent as { _handle?: object })._handle ?? null
+  const dgramState = hiddenField(sent, 'state symbol') as { handle: object | null } | undefined
+  return dgramState === undefined ? sent : dgramState.handle
+}

@@ -1,0 +1,61 @@
+/** The relay's questions about the node's own addresses. */
+import { type IpAddress, isLoopback, parseAddress, parsePrefix, sameAddress } from '../../base/address.ts'
+import { Stream } from '../../streams/stream.ts'
+import type { EndpointNames } from '../../transport/datagram-end.ts'
+import type { LinkAddresses } from '../../transport/link-addresses.ts'
+import type { IpcClient } from '../interface.ts'
+import { sortDestinations } from './address-order.ts'
+
+/** Any port: nothing is sent. */
+const DISCARD_PORT = 9
+/** Most addresses of a name that are sorted; further ones follow in their order. */
+const SORTED_MAX = 64
+
+async function askUdp(
+  client: IpcClient,
+  options: object,
+  command: string,
+  argument?: object,
+): Promise<unknown> {
+  const stream = Stream.open(client.runtime, 'udp', { name: 'addresses', options })
+  try {
+    return await stream.ioctl(command, argument)
+  } finally {
+    stream.close()
+  }
+}
+
+export const linksOf = (client: IpcClient): Promise<readonly LinkAddresses[]> =>
+  askUdp(client, {}, 'udp.links') as Promise<readonly LinkAddresses[]>
+
+/** Connects a UDP socket, as the C library does. @returns null without a route */
+async function sourceFor(client: IpcClient, address: string): Promise<IpAddress | null> {
+  const family = address.includes(':') ? 6 : 4
+  const names = await askUdp(client, { family }, 'udp.connect', { address, port: DISCARD_PORT }).catch(
+    () => null,
+  )
+  return parseAddress((names as EndpointNames | null)?.local?.address ?? '')
+}
+
+/** @param onlyConfigured - if the node has addresses of one family only, leave the other one out (AI_ADDRCONFIG) */
+export async function sortAddresses(
+  client: IpcClient,
+  addresses: readonly string[],
+  onlyConfigured: boolean,
+): Promise<readonly string[]> {
+  const first = addresses.slice(0, SORTED_MAX)
+  const [links, ...sources] = await Promise.all([
+    linksOf(client),
+    ...first.map(each => sourceFor(client, each)),
+  ])
+  const own = links.flatMap(link => link.addresses.flatMap(cidr => parsePrefix(cidr) ?? []))
+  const destinations = first.map((text, i) => {
+    const address = sources[i] ?? null
+    const length = own.find(each => address !== null && sameAddress(each.address, address))?.length ?? 0
+    return { text, address: parseAddress(text)!, source: address === null ? null : { address, length } }
+  })
+  const sorted = [...sortDestinations(destinations).map(({ text }) => text), ...addresses.slice(SORTED_MAX)]
+  const families = new Set(own.filter(each => !isLoopback(each.address)).map(each => each.address.family))
+  const usable = sorted.filter(each => families.has(each.includes(':') ? 6 : 4))
+  return onlyConfigured && usable.length > 0 ? usable : sorted
+}
