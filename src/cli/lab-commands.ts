@@ -182,7 +182,7 @@ const fault: CommandSpec = {
   summary: 'cut links, kill nodes, and undo it',
   description:
     'Actions on a link: down, up, impair (with options), clear. Between groups of nodes: partition, heal. ' +
-    'On a node: kill (as kill -9), stop (in order), start, restart, pause, continue.',
+    'On a node: kill (as kill -9), power-off (no peer hears of it), stop (in order), start, restart, pause, continue.',
   arguments: [
     { name: 'ACTION', summary: 'what to do' },
     {

@@ -6,7 +6,7 @@ import { knownLabs, LabDirectory } from '../lab/lab-directory.ts'
 import { askLab } from '../lab/lab-port.ts'
 import { setLink, setPartition } from '../lab/link-faults.ts'
 import { clearImpairment, impairLink } from '../lab/live-impairments.ts'
-import { continueNode, killNode, pauseNode, startAgain } from '../lab/node-faults.ts'
+import { continueNode, killNode, pauseNode, powerOffNode, startAgain } from '../lab/node-faults.ts'
 import { runInLab } from '../lab/privileges.ts'
 import { RunningLab } from '../lab/running-lab.ts'
 import { resolveLabLink, resolveLabNode, type Target } from '../lab/targets.ts'
@@ -30,6 +30,7 @@ const ON_LINKS: Readonly<Record<string, Act>> = {
 
 const ON_NODES: Readonly<Record<string, Act>> = {
   kill: (lab, name) => killNode(lab, name),
+  'power-off': (lab, name) => powerOffNode(lab, name),
   stop: (lab, name) => killNode(lab, name, true),
   start: async (lab, name, { signal }) => void (await startAgain(lab, name, signal)),
   restart: async (lab, name, { signal }) => {

@@ -144,6 +144,9 @@ export interface ShimIpc {
   /** The file gets the mode that the umask leaves. */
   unixListen(path: string, backlog: number): number
   unixConnect(path: string): number
+  /** Listens on an abstract name (unix(7)) of a network namespace. @param namespace - path, or '' for the current one */
+  abstractListen(namespace: string, name: string): number
+  abstractConnect(namespace: string, name: string): number
   unixAccept(fd: number): number
   /** @param into - its first two words become both ends of a connection within this process */
   unixPair(into: Int32Array): number

@@ -6,6 +6,7 @@
 import type { IpAddress } from '../base/address.ts'
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { formatMac } from '../base/mac.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
@@ -42,6 +43,7 @@ import type { Ip, IpOptions } from './ip/ip.ts'
 import { lowerPathMtu } from './ip/lower-path-mtu.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { holdAddress, releaseAddress } from './ip/virtual-address.ts'
+import type { ConnectionMirror } from './tcp/demux.ts'
 import { TcpControl, tcpDriver } from './tcp/module.ts'
 import { unacknowledged, unfinished } from './tcp/unfinished.ts'
 import { udpDriver } from './udp/module.ts'
@@ -67,6 +69,15 @@ export interface InetStackOptions {
 
 /** Every counter, by part and name. */
 export type StackCounters = Readonly<Record<string, Readonly<Counters>>>
+
+/** How a stack is reached, and reaches others. */
+export interface StackView {
+  readonly addresses: Ip['addresses']['all']
+  /** By links that are up, best first. */
+  readonly routes: Ip['routes']['all']
+  /** Hardware addresses by the name of the link; null for a link without frames. */
+  readonly macs: ReadonlyMap<string, string | null>
+}
 
 export class InetStack {
   readonly runtime: Runtime
@@ -247,6 +258,30 @@ export class InetStack {
   get unacknowledged(): number {
     const { state } = this.tcpControl.bottom
     return state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0
+  }
+
+  /**
+   * Keeps a copy of the table of TCP connections from now on.
+   * @param onChange - called when addresses or routes may have changed
+   * @returns a function that gives them as they are then
+   */
+  mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
+    const { ip } = this
+    const { connections } = (this.tcpControl.bottom.state as TcpControl).transport.tcp
+    connections.each(tcb => mirror.add(tcb))
+    connections.mirror = mirror
+    ip.destinations.onInvalidate = onChange
+    return () => ({
+      addresses: ip.addresses.all.filter(own => !own.interface.loopback),
+      routes: ip.routes.all.filter(route => route.interface.up),
+      macs: new Map(
+        ip.interfaces.flatMap(link =>
+          link === null
+            ? []
+            : [[link.name, link.keeper && formatMac(link.keeper.mac.high, link.keeper.mac.low)]],
+        ),
+      ),
+    })
   }
 
   /** Interfaces, addresses, routes, path MTUs, connections, endpoints: for people, as a JSON value. */

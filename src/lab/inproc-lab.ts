@@ -181,6 +181,7 @@ export class InprocLab implements LiveLab {
       case 'heal':
         return this.setPartition(null)
       case 'kill':
+      case 'power-off':
         return this.killNode(first)
       case 'stop':
         return this.stopNode(first)
@@ -208,7 +209,7 @@ export class InprocLab implements LiveLab {
     return this.endNode(name, () => this.place.stop(name))
   }
 
-  /** Ends one node as `kill -9` does: its peers hear nothing. */
+  /** Ends one node without warning. It has no guard here, so its peers hear nothing. */
   killNode(name: string): Promise<void> {
     return this.endNode(name, () => this.place.kill(name))
   }

@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { namespaceOf } from '../host/namespace.ts'
+import { GUARD_VARIABLE } from '../host/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
 
 /** The environment variable that every process of a lab has, and hands on to its children. */
@@ -74,6 +75,12 @@ function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
 export function markedProcesses(mark: string): ProcessRecord[] {
   const wanted = `${MARK_VARIABLE}=${mark}`
   return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
+}
+
+/** The number of the node's process that a process is the guard of; null if it is no guard. */
+export function guardedBy({ pid }: ProcessRecord): number | null {
+  const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${GUARD_VARIABLE}=`))
+  return entry === undefined ? null : Number(entry.slice(GUARD_VARIABLE.length + 1))
 }
 
 /**

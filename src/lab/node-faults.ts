@@ -4,7 +4,7 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import type { ProcessRecord } from './journal.ts'
 import { asImpairedNow } from './live-impairments.ts'
-import { endProcesses, isAlive, isPaused, signalProcess } from './marks.ts'
+import { endProcesses, guardedBy, isAlive, isPaused, markedProcesses, signalProcess } from './marks.ts'
 import { type StartedNode, startNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import type { LabNode } from './topology.ts'
@@ -18,7 +18,7 @@ function running(lab: RunningLab, node: LabNode): ProcessRecord {
 }
 
 /**
- * Ends a node without warning, as a crash does, or in order.
+ * Ends a node in order, or as a crash of its process does: then its guard resets its connections.
  * @param orderly - SIGTERM, and SIGKILL after two seconds
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
@@ -26,6 +26,17 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
   const record = running(lab, node)
   lab.record(journal => journal.write({ kind: 'stopped', node: node.name }))
   await endProcesses(() => (isAlive(record) ? [record] : []), orderly ? 2_000 : 0)
+}
+
+/** Ends a node and its guard, as if its machine had died: no peer hears of it. Its files keep what was written. */
+export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
+  const node = lab.stackNode(name)
+  const record = running(lab, node)
+  // A node that runs would replace its guard.
+  signalProcess(record, 'SIGSTOP')
+  const guards = markedProcesses(lab.place.site.mark).filter(one => guardedBy(one) === record.pid)
+  await endProcesses(() => guards.filter(isAlive), 0)
+  await killNode(lab, name)
 }
 
 /** Starts a node that has ended, with its configuration of before. */

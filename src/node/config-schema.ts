@@ -356,6 +356,15 @@ export const nodeSchema = v.pipe(
         'Path of a socket through which programs of other processes have the sockets of this node; true: NAME.ipc in the state directory',
       ),
     ),
+    guard: v.pipe(
+      v.optional(
+        v.union(
+          [v.literal(false), duration(0, 86_400_000)],
+          'must be a duration as 30s or 15m, up to 1440m, or false',
+        ),
+      ),
+      described('How long a guard refuses connections after the node was killed (15m); false for no guard'),
+    ),
     links: v.pipe(
       v.optional(
         v.pipe(

@@ -2,7 +2,8 @@
 import { milliseconds } from '../base/time.ts'
 import type { RouteOptions } from '../inet/ip/control.ts'
 import type { IpOptions } from '../inet/ip/ip.ts'
-import { InetStack } from '../inet/stack.ts'
+import { InetStack, type StackView } from '../inet/stack.ts'
+import type { ConnectionMirror } from '../inet/tcp/demux.ts'
 import type { PacketBalancer } from '../service/balancer/packets.ts'
 import type { ListenOptions, StreamListener, StreamSocket } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -98,6 +99,10 @@ class InetNetwork implements Network {
 
   releaseAddress(address: string): void {
     this.stack.releaseAddress(address)
+  }
+
+  mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
+    return this.stack.mirrorTo(mirror, onChange)
   }
 
   balance(): Promise<PacketBalancer> {

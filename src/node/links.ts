@@ -122,6 +122,18 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
   return { device, namespace, options }
 }
 
+/** What a guard of a dead node must not have when this link opens: its place on a device, and its first address. */
+export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
+  if (config.driver === 'wire') return { namespace: '', names: [] }
+  const { device, namespace } = deviceOptions(config)
+  const isShared = config.driver === 'ethernet'
+  const place = isShared ? `${device}/${config.mac ?? node}` : device
+  // A dead node's device with the same subnet on the kernel's side would get this link's packets.
+  const [address] = isShared ? config.addresses : [...config.kernel.addresses, ...config.addresses]
+  const names = address === undefined ? [] : [`address/${address.split('/')[0]}`]
+  return { namespace, names: [`device/${place}`, ...names] }
+}
+
 function openDeviceLink(config: DeviceLinkConfig, { runtime, shim, node }: LinkSurroundings): NodeLink {
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)

@@ -1,4 +1,5 @@
 /** What a node asks of the network above its links; `inet-network.ts` puts the Internet protocols behind it. */
+import type { InetStack } from '../inet/stack.ts'
 import type { PacketBalancer } from '../service/balancer/packets.ts'
 import type { StreamNetwork, StreamSocket } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -97,6 +98,8 @@ export interface Network extends StreamNetwork {
   /** Answers for an address that goes from node to node, until {@link releaseAddress}. @throws StackError */
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
+  /** For the node's guard: see `InetStack.mirrorTo`. */
+  mirrorTo?: InetStack['mirrorTo']
   /** Makes it the front of others, once. */
   balance?(): Promise<PacketBalancer>
   /**

@@ -31,6 +31,7 @@ import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
 import { DurableServices } from './durable-services.ts'
 import { EventLog } from './event-log.ts'
 import { givenAddresses, isGiven } from './given-addresses.ts'
+import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import { type NodeLink, openLink, servesOthers, withContext } from './links.ts'
 import { type InterfacesView, liveAddresses } from './live-addresses.ts'
@@ -119,6 +120,8 @@ export class Node {
   /** Asks who knows names: as the configuration says, or as links were told. */
   private readonly resolver = new Resolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
+  /** Null where the node can have no devices. */
+  private guard: NodeGuard | null = null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
@@ -172,6 +175,10 @@ export class Node {
 
   private async setUp(directory: string | undefined): Promise<void> {
     const { config, runtime } = this
+    const { shim } = this.loop
+    // An older binary may lie in build/ when the sources are newer.
+    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
+      this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
     if (config.links.some(isGiven)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
@@ -293,18 +300,19 @@ export class Node {
     if (this.open.has(config.name))
       throw new StackError('ERR_ALREADY', `there is a link named ${config.name}`)
     const { runtime, wires } = this
-    const link = openLink(config, { runtime, wires, shim: this.loop.shim, node: this.config })
+    const { name, addresses, silent } = config
+    let link: NodeLink | null = null
+    this.guard?.claim(config)
     try {
-      this.network.attach(link.stream, {
-        name: config.name,
-        addresses: config.addresses,
-        silent: config.silent,
-      })
+      link = openLink(config, { runtime, wires, shim: this.loop.shim, node: this.config })
+      this.network.attach(link.stream, { name, addresses, silent })
     } catch (error) {
-      link.close()
-      throw withContext(`link ${config.name}`, error)
+      this.guard?.release(name)
+      link?.close()
+      throw link === null ? error : withContext(`link ${name}`, error)
     }
-    this.open.set(config.name, link)
+    this.open.set(name, link)
+    this.guard?.update()
   }
 
   /** Closes a link; its addresses and routes go with it. @throws StackError `ERR_NOT_FOUND` */
@@ -312,6 +320,7 @@ export class Node {
     const link = this.open.get(name)
     if (link === undefined) throw new StackError('ERR_NOT_FOUND', `there is no link named ${name}`)
     this.open.delete(name)
+    this.guard?.release(name)
     this.network.detach(name)
     link.close()
   }
@@ -382,7 +391,7 @@ export class Node {
     return this.closing
   }
 
-  /** Ends as a node does whose process is killed: what it owes is lost, and no peer hears of it. */
+  /** Ends as a node does whose machine dies: what it owes is lost, and no peer hears of it. */
   kill(): Promise<CloseReport> {
     if (this.closing === null) for (const name of [...this.open.keys()]) this.removeLink(name)
     this.closing ??= this.end(false)
@@ -425,6 +434,9 @@ export class Node {
     for (const patience = this.newPatience(); delivers && patience.waits(this.owes()); ) await this.pause()
     this.port?.close()
     this.network.close()
+    // The resets of open connections still wait in the queues of the devices.
+    if (this.loop.shim !== null) this.loop.run()
+    const guardGone = this.guard?.close()
     for (const link of this.open.values()) link.close()
     this.open.clear()
     for (const stream of [...runtime.streams]) stream.close()
@@ -438,6 +450,7 @@ export class Node {
     if (this.memory !== null) this.loop.shim!.fdClose(this.memory.fd)
     if (this.ownArena && !arenaWhole)
       this.events.add('error', 'node.leak', `blocks that did not come home: ${JSON.stringify(arena)}`)
+    if (guardGone !== undefined) await guardGone
     if (this.started) this.events.add('info', 'node.closed', this.name)
     return { arenaWhole, arena }
   }

@@ -76,6 +76,8 @@ export class Destinations {
   private hop = 0
   /** Lookups that the cache could not answer. */
   misses = 0
+  /** Called when addresses, routes or links may have changed. */
+  onInvalidate: (() => void) | null = null
 
   constructor(tables: RoutingTables) {
     this.tables = tables
@@ -90,6 +92,7 @@ export class Destinations {
   /** Something that the entries were made from has changed. */
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
+    this.onInvalidate?.()
   }
 
   /**

@@ -12,9 +12,16 @@ const BUCKETS_MIN = 64
 /** Nobody gets so long a chain by chance; another hash is taken then. */
 const CHAIN_MAX = 12
 
+/** A copy of the table's tuples that is kept elsewhere. */
+export interface ConnectionMirror {
+  add(tcb: Tcb): void
+  remove(tcb: Tcb): void
+}
+
 /** All connections that have a {@link Tcb}. */
 export class ConnectionTable {
   size = 0
+  mirror: ConnectionMirror | null = null
   private readonly hash: TupleHash
   private buckets: (Tcb | null)[] = emptyBuckets(BUCKETS_MIN)
   /** Additions until another hash may be taken, so that it cannot be had taken all the time. */
@@ -85,6 +92,7 @@ export class ConnectionTable {
     tcb.hashNext = this.buckets[bucket]!
     this.buckets[bucket] = tcb
     this.size++
+    this.mirror?.add(tcb)
     this.untilRekey--
     if (length >= CHAIN_MAX + 4 * (this.size / this.buckets.length) && this.untilRekey <= 0) {
       this.untilRekey = this.size
@@ -106,6 +114,7 @@ export class ConnectionTable {
     else before.hashNext = tcb.hashNext
     tcb.hashNext = null
     this.size--
+    this.mirror?.remove(tcb)
   }
 
   /** The first connection of a bucket, the others by `hashNext`. @param bucket - any number */

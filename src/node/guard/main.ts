@@ -1,0 +1,155 @@
+/** The guard of a node that has died: it takes the node's devices from the mailbox, and answers on them until the node is back. */
+import { existsSync, readSync, writevSync } from 'node:fs'
+import { DESC_WORDS, loadShim, POLL_READABLE } from '../../host/shim.ts'
+import { MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, type Plan, readConnections, readPlan } from './plan.ts'
+import { Responder } from './responder.ts'
+
+/** When SYNs are sent, in ms from the start. Linux answers one in 500 ms for each connection. */
+const ROUNDS_MS = [0, 600, 1_800, 4_200, 9_000, 18_600]
+/** SYNs between two looks at the devices, and packets that one look reads. */
+const PROBES = 64
+const READS = 256
+/** How long a guard that is to end waits for peers that have not answered, from its start, in ms. */
+const GRACE_MS = 1_000
+const TICK_MS = 1_000
+
+const shim = loadShim()
+const arena = shim.bindArena(new Uint8Array(1))
+
+/** Calls back while `fd` is readable, and once when it fails. @returns the port, which owns `fd` */
+function poll(fd: number, ready: () => void): number {
+  const port = shim.attach(fd, arena, new Int32Array(DESC_WORDS), new Float64Array(1), ready)
+  shim.pollStart(port, POLL_READABLE)
+  return port
+}
+
+class Guard {
+  private readonly plan: Plan
+  private readonly devices: readonly number[]
+  /** By the index of the link, as long as its device is there. */
+  private readonly ports = new Map<number, number>()
+  private readonly responder: Responder
+  /** Room for the largest super-packet and its headers. */
+  private readonly buffer = Buffer.alloc(66 * 1024)
+  private isLeaving = false
+  private isGraceOver = false
+  private isScheduled = false
+
+  constructor(plan: Plan, memory: Uint8Array, descriptors: readonly number[]) {
+    this.plan = plan
+    this.devices = descriptors.slice(0, plan.links.length)
+    this.responder = new Responder(plan, readConnections(memory), (link, bytes) => this.write(link, bytes))
+    for (const [link, fd] of this.devices.entries())
+      this.ports.set(
+        link,
+        poll(fd, () => this.look(link)),
+      )
+    for (const fd of descriptors.slice(plan.links.length)) poll(fd, () => this.asked(fd))
+  }
+
+  start(): void {
+    for (const link of this.ports.keys()) this.read(link)
+    for (const ms of ROUNDS_MS)
+      setTimeout(() => {
+        this.responder.beginRound()
+        this.advance()
+      }, ms)
+    setTimeout(() => {
+      this.isGraceOver = true
+      this.advance()
+    }, GRACE_MS)
+    setTimeout(() => this.leave(), this.plan.stayMs)
+    setInterval(() => this.tick(), TICK_MS)
+    process.on('SIGTERM', () => this.leave())
+  }
+
+  private write(link: number, bytes: Buffer): void {
+    if (!this.ports.has(link)) return
+    try {
+      writevSync(this.devices[link]!, [Buffer.alloc(this.plan.links[link]!.headerBytes), bytes])
+    } catch {
+      // The device is full or down: the packet is lost, as on any link.
+    }
+  }
+
+  private read(link: number): void {
+    const { buffer } = this
+    for (let i = 0; i < READS; i++) {
+      let size: number
+      try {
+        size = readSync(this.devices[link]!, buffer)
+      } catch (error) {
+        // Node has no name for EBADFD, by which a TUN device says that it was removed.
+        if ((error as NodeJS.ErrnoException).errno === -77) this.close(link)
+        return
+      }
+      this.responder.input(link, buffer.subarray(this.plan.links[link]!.headerBytes, size))
+    }
+  }
+
+  private look(link: number): void {
+    this.read(link)
+    this.advance()
+  }
+
+  /** A node that starts wants a device or an address. Other users' processes are not obeyed. */
+  private asked(listener: number): void {
+    const fd = shim.unixAccept(listener)
+    if (fd < 0) return
+    const peer = new Int32Array(2)
+    const obeys = shim.unixPeer(fd, peer) === 0 && (peer[1] === 0 || peer[1] === process.geteuid!())
+    shim.fdClose(fd)
+    if (obeys) this.leave()
+  }
+
+  private tick(): void {
+    this.responder.refill()
+    for (const [link, port] of this.ports) {
+      const { namespace } = this.plan.links[link]!
+      // An open device would keep a deleted namespace alive.
+      if (namespace !== '' && !existsSync(namespace)) this.close(link)
+      // Polling stops when an interface goes down.
+      else shim.pollStart(port, POLL_READABLE)
+    }
+    this.advance()
+  }
+
+  private leave(): void {
+    this.isLeaving = true
+    this.advance()
+  }
+
+  private close(link: number): void {
+    shim.detach(this.ports.get(link)!)
+    this.ports.delete(link)
+  }
+
+  /** Sends the next SYNs, or ends the process when its work is done. */
+  private advance(): void {
+    const { responder } = this
+    if (this.isScheduled) return
+    if (responder.probe(PROBES)) {
+      this.isScheduled = true
+      setImmediate(() => {
+        this.isScheduled = false
+        this.advance()
+      })
+      return
+    }
+    const isDone = (this.isLeaving || responder.replaced) && (responder.hasResetAll || this.isGraceOver)
+    if (!isDone && this.ports.size > 0) return
+    // The devices go before the claims: a node that gets a claim must find the device's name free.
+    for (const link of this.ports.keys()) this.close(link)
+    process.exit(0)
+  }
+}
+
+const descriptors: number[] = []
+for (let fd = shim.receiveDescriptor(MAILBOX_FD); fd >= 0; fd = shim.receiveDescriptor(MAILBOX_FD))
+  descriptors.push(fd)
+const mapped = shim.memoryMap(MEMORY_FD, MEMORY_BYTES)
+if (typeof mapped !== 'number') {
+  const memory = new Uint8Array(mapped)
+  const plan = readPlan(memory)
+  if (plan !== null && plan.links.length > 0) new Guard(plan, memory, descriptors).start()
+}

@@ -1,0 +1,205 @@
+/**
+ * A node's side of its guard, the process that resets the node's connections if the node is killed.
+ *
+ * The descriptors of the devices wait for the guard in a mailbox, a Unix socket of which the node has both ends. They keep
+ * the devices alive when the node dies; while it lives it can take them back at once, without asking the guard.
+ */
+import { resolve } from 'node:path'
+import { zoneNumber } from '../../base/zone.ts'
+import type { Tun } from '../../driver/tun.ts'
+import { orThrow } from '../../host/host-error.ts'
+import { makeSharedMemory, type SharedMemory } from '../../host/shared-memory.ts'
+import type { Shim } from '../../host/shim.ts'
+import { WaitingGuard } from '../../host/waiting-guard.ts'
+import type { StackView } from '../../inet/stack.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { LinkConfig, NodeConfig } from '../config.ts'
+import type { EventLog } from '../event-log.ts'
+import { claimedNames, type NodeLink } from '../links.ts'
+import type { Network } from '../network.ts'
+import { type Claim, claim } from './claims.ts'
+import { addressOf, MEMORY_BYTES, type Plan, type PlannedLink, writePlan } from './plan.ts'
+import { SharedConnections } from './shared-connections.ts'
+
+const STAY_MS = 15 * 60_000
+
+/** The guard's packets pass no module. Any other than these may be a cipher or a filter, which they must not go around. */
+const TRANSPARENT = ['ether', 'bypass', 'impair', 'capture', 'null']
+
+interface GuardedNode {
+  readonly config: NodeConfig
+  readonly runtime: Runtime
+  readonly events: EventLog
+  readonly network: Pick<Network, 'mirrorTo'>
+  readonly links: ReadonlyMap<string, NodeLink>
+}
+
+/** What a node has once one of its links is guarded. */
+interface Post {
+  readonly memory: SharedMemory
+  /** The end to send to, and the end to receive from. */
+  readonly mailbox: Int32Array
+  readonly connections: SharedConnections
+  readonly view: () => StackView
+  readonly guard: WaitingGuard
+}
+
+/** Guards of this process's nodes. */
+const posted = new Set<NodeGuard>()
+function atExit(): void {
+  for (const guard of posted) guard.exits()
+}
+
+const deviceOf = ({ stream }: NodeLink): Tun => stream.bottom.state as Tun
+
+export class NodeGuard {
+  private readonly node: GuardedNode
+  private readonly shim: Shim
+  /** By the name of the link. */
+  private readonly claims = new Map<string, Claim[]>()
+  private readonly stopListening: () => void
+  private post: Post | null = null
+  /** Descriptors in the mailbox. */
+  private mailed: readonly number[] = []
+  private pending: NodeJS.Immediate | null = null
+  private isOver = false
+
+  constructor(node: GuardedNode, shim: Shim) {
+    this.node = node
+    this.shim = shim
+    this.stopListening = node.events.listen(({ name }) => {
+      if (name === 'plumbing.changed') this.updateSoon()
+    })
+  }
+
+  /** Before a link opens: ends the guard of a dead node that has its device or its address. */
+  claim(link: LinkConfig): void {
+    const { namespace, names } = claimedNames(link, this.node.config.name)
+    this.claims.set(
+      link.name,
+      names.flatMap(name => claim(this.shim, namespace, name) ?? []),
+    )
+  }
+
+  /** Before a link closes, when the node no longer lists it. */
+  release(link: string): void {
+    const claims = this.claims.get(link) ?? []
+    this.claims.delete(link)
+    this.update()
+    for (const each of claims) each.release()
+  }
+
+  private updateSoon(): void {
+    this.pending ??= setImmediate(() => {
+      this.pending = null
+      this.update()
+    }).unref()
+  }
+
+  /** Gives the guard the node's links, addresses and routes as they are now. A node runs without a guard if it must. */
+  update(stayMs = this.node.config.guard ?? STAY_MS): void {
+    if (this.isOver || stayMs === false || this.node.config.kind === 'switch') return
+    // A guard without a claim could not be ended by the next node.
+    const links = [...this.node.links.values()].filter(
+      link =>
+        this.claims.get(link.config.name)?.length &&
+        link.stream.modules.every(name => TRANSPARENT.includes(name)),
+    )
+    if (this.post === null && links.length === 0) return
+    try {
+      this.post ??= this.begin()
+      const listeners = [...this.claims.values()].flat().map(({ listener }) => listener)
+      this.mail(
+        this.post,
+        links.length === 0 ? [] : [...links.map(link => deviceOf(link).device.fd), ...listeners],
+      )
+      if (!writePlan(this.post.memory.bytes, planOf(links, this.post.view(), stayMs)))
+        throw new Error('the node has too many addresses and routes')
+    } catch (error) {
+      this.warn(error as Error)
+      void this.dismiss()
+    }
+  }
+
+  private warn({ message }: Error): void {
+    const text = `if this node is killed, its connections are not reset: ${message}; "guard: false" does without`
+    this.node.events.add('warn', 'node.no-guard', text)
+  }
+
+  private begin(): Post {
+    const { shim, node } = this
+    const memory = makeSharedMemory(shim, MEMORY_BYTES)
+    const mailbox = new Int32Array(2)
+    const result = shim.unixPair(mailbox)
+    if (result < 0) shim.fdClose(memory.fd)
+    orThrow(result, 'make a socket for the guard')
+    const connections = new SharedConnections(memory.bytes, crypto.getRandomValues(new Int32Array(1))[0]!)
+    const view = node.network.mirrorTo!(connections, () => this.updateSoon())
+    const guard = new WaitingGuard(node.config.name, [mailbox[1]!, memory.fd], error => this.warn(error))
+    if (posted.size === 0) process.on('exit', atExit)
+    posted.add(this)
+    return { memory, mailbox, connections, view, guard }
+  }
+
+  private mail({ mailbox }: Post, descriptors: readonly number[]): void {
+    const { shim } = this
+    if (String(descriptors) === String(this.mailed)) return
+    for (const _ of this.mailed) shim.fdClose(shim.receiveDescriptor(mailbox[1]!))
+    this.mailed = descriptors
+    for (const fd of descriptors) orThrow(shim.sendDescriptor(mailbox[0]!, fd), 'hand a device to the guard')
+  }
+
+  /** The program ends by itself without closing the node: the guard resets what is open, and does not stay. */
+  exits(): void {
+    if (this.post?.connections.size === 0) void this.dismiss()
+    else this.update(0)
+  }
+
+  private async dismiss(): Promise<void> {
+    const { post, shim } = this
+    this.isOver = true
+    this.post = null
+    if (post === null) return
+    posted.delete(this)
+    if (posted.size === 0) process.off('exit', atExit)
+    this.mail(post, [])
+    for (const fd of [...post.mailbox, post.memory.fd]) shim.fdClose(fd)
+    await post.guard.dismiss()
+  }
+
+  /** The node ends in order. The devices are the node's alone when this returns; it resolves when the guard is gone. */
+  close(): Promise<void> {
+    const gone = this.dismiss()
+    this.stopListening()
+    for (const link of [...this.claims.keys()]) this.release(link)
+    return gone
+  }
+}
+
+function planOf(links: readonly NodeLink[], { addresses, routes, macs }: StackView, stayMs: number): Plan {
+  const names = links.map(({ config }) => config.name)
+  const planned = (link: NodeLink): PlannedLink => ({
+    mac: macs.get(link.config.name)?.replaceAll(':', '') ?? null,
+    headerBytes: deviceOf(link).device.vnetHeaderBytes,
+    namespace: absolute(deviceOf(link).options.namespace ?? ''),
+    zone: zoneNumber(link.config.name),
+  })
+  return {
+    links: links.map(planned),
+    addresses: addresses.map(({ prefix, interface: { name }, role }) => ({
+      address: addressOf(prefix.address.words),
+      link: names.indexOf(name),
+      shared: role === 'virtual' || role === 'silent',
+    })),
+    routes: routes.map(({ prefix: { address, length }, interface: { name }, gateway }) => ({
+      prefix: addressOf(address.words),
+      length: address.family === 4 ? 96 + length : length,
+      link: names.indexOf(name),
+      via: gateway === null ? null : addressOf(gateway.words),
+    })),
+    stayMs,
+  }
+}
+
+/** The guard has another working directory. */
+const absolute = (path: string): string => (path === '' ? '' : resolve(path))

@@ -1,0 +1,160 @@
+/**
+ * The few packets that a guard reads and writes. It does without the stack's own code, which needs an arena and takes
+ * several times as long to load, while peers wait.
+ */
+import { fold, sumBytes } from '../../base/checksum.ts'
+import type { Address } from './plan.ts'
+
+export const ICMP = 1
+export const TCP = 6
+export const UDP = 17
+export const ICMPV6 = 58
+
+export const FIN = 0x01
+export const SYN = 0x02
+export const RST = 0x04
+export const ACK = 0x10
+
+export const ETHER_BYTES = 14
+export const TYPE_IPV4 = 0x0800
+export const TYPE_ARP = 0x0806
+export const TYPE_IPV6 = 0x86dd
+
+export const ARP_REQUEST = 1
+export const ARP_REPLY = 2
+export const SOLICITATION = 135
+export const ADVERTISEMENT = 136
+
+const MAPPED = 0xffffn << 32n
+
+export const isV4 = (address: Address): boolean => address >> 32n === 0xffffn
+export const isUnspecified = (address: Address): boolean => address === 0n || address === MAPPED
+
+/** Neither unspecified, nor a group, nor the limited broadcast. */
+export const isUnicast = (address: Address): boolean =>
+  !isUnspecified(address) && (isV4(address) ? address - MAPPED < 0xe0000000n : address >> 120n !== 0xffn)
+
+export const readV4 = (bytes: Buffer, at: number): Address => MAPPED | BigInt(bytes.readUInt32BE(at))
+export const readV6 = (bytes: Buffer, at: number): Address =>
+  (bytes.readBigUInt64BE(at) << 64n) | bytes.readBigUInt64BE(at + 8)
+
+const bytesOf = (address: Address): Buffer =>
+  Buffer.from(
+    address
+      .toString(16)
+      .padStart(32, '0')
+      .slice(isV4(address) ? 24 : 0),
+    'hex',
+  )
+
+export interface IpPacket {
+  readonly source: Address
+  readonly destination: Address
+  readonly protocol: number
+  readonly hopLimit: number
+  readonly payload: Buffer
+  readonly whole: Buffer
+}
+
+/** Checksums are not verified: devices leave those of this host unfinished. @returns null if malformed, or a later fragment */
+export function readIp(bytes: Buffer): IpPacket | null {
+  const version = bytes.length < 20 ? 0 : bytes[0]! >> 4
+  if (version === 4) {
+    const [start, end] = [4 * (bytes[0]! & 15), bytes.readUInt16BE(2)]
+    if (start < 20 || end < start || end > bytes.length || (bytes.readUInt16BE(6) & 0x1fff) !== 0) return null
+    const ends = { source: readV4(bytes, 12), destination: readV4(bytes, 16) }
+    const whole = bytes.subarray(0, end)
+    return { ...ends, protocol: bytes[9]!, hopLimit: bytes[8]!, payload: whole.subarray(start), whole }
+  }
+  if (version !== 6 || bytes.length < 40 + bytes.readUInt16BE(4)) return null
+  const ends = { source: readV6(bytes, 8), destination: readV6(bytes, 24) }
+  if (isV4(ends.source) || isV4(ends.destination)) return null
+  const whole = bytes.subarray(0, 40 + bytes.readUInt16BE(4))
+  return { ...ends, protocol: bytes[6]!, hopLimit: bytes[7]!, payload: whole.subarray(40), whole }
+}
+
+const checksum = (bytes: Buffer, sum = 0): number => ~sumBytes(bytes, 0, bytes.length, sum) & 0xffff
+
+/** Puts the IP header in front of a TCP segment or an ICMP message, and fills in the checksums. */
+function ipPacket(from: Address, to: Address, protocol: number, payload: Buffer, hopLimit = 64): Buffer {
+  const ends = Buffer.concat([bytesOf(from), bytesOf(to)])
+  const pseudo = protocol === ICMP ? 0 : sumBytes(ends, 0, ends.length, fold(protocol + payload.length))
+  payload.writeUInt16BE(checksum(payload, pseudo), protocol === TCP ? 16 : 2)
+  const fixed = isV4(from)
+    ? [0x45, 0, 0, 0, 0, 0, 0x40, 0, hopLimit, protocol, 0, 0]
+    : [0x60, 0, 0, 0, 0, 0, protocol, hopLimit]
+  const header = Buffer.concat([Buffer.from(fixed), ends])
+  if (isV4(from)) {
+    header.writeUInt16BE(header.length + payload.length, 2)
+    header.writeUInt16BE(checksum(header), 10)
+  } else header.writeUInt16BE(payload.length, 4)
+  return Buffer.concat([header, payload])
+}
+
+export interface SegmentFields {
+  /** `sourcePort << 16 | destinationPort` */
+  readonly ports: number
+  readonly seq: number
+  readonly ack: number
+  readonly flags: number
+}
+
+export function tcpPacket(from: Address, to: Address, { ports, seq, ack, flags }: SegmentFields): Buffer {
+  const segment = Buffer.alloc(20)
+  segment.writeInt32BE(ports | 0, 0)
+  segment.writeInt32BE(seq | 0, 4)
+  segment.writeInt32BE(ack | 0, 8)
+  segment.writeUInt16BE(0x5000 | flags, 12)
+  return ipPacket(from, to, TCP, segment)
+}
+
+/** Bytes of a datagram that its error quotes: with them the error has 576 (RFC 1812 §4.3.2.3). */
+const QUOTED_BYTES = 548
+
+export function portUnreachable({ source, destination, whole }: IpPacket): Buffer {
+  const [protocol, type, code] = isV4(source) ? [ICMP, 3, 3] : [ICMPV6, 1, 4]
+  const header = Buffer.from([type, code, 0, 0, 0, 0, 0, 0])
+  return ipPacket(destination, source, protocol, Buffer.concat([header, whole.subarray(0, QUOTED_BYTES)]))
+}
+
+/** Hardware addresses are 12 hexadecimal digits. */
+export function frame(from: string, to: string, payload: Buffer, type?: number): Buffer {
+  const header = Buffer.from(`${to}${from}0000`, 'hex')
+  header.writeUInt16BE(type ?? (payload[0]! >> 4 === 4 ? TYPE_IPV4 : TYPE_IPV6), 12)
+  return Buffer.concat([header, payload])
+}
+
+/** One end of an exchange between neighbours. */
+export interface Station {
+  readonly mac: string
+  readonly address: Address
+}
+
+/** Hardware and protocol types and sizes of ARP for IPv4 on an Ethernet. */
+export const ARP_KIND = '000108000604'
+
+function arpFrame(operation: number, from: Station, to: Station): Buffer {
+  const station = ({ mac, address }: Station): string => mac + bytesOf(address).toString('hex')
+  const target = operation === ARP_REQUEST ? { ...to, mac: '000000000000' } : to
+  const message = Buffer.from(`${ARP_KIND}000${operation}${station(from)}${station(target)}`, 'hex')
+  return frame(from.mac, to.mac, message, TYPE_ARP)
+}
+
+function ndpFrame(type: number, target: Address, from: Station, to: Station): Buffer {
+  // An advertisement is solicited and overrides; the option holds the sender's hardware address (RFC 4861 §4.3, §4.4).
+  const [flags, option] = type === SOLICITATION ? [0, '0101'] : [0x60, '0201']
+  const header = Buffer.from([type, 0, 0, 0, flags, 0, 0, 0])
+  const message = Buffer.concat([header, bytesOf(target), Buffer.from(option + from.mac, 'hex')])
+  return frame(from.mac, to.mac, ipPacket(from.address, to.address, ICMPV6, message, 255))
+}
+
+/** Asks for the hardware address of `target`. */
+export function neighbourRequest(from: Station, target: Address): Buffer {
+  if (isV4(target)) return arpFrame(ARP_REQUEST, from, { mac: 'ffffffffffff', address: target })
+  const low = (target & 0xffffffn) | 0xff000000n
+  const group = { mac: `3333${low.toString(16)}`, address: (0xff02n << 112n) | (1n << 32n) | low }
+  return ndpFrame(SOLICITATION, target, from, group)
+}
+
+export const neighbourReply = (from: Station, to: Station): Buffer =>
+  isV4(from.address) ? arpFrame(ARP_REPLY, from, to) : ndpFrame(ADVERTISEMENT, from.address, from, to)

@@ -1,0 +1,137 @@
+/**
+ * What a node leaves for its guard, in memory that both can reach: a plan of its links, addresses and routes, and a table
+ * of its TCP connections. The node may be killed between any two stores, so each change becomes visible with its last one.
+ */
+
+/** An IP address as 128 bits, IPv4 mapped. */
+export type Address = bigint
+
+export interface PlannedLink {
+  /** Hardware address as 12 hexadecimal digits; null if the link carries IP packets. */
+  readonly mac: string | null
+  /** Size of the virtio header before each packet. */
+  readonly headerBytes: number
+  /** Path of the device's network namespace; '' for the node's own. */
+  readonly namespace: string
+  /** Stands in the second word of link-local addresses in the table of connections. */
+  readonly zone: number
+}
+
+export interface PlannedAddress {
+  readonly address: Address
+  /** Index in {@link Plan.links}; -1 for a link that is not guarded. */
+  readonly link: number
+  /** Other nodes serve it too, or will take it over. */
+  readonly shared: boolean
+}
+
+export interface PlannedRoute {
+  readonly prefix: Address
+  /** Of 128 bits. */
+  readonly length: number
+  readonly link: number
+  readonly via: Address | null
+}
+
+export interface Plan {
+  /** In the order of their descriptors in the mailbox; the descriptors of the claims follow. */
+  readonly links: readonly PlannedLink[]
+  readonly addresses: readonly PlannedAddress[]
+  /** Best first. */
+  readonly routes: readonly PlannedRoute[]
+  /** How long new connections are refused, in ms. */
+  readonly stayMs: number
+}
+
+export interface Connection {
+  readonly local: Address
+  readonly remote: Address
+  /** `localPort << 16 | remotePort` */
+  readonly ports: number
+  /** Of a link-local peer; else 0. */
+  readonly zone: number
+}
+
+/** Descriptors that the guard inherits. */
+export const MAILBOX_FD = 3
+export const MEMORY_FD = 4
+
+/** As many as TCP has by default. Peers of further connections are reset when they send. */
+export const CONNECTIONS_MAX = 262_144
+
+// Words of the header.
+/** Which of the two copies of the plan is complete. */
+const CURRENT = 0
+/** The sizes of both copies, in bytes. */
+const SIZES = 1
+/** Slots of the table that were ever used. */
+export const SLOTS_USED = 3
+const HEADER_BYTES = 16
+
+const PLAN_BYTES = 512 * 1024
+export const TABLE_WORD = (HEADER_BYTES + 2 * PLAN_BYTES) / 4
+
+// Words of a slot: the local address, the remote address, then these.
+/** 0 in a free slot. */
+export const SLOT_PORTS = 8
+/** For the node alone: the next slot of a chain. */
+export const SLOT_NEXT = 9
+export const SLOT_WORDS = 10
+
+/** Pages that are never written take no memory. */
+export const MEMORY_BYTES = 4 * (TABLE_WORD + CONNECTIONS_MAX * SLOT_WORDS)
+
+export const wordsOf = (memory: Uint8Array): Int32Array =>
+  new Int32Array(memory.buffer, memory.byteOffset, MEMORY_BYTES / 4)
+
+const isLinkLocalWord = (word: number | undefined): boolean => word === (0xfe800000 | 0)
+
+/** The address of four words of the stack's, without its zone. */
+export function addressOf(words: ArrayLike<number>, at = 0): Address {
+  let address = 0n
+  for (let i = 0; i < 4; i++) {
+    const word = i === 1 && isLinkLocalWord(words[at]) ? 0 : words[at + i]!
+    address = (address << 32n) | BigInt(word >>> 0)
+  }
+  return address
+}
+
+const ADDRESS_KEYS = ['address', 'prefix', 'via']
+
+/** @returns false if it is too large; the former plan stays then */
+export function writePlan(memory: Uint8Array, plan: Plan): boolean {
+  const text = JSON.stringify(plan, (_, value) => (typeof value === 'bigint' ? String(value) : value))
+  const words = wordsOf(memory)
+  const copy = 1 - words[CURRENT]!
+  const start = HEADER_BYTES + copy * PLAN_BYTES
+  const { read, written } = new TextEncoder().encodeInto(text, memory.subarray(start, start + PLAN_BYTES))
+  if (read < text.length) return false
+  words[SIZES + copy] = written
+  words[CURRENT] = copy
+  return true
+}
+
+/** @returns null if none was written */
+export function readPlan(memory: Uint8Array): Plan | null {
+  const words = wordsOf(memory)
+  const copy = words[CURRENT]!
+  const start = HEADER_BYTES + copy * PLAN_BYTES
+  const text = new TextDecoder().decode(memory.subarray(start, start + words[SIZES + copy]!))
+  if (text === '') return null
+  return JSON.parse(text, (key, value) =>
+    ADDRESS_KEYS.includes(key) && value !== null ? BigInt(value) : value,
+  ) as Plan
+}
+
+export function readConnections(memory: Uint8Array): Connection[] {
+  const words = wordsOf(memory)
+  const found: Connection[] = []
+  for (let slot = 0; slot < words[SLOTS_USED]!; slot++) {
+    const at = TABLE_WORD + slot * SLOT_WORDS
+    const ports = words[at + SLOT_PORTS]!
+    if (ports === 0) continue
+    const zone = isLinkLocalWord(words[at + 4]) ? words[at + 5]! : 0
+    found.push({ local: addressOf(words, at), remote: addressOf(words, at + 4), ports, zone })
+  }
+  return found
+}

@@ -1,0 +1,233 @@
+/**
+ * Answers for a dead node as a kernel does for a dead process. A core without I/O.
+ *
+ * Every segment gets a reset (RFC 9293 §3.10.7.1). A peer that only waits sends none, and accepts a reset only with the
+ * exact sequence number, which the node would have to share per packet. So it is sent a SYN: it answers with an ACK that
+ * has the number, and that gets the reset (RFC 9293 §3.5.1, RFC 5961 §4).
+ */
+import {
+  ACK,
+  ADVERTISEMENT,
+  ARP_KIND,
+  ARP_REQUEST,
+  ETHER_BYTES,
+  FIN,
+  frame,
+  ICMPV6,
+  type IpPacket,
+  isUnicast,
+  isUnspecified,
+  isV4,
+  neighbourReply,
+  neighbourRequest,
+  portUnreachable,
+  RST,
+  readIp,
+  readV4,
+  readV6,
+  SOLICITATION,
+  type Station,
+  SYN,
+  TCP,
+  TYPE_ARP,
+  TYPE_IPV4,
+  TYPE_IPV6,
+  tcpPacket,
+  UDP,
+} from './packets.ts'
+import type { Address, Connection, Plan, PlannedAddress } from './plan.ts'
+
+/** ICMP errors between two calls of {@link Responder.refill}. */
+export const ERRORS_MAX = 1_000
+
+/** The neighbour by which some peers are reached. */
+interface Hop {
+  readonly link: number
+  readonly address: Address
+  /** Null until it has answered; '' on a link without frames. */
+  mac: string | null
+  /** Peers whose SYN waits for `mac`. */
+  waiting: Peer[]
+}
+
+interface Peer extends Connection {
+  readonly hop: Hop
+  probed: boolean
+}
+
+const keyOf = (local: Address, remote: Address, ports: number): string => `${local} ${remote} ${ports}`
+
+export class Responder {
+  /** Another host has one of the addresses, or is about to take it: the node may be back, somewhere else. */
+  replaced = false
+  private readonly plan: Plan
+  private readonly send: (link: number, bytes: Buffer) => void
+  private readonly addresses = new Map<Address, PlannedAddress[]>()
+  private readonly hops = new Map<string, Hop>()
+  /** Connections that their peers may still have. */
+  private readonly open = new Map<string, Peer>()
+  /** Those of them whose peer has not answered a SYN. */
+  private readonly silent = new Set<Peer>()
+  /** Links on which the node was used as a router: its neighbours must find it dead, and choose another. */
+  private readonly routing = new Set<number>()
+  private due: Peer[] = []
+  private errorsLeft = ERRORS_MAX
+
+  constructor(plan: Plan, connections: readonly Connection[], send: (link: number, bytes: Buffer) => void) {
+    this.plan = plan
+    this.send = send
+    for (const own of plan.addresses)
+      this.addresses.set(own.address, [...(this.addresses.get(own.address) ?? []), own])
+    const known = new Map<string, Hop | null>()
+    for (const connection of connections) {
+      const { local, remote, ports, zone } = connection
+      const place = `${remote} ${zone}`
+      if (!known.has(place)) known.set(place, this.hopTo(connection))
+      const hop = known.get(place)
+      if (!hop) continue
+      const peer = { ...connection, hop, probed: false }
+      this.open.set(keyOf(local, remote, ports), peer)
+      this.silent.add(peer)
+    }
+  }
+
+  /** Whether every peer has been sent a reset that it accepts, unless that was lost. */
+  get hasResetAll(): boolean {
+    return this.silent.size === 0
+  }
+
+  private hopTo({ remote, zone }: Connection): Hop | null {
+    const { links, routes } = this.plan
+    if (zone === 0 && this.addresses.has(remote)) return null
+    const route =
+      zone === 0
+        ? routes.find(
+            ({ prefix, length }) =>
+              isV4(prefix) === isV4(remote) && (prefix ^ remote) >> BigInt(128 - length) === 0n,
+          )
+        : { link: links.findIndex(link => link.zone === zone), via: null }
+    if (route === undefined || route.link < 0) return null
+    const { link } = route
+    const address = route.via ?? remote
+    const key = `${link} ${address}`
+    if (!this.hops.has(key))
+      this.hops.set(key, { link, address, mac: links[link]!.mac === null ? '' : null, waiting: [] })
+    return this.hops.get(key)!
+  }
+
+  /** Makes a SYN due for each connection that is not known to be gone. */
+  beginRound(): void {
+    for (const hop of this.hops.values()) hop.waiting = []
+    this.due = [...this.open.values()]
+  }
+
+  /** Sends some of the SYNs that are due: a device holds only so many answers. @returns whether more are due */
+  probe(count: number): boolean {
+    for (const peer of this.due.splice(-count)) {
+      const { hop, local, remote, ports } = peer
+      if (hop.mac === null) {
+        if (hop.waiting.push(peer) === 1) this.askFor(hop, local)
+        continue
+      }
+      peer.probed = true
+      this.sendIp(hop.link, hop.mac, tcpPacket(local, remote, { ports, seq: 0, ack: 0, flags: SYN }))
+    }
+    return this.due.length > 0
+  }
+
+  refill(): void {
+    this.errorsLeft = ERRORS_MAX
+  }
+
+  private askFor({ link, address }: Hop, local: Address): void {
+    // A request from a shared address would draw that address back from its new owner.
+    const usable = this.plan.addresses.filter(own => !own.shared && isV4(own.address) === isV4(address))
+    const from = (usable.find(own => own.link === link) ?? usable.find(own => own.address === local))?.address
+    if (from !== undefined && !this.replaced)
+      this.send(link, neighbourRequest({ mac: this.plan.links[link]!.mac!, address: from }, address))
+  }
+
+  private sendIp(link: number, to: string, packet: Buffer): void {
+    const { mac } = this.plan.links[link]!
+    this.send(link, mac === null ? packet : frame(mac, to, packet))
+  }
+
+  /** A packet or frame has arrived. */
+  input(link: number, bytes: Buffer): void {
+    const { mac } = this.plan.links[link]!
+    if (mac === null) return this.ipIn(link, '', readIp(bytes))
+    if (bytes.length < ETHER_BYTES) return
+    const isDirect = bytes.toString('hex', 0, 6) === mac
+    if ((!isDirect && (bytes[0]! & 1) === 0) || (bytes[6]! & 1) !== 0) return
+    const from = bytes.toString('hex', 6, 12)
+    const type = bytes.readUInt16BE(12)
+    const payload = bytes.subarray(ETHER_BYTES)
+    if (type === TYPE_ARP) return this.arpIn(link, payload)
+    const packet = type === TYPE_IPV4 || type === TYPE_IPV6 ? readIp(payload) : null
+    if (packet?.protocol === ICMPV6) this.ndpIn(link, from, packet)
+    if (isDirect) this.ipIn(link, from, packet)
+  }
+
+  private arpIn(link: number, message: Buffer): void {
+    if (message.length < 28 || message.toString('hex', 0, 6) !== ARP_KIND) return
+    const sender = { mac: message.toString('hex', 8, 14), address: readV4(message, 14) }
+    this.neighbourIn(link, sender, message.readUInt16BE(6) === ARP_REQUEST ? readV4(message, 24) : null)
+  }
+
+  private ndpIn(link: number, mac: string, { payload, source, hopLimit }: IpPacket): void {
+    if (payload.length < 24 || hopLimit !== 255) return
+    const target = readV6(payload, 8)
+    if (isV4(target)) return
+    if (payload[0] === SOLICITATION) this.neighbourIn(link, { mac, address: source }, target)
+    else if (payload[0] === ADVERTISEMENT) this.neighbourIn(link, { mac, address: target }, null)
+  }
+
+  /** @param wanted - the address that the sender asks for */
+  private neighbourIn(link: number, sender: Station, wanted: Address | null): void {
+    const isOwn = (address: Address | null): address is Address =>
+      address !== null && (this.addresses.get(address) ?? []).some(own => own.link === link && !own.shared)
+    // A request without a sender is a probe for duplicates (RFC 5227, RFC 4862). An answer would cost that host its address.
+    if (isOwn(isUnspecified(sender.address) ? wanted : sender.address)) this.replaced = true
+    const hop = this.hops.get(`${link} ${sender.address}`)
+    if (hop !== undefined) {
+      hop.mac = sender.mac
+      for (const peer of hop.waiting.splice(0)) this.due.push(peer)
+    }
+    if (isOwn(wanted) && !this.replaced && !this.routing.has(link))
+      this.send(link, neighbourReply({ mac: this.plan.links[link]!.mac!, address: wanted }, sender))
+  }
+
+  private ipIn(link: number, from: string, packet: IpPacket | null): void {
+    if (packet === null || !isUnicast(packet.source) || !isUnicast(packet.destination)) return
+    const [own] = this.addresses.get(packet.destination) ?? []
+    if (own === undefined) return void this.routing.add(link)
+    // New clients of a shared address try again, and reach the node that takes it over.
+    const refuses = !own.shared && !this.replaced
+    if (packet.protocol === TCP) this.tcpIn(link, from, packet, refuses)
+    else if (packet.protocol === UDP && refuses && this.errorsLeft > 0) {
+      this.errorsLeft--
+      this.sendIp(link, from, portUnreachable(packet))
+    }
+  }
+
+  private tcpIn(link: number, from: string, packet: IpPacket, refuses: boolean): void {
+    const { source, destination, payload } = packet
+    if (payload.length < 20) return
+    const flags = payload[13]!
+    const ports = (payload.readUInt16BE(2) << 16) | payload.readUInt16BE(0)
+    const key = keyOf(destination, source, ports)
+    const peer = this.open.get(key)
+    if (peer !== undefined) {
+      // A segment from before the SYN may acknowledge less than the peer has by now.
+      if (peer.probed || (flags & RST) !== 0) this.silent.delete(peer)
+      if ((flags & (RST | SYN)) !== 0 && !this.silent.has(peer)) this.open.delete(key)
+    }
+    if ((flags & RST) !== 0 || (peer === undefined && !refuses)) return
+    const length = payload.length - 4 * (payload[12]! >> 4) + (flags & FIN) + ((flags & SYN) >> 1)
+    const reset =
+      (flags & ACK) !== 0
+        ? { ports, seq: payload.readInt32BE(8), ack: 0, flags: RST }
+        : { ports, seq: 0, ack: payload.readInt32BE(4) + length, flags: RST | ACK }
+    this.sendIp(link, from, tcpPacket(destination, source, reset))
+  }
+}
