@@ -166,6 +166,8 @@ export interface LinkInfo {
   readonly mtu: number
   readonly transmitQueueLength: number
   readonly alias: string
+  /** Empty for a link that has none. */
+  readonly hardwareAddress: Uint8Array
   /** `veth`, `bridge`, `tun`; '' for hardware and loopback */
   readonly kind: string
   /** Index of the bridge it belongs to, 0 for none. */
@@ -181,6 +183,7 @@ export function parseLink(message: NetlinkMessage): LinkInfo | null {
   const attributes = parseAttributes(body, IFINFO_SIZE)
   const info = attributes.get(IFLA_LINKINFO)
   const flags = body.getUint32(8, LITTLE_ENDIAN)
+  const mac = attributes.get(IFLA_ADDRESS)
   return {
     index: body.getInt32(4, LITTLE_ENDIAN),
     name: stringOf(attributes.get(IFLA_IFNAME)),
@@ -190,6 +193,7 @@ export function parseLink(message: NetlinkMessage): LinkInfo | null {
     mtu: u32Of(attributes.get(IFLA_MTU), 0),
     transmitQueueLength: u32Of(attributes.get(IFLA_TXQLEN), 0),
     alias: stringOf(attributes.get(IFLA_IFALIAS)),
+    hardwareAddress: Uint8Array.from({ length: mac?.byteLength ?? 0 }, (_, i) => mac!.getUint8(i)),
     kind: info === undefined ? '' : stringOf(parseAttributes(info, 0).get(IFLA_INFO_KIND)),
     master: u32Of(attributes.get(IFLA_MASTER), 0),
     peer: u32Of(attributes.get(IFLA_LINK), 0),

@@ -33,12 +33,25 @@ export function setUpKernelSide(control: LinkControl, device: string, config: De
     ...(txqueuelen === undefined ? {} : { transmitQueueLength: txqueuelen }),
   })
   if ('bridge' in config.kernel && config.kernel.bridge !== undefined)
-    control.setMaster(device, config.kernel.bridge)
+    joinBridge(control, device, config.kernel.bridge)
   for (const address of config.kernel.addresses) control.addAddress(device, address)
   for (const { to, via } of config.kernel.routes)
     control.addRoute(
       via === undefined ? { to: prefixOf(to, via), device } : { to: prefixOf(to, via), via, device },
     )
+}
+
+/**
+ * A bridge without a hardware address of its own borrows the lowest of its ports. If that were a node's, this machine
+ * would change its address when the node ends, and the other nodes would send to the old one for half a minute.
+ */
+function joinBridge(control: LinkControl, device: string, bridge: string): void {
+  const before = control.find(bridge)?.hardwareAddress
+  control.setMaster(device, bridge)
+  const after = control.get(bridge).hardwareAddress
+  if (before === undefined || Buffer.compare(before, after) === 0) return
+  // A bridge whose last port has gone has no address at all.
+  control.set(bridge, { hardwareAddress: before.some(byte => byte !== 0) ? before : after })
 }
 
 /** `default` is the whole of the next hop's family. */

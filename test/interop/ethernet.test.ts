@@ -106,6 +106,7 @@ describe.skipIf(reason !== '')(
       control.addAddress('br0', '10.77.1.1/24')
       control.addAddress('br0', 'fd77:1::1/64')
       const onBridge = { kernel: { bridge: 'br0' } }
+      const { hardwareAddress } = control.get('br0')
       const a = await start('a', { links: [tap(2, onBridge)] })
       const b = await start('b', { links: [tap(3, onBridge)] })
       expect(await ping(a, '10.77.1.3')).toMatchObject({ kind: 'reply', ttl: 64 })
@@ -116,6 +117,10 @@ describe.skipIf(reason !== '')(
         kind: 'error',
         reason: expect.stringContaining('host'),
       })
+      // The bridge borrows no node's address, so the other node still reaches the kernel.
+      await a.close()
+      expect(hardwareAddress).toHaveLength(6)
+      expect(control.get('br0').hardwareAddress).toEqual(hardwareAddress)
     })
 
     it.skipIf(packet !== '').each([
