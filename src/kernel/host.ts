@@ -11,8 +11,6 @@ import { tcpDriver } from './tcp-driver.ts'
 import { udpDriver } from './udp-driver.ts'
 
 const ARENA_BYTES = 32 * 1024 * 1024
-/** How long `close` waits for the kernel to take what was written. */
-const CLOSE_MS = 1_000
 /** Turns of the event loop in which programs hear that it ends. */
 const HANGUP_TURNS = 16
 
@@ -86,18 +84,9 @@ class Host implements KernelHost {
     loop.within(() => {
       for (const stream of [...runtime.streams]) stream.close()
     })
-    await this.socketsClosed()
-    sockets.destroyAll()
-    await this.socketsClosed()
-    sockets.stop()
+    await sockets.close()
     // Who has a deadline still hears of it.
     if (runtime.timers.idle) loop.close()
-  }
-
-  private async socketsClosed(): Promise<void> {
-    const until = performance.now() + CLOSE_MS
-    while (this.sockets.openCount > 0 && performance.now() < until)
-      await new Promise(resolve => setTimeout(resolve, 1))
   }
 
   /** Tells the programs of all streams that there is nobody any more: who waits for an answer does not wait for ever. */

@@ -12,6 +12,9 @@ export interface Gatherer {
   flush(): void
 }
 
+/** What the kernel's sockets need of the loop that drives their runtime. */
+export type SocketLoop = Pick<KernelLoop, 'runtime' | 'enter' | 'leave' | 'within' | 'gathers'>
+
 export class KernelLoop extends TickLoop {
   private readonly gatherers: Gatherer[] = []
   /** Callbacks of Node's on the stack, between {@link enter} and {@link leave}. */

@@ -6,9 +6,11 @@ import type { BorrowedMblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import type { KernelLoop } from './loop.ts'
+import type { SocketLoop } from './loop.ts'
 
 const RETRY = milliseconds(5)
+/** How long `close` waits for the kernel to take what was written. */
+const CLOSE_MS = 1_000
 
 /** A socket of Node's, or a server. */
 export interface Handle {
@@ -28,7 +30,7 @@ export type KernelCounters = Counters<
 >
 
 export class KernelSockets {
-  readonly loop: KernelLoop
+  readonly loop: SocketLoop
   readonly runtime: Runtime
   readonly counters: KernelCounters = makeCounters([
     'in-connections',
@@ -44,7 +46,7 @@ export class KernelSockets {
   private readonly starved = new Set<AnyQueue>()
   private readonly retry: Timer
 
-  constructor(loop: KernelLoop) {
+  constructor(loop: SocketLoop) {
     this.loop = loop
     this.runtime = loop.runtime
     this.retry = new Timer(() => this.feed())
@@ -65,9 +67,19 @@ export class KernelSockets {
     return this.open.size
   }
 
-  /** Of connections that their programs closed, and whose peers do not take what was written. */
-  destroyAll(): void {
+  /** After all streams were closed: waits for the sockets, and destroys those whose peers do not take what was written. */
+  async close(): Promise<void> {
+    await this.allClosed()
     for (const handle of this.open) handle.destroy?.()
+    await this.allClosed()
+    this.runtime.timers.cancel(this.retry)
+    this.starved.clear()
+  }
+
+  private async allClosed(): Promise<void> {
+    const until = performance.now() + CLOSE_MS
+    while (this.openCount > 0 && performance.now() < until)
+      await new Promise(resolve => setTimeout(resolve, 1))
   }
 
   // ---- memory
@@ -92,11 +104,6 @@ export class KernelSockets {
     const { kernel } = this.runtime.arena.copies
     kernel.bytes += bytes
     kernel.calls++
-  }
-
-  stop(): void {
-    this.runtime.timers.cancel(this.retry)
-    this.starved.clear()
   }
 }
 

@@ -3,8 +3,9 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { DNS_PORT } from '../service/naming/dns/constants.ts'
 import { isDnsName } from '../service/naming/dns/names-text.ts'
+import { type KernelPlace, kernelKeys } from './config-kernel.ts'
 
-export interface DnsConfig {
+export interface DnsConfig extends KernelPlace {
   readonly domain: string
   readonly port: number
   readonly ttl: number
@@ -55,6 +56,7 @@ export const dns = v.pipe(
             ),
             v.description(`Seconds for which others may keep an answer (${TTL_SECONDS})`),
           ),
+          ...kernelKeys,
           forward: v.pipe(
             v.optional(
               v.pipe(v.array(address), v.maxLength(FORWARD_MAX, `has at most ${FORWARD_MAX} addresses`)),

@@ -2,11 +2,13 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { ETCD_PORT, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from '../service/etcd/settings.ts'
+import { kernel } from './config-kernel.ts'
 import { size } from './config-size.ts'
 
 export interface EtcdConfig {
   readonly port: number
   readonly address?: string | undefined
+  readonly kernel?: boolean | undefined
   readonly clientUrls?: readonly string[] | undefined
   readonly maxRequestBytes: number
   readonly maxTxnOps: number
@@ -37,6 +39,7 @@ const settings = v.strictObject({
     ),
     v.description('One of the addresses of the node; all of them by default'),
   ),
+  kernel,
   clientUrls: v.pipe(
     v.optional(
       v.array(v.pipe(v.string(), v.regex(/^https?:\/\/[^/]+$/, 'must be as http://10.77.1.2:2379'))),

@@ -1,5 +1,6 @@
 /** What a node's configuration means as a whole, beyond the shape of each value. Knows nothing of files. */
 import * as v from 'valibot'
+import { KERNEL_SERVICES, kernelPlaceOf } from './config-kernel.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { servicePlaces } from './config-services.ts'
@@ -40,6 +41,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   return found.concat(
     switchLinks(config),
     servicePorts(config),
+    kernelPlaces(config),
     electionMember(config),
     etcdStore(config),
     balancerRoutes(config),
@@ -109,6 +111,24 @@ function etcdStore({ services: { etcd, store } }: NodeConfig): Contradiction[] {
   return [
     { path: ['services', 'etcd'], message: 'it is the interface of a store: add {store: {directory: PATH}}' },
   ]
+}
+
+/** Services that can listen on a single address of the node. */
+const WITH_ADDRESS = ['files', 'nfs', 'etcd']
+
+function kernelPlaces({ services }: NodeConfig): Contradiction[] {
+  const found: Contradiction[] = []
+  for (const service of KERNEL_SERVICES) {
+    const { kernel = false, address } = kernelPlaceOf(services[service])
+    if (kernel || address === undefined || WITH_ADDRESS.includes(service)) continue
+    const message = 'on the node it listens on all addresses: add {kernel: true}, or leave this out'
+    found.push({ path: ['services', service, 'address'], message })
+  }
+  if (services.nfs?.kernel === true && services.nfs.virtualAddress !== undefined) {
+    const message = 'a virtual address is one of the node: leave out {kernel: true}'
+    found.push({ path: ['services', 'nfs', 'virtualAddress'], message })
+  }
+  return found
 }
 
 function servicePorts({ services }: NodeConfig): Contradiction[] {

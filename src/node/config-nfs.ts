@@ -5,11 +5,13 @@ import { parsePrefix } from '../base/address.ts'
 import { STORE_PORT } from '../dist/store/port.ts'
 import type { ExportOptions } from '../service/nfs/exported.ts'
 import { NFS_PORT } from '../service/nfs/port.ts'
+import { kernel } from './config-kernel.ts'
 
 export interface NfsConfig {
   readonly exports: Readonly<Record<string, ExportOptions>>
   readonly port: number
   readonly address?: string | undefined
+  readonly kernel?: boolean | undefined
   /** Where leases are: of those who lock files, and of the node that serves. */
   readonly store?: readonly string[] | undefined
   readonly storePort: number
@@ -92,6 +94,7 @@ const fields = v.strictObject({
     v.optional(address),
     v.description('One of the addresses of the node; all of them by default'),
   ),
+  kernel,
   store: v.pipe(
     v.optional(v.union([address, v.pipe(v.array(address), v.minLength(1), v.maxLength(16))])),
     v.transform(given => (typeof given === 'string' ? [given] : given)),

@@ -11,6 +11,7 @@ import { dns } from './config-dns.ts'
 import { election } from './config-election.ts'
 import { etcd } from './config-etcd.ts'
 import { jobs } from './config-jobs.ts'
+import { type KernelPlace, kernel, kernelAddressOf, kernelKeys, kernelPlaceOf } from './config-kernel.ts'
 import { mapreduce } from './config-mapreduce.ts'
 import { member } from './config-member.ts'
 import { names } from './config-names.ts'
@@ -31,7 +32,7 @@ const portNumber = (text: string) =>
   )
 
 /** Where one service listens; null for nowhere. */
-export interface ServicePorts {
+export interface ServicePorts extends KernelPlace {
   readonly udp: number | null
   readonly tcp: number | null
 }
@@ -50,8 +51,8 @@ const smallService = (standard: number) =>
       v.union(
         [
           v.boolean(),
-          v.strictObject({ port: v.optional(portNumber('Port on UDP and TCP'), standard) }),
-          v.strictObject({ udp: oneProtocol, tcp: oneProtocol }),
+          v.strictObject({ port: v.optional(portNumber('Port on UDP and TCP'), standard), ...kernelKeys }),
+          v.strictObject({ udp: oneProtocol, tcp: oneProtocol, ...kernelKeys }),
         ],
         'must be true, false, {port: N}, or {udp: N, tcp: N}',
       ),
@@ -60,10 +61,10 @@ const smallService = (standard: number) =>
     v.transform((value): ServicePorts => {
       if (value === false) return NOWHERE
       if (value === true) return { udp: standard, tcp: standard }
-      if ('port' in value) return { udp: value.port, tcp: value.port }
+      if ('port' in value) return { udp: value.port, tcp: value.port, ...kernelPlaceOf(value) }
       const own = (port: number | boolean): number | null =>
         port === true ? standard : port === false ? null : port
-      return { udp: own(value.udp), tcp: own(value.tcp) }
+      return { udp: own(value.udp), tcp: own(value.tcp), ...kernelPlaceOf(value) }
     }),
     v.description(
       `true for port ${standard} on UDP and TCP, {port: N}, or {udp: N, tcp: N} with true for ${standard}`,
@@ -71,10 +72,9 @@ const smallService = (standard: number) =>
   )
 
 /** Where an HTTP file server of a node listens, and for what. */
-export interface FilesConfig {
+export interface FilesConfig extends KernelPlace {
   readonly directory: string
   readonly port: number
-  readonly address?: string | undefined
   readonly listings: boolean
   readonly hidden: boolean
   readonly symlinks: 'none' | 'inside' | 'all'
@@ -105,6 +105,7 @@ const files = v.pipe(
             ),
             v.description('One of the addresses of the node; all of them by default'),
           ),
+          kernel,
           listings: v.pipe(
             v.optional(v.boolean(), true),
             v.description('Show directories without an index page'),
@@ -124,15 +125,23 @@ const files = v.pipe(
   v.description('HTTP server for the files of a directory: {directory: PATH, port: 80}'),
 )
 
+/** The port alone, unless more is given. */
+type IperfConfig = number | (KernelPlace & { readonly port: number })
+
+export const iperfPort = (config: IperfConfig): number => (typeof config === 'number' ? config : config.port)
+
 const iperf = v.pipe(
   v.optional(
     v.union(
-      [v.boolean(), v.strictObject({ port: v.optional(portNumber('TCP port'), IPERF_PORT) })],
+      [v.boolean(), v.strictObject({ port: v.optional(portNumber('TCP port'), IPERF_PORT), ...kernelKeys })],
       'must be true, false, or {port: N}',
     ),
     false,
   ),
-  v.transform(value => (value === true ? IPERF_PORT : value === false ? null : value.port)),
+  v.transform((value): IperfConfig | null => {
+    if (typeof value === 'boolean') return value ? IPERF_PORT : null
+    return Object.keys(kernelPlaceOf(value)).length === 0 ? value.port : value
+  }),
   v.description(`Server that iperf3 measures against: true for port ${IPERF_PORT}, or {port: N}`),
 )
 
@@ -172,7 +181,7 @@ const rpcbind = v.pipe(
 const SEGMENT_BYTES_MIN = 16_384
 
 /** Where a node keeps its store, and who asks it. */
-export interface StoreConfig {
+export interface StoreConfig extends KernelPlace {
   readonly directory: string
   readonly port: number
   readonly name?: string | undefined
@@ -276,6 +285,7 @@ const store = v.pipe(
             ),
           ),
           limits: clientLimits,
+          ...kernelKeys,
         }),
       ],
       'must be {directory: PATH}, etcd://ADDRESS:PORT, or false',
@@ -289,7 +299,7 @@ const store = v.pipe(
 )
 
 /** Where a node keeps what it knows of clusters whose third vote it has. */
-export interface WitnessConfig {
+export interface WitnessConfig extends KernelPlace {
   readonly directory: string
   readonly port: number
 }
@@ -306,6 +316,7 @@ const witness = v.pipe(
             v.description('Where it keeps its votes; relative to this file, made if it is not there'),
           ),
           port: v.optional(portNumber(`TCP port (${WITNESS_PORT})`), WITNESS_PORT),
+          ...kernelKeys,
         }),
       ],
       'must be {directory: PATH}, or false',
@@ -408,7 +419,8 @@ export function servicePlaces(services: ServicesConfig): ServicePlace[] {
   if (services.jobs !== null) places.push({ service: 'jobs', protocol: 'tcp', port: services.jobs.port })
   if (services.mapreduce !== null)
     places.push({ service: 'mapreduce', protocol: 'tcp', port: services.mapreduce.port })
-  if (services.iperf !== null) places.push({ service: 'iperf', protocol: 'tcp', port: services.iperf })
+  if (services.iperf !== null)
+    places.push({ service: 'iperf', protocol: 'tcp', port: iperfPort(services.iperf) })
   if (services.dns !== null) {
     const { port } = services.dns
     for (const protocol of ['udp', 'tcp'] as const) places.push({ service: 'dns', protocol, port })
@@ -424,7 +436,8 @@ export function servicePlaces(services: ServicesConfig): ServicePlace[] {
 export function servicesText(services: ServicesConfig): string {
   const texts = new Map<string, string[]>()
   for (const { service, protocol, port } of servicePlaces(services)) {
-    const key = `${service} ${port}`
+    const kernel = kernelAddressOf(services[service])
+    const key = `${service} ${kernel === null ? '' : `on the kernel's ${kernel} port `}${port}`
     texts.set(key, [...(texts.get(key) ?? []), protocol])
   }
   const listening = [...texts].map(([key, protocols]) => `${key}/${protocols.toSorted().join('+')}`)

@@ -155,6 +155,12 @@ export class DurableServices {
     this.etcd = await startEtcd(node, kept, { name: place.name, address, config, electionMs })
   }
 
+  /** The store listens on its port a second time: by now that leads to the kernel's sockets. */
+  async listenAgain(): Promise<void> {
+    const { store } = this.node.config.services
+    if (store !== null) await (this.store as StoreServer).listen(store.port)
+  }
+
   private async openFiles(directory: string): Promise<void> {
     const { nfs } = this.node.config.services
     if (nfs === null) return

@@ -5,6 +5,7 @@ import { GroupStore } from '../service/etcd/group-store.ts'
 import { EtcdServer } from '../service/etcd/server.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { EtcdConfig } from './config-etcd.ts'
+import { kernelAddressOf } from './config-kernel.ts'
 
 interface EtcdPlace {
   readonly name: string
@@ -23,7 +24,7 @@ export async function startEtcd(
   store: StoreServer,
   { name, address, config, electionMs }: EtcdPlace,
 ): Promise<EtcdServer> {
-  const place = config.address ?? address
+  const place = kernelAddressOf(config) ?? config.address ?? address
   const { port } = config
   const clientUrls = config.clientUrls ?? [urlOf(place, port)]
   const tellLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)

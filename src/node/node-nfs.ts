@@ -95,8 +95,8 @@ function storeOf(node: FilesHost, { store, storePort }: NfsConfig): StoreClient 
 
 /** @returns takes the entries away */
 async function register(node: FilesHost, { rpc, places }: NfsServer): Promise<() => Promise<void>> {
-  const { rpcbind } = node.config.services
-  if (rpcbind === null) return async () => {}
+  const { rpcbind, nfs } = node.config.services
+  if (rpcbind === null || nfs?.kernel === true) return async () => {}
   const target = new RpcbindClient(node, { address: '127.0.0.1', port: rpcbind.port })
   const entries = await RpcRegistration.start(node.runtime, target, rpc, places)
   return async () => {

@@ -28,11 +28,13 @@ import { Arena, type ArenaState } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
+import { kernelAddressOf } from './config-kernel.ts'
 import { DurableServices } from './durable-services.ts'
 import { EventLog } from './event-log.ts'
 import { givenAddresses, isGiven } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
+import type { KernelServices } from './kernel-services.ts'
 import { type NodeLink, openLink, servesOthers, withContext } from './links.ts'
 import { type InterfacesView, liveAddresses } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
@@ -122,6 +124,7 @@ export class Node {
   private port: IpcPort | null = null
   /** Null where the node can have no devices. */
   private guard: NodeGuard | null = null
+  private kernel: KernelServices | null = null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
@@ -184,8 +187,13 @@ export class Node {
     for (const route of config.routes) this.addRoute(route)
     // A router or a switch serves others, whether or not a program of its own waits for anything.
     if (servesOthers(config)) this.loop.hold()
+    if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
+      const { KernelServices } = await import('./kernel-services.ts')
+      this.kernel = new KernelServices(runtime, this.machine, config.services)
+    }
     await this.network.startServices(config.services, resolve(directory ?? '.'))
     await this.durable.start(resolve(directory ?? '.'))
+    if (this.kernel !== null) await this.kernel.opened(() => this.durable.listenAgain())
     // The far end of a wire hears in the next turn of its loop that this one is there: then the way to it is up.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
@@ -441,6 +449,7 @@ export class Node {
     this.open.clear()
     for (const stream of [...runtime.streams]) stream.close()
     for (const ends of [...runtime.ends]) ends()
+    if (this.kernel !== null) await this.kernel.close()
     // Programs that wait for a callback from the stack get it before the loop ends.
     await turnOf(this.machine)
     while (runtime.turn());

@@ -9,7 +9,7 @@ import { type SmallServicePorts, SmallServices } from '../service/small/small-se
 import { StreamServices } from '../service/small/stream-services.ts'
 import type { StreamNetwork } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import type { ServicesConfig } from './config-services.ts'
+import { iperfPort, type ServicesConfig } from './config-services.ts'
 
 const IPERF_INTERVAL_SECONDS = 1
 
@@ -80,7 +80,7 @@ export class Services {
       this.iperfNetwork = new TcpNetwork(runtime)
       this.iperf = await IperfServer.start({
         network: this.iperfNetwork,
-        port: iperf,
+        port: iperfPort(iperf),
         intervalSeconds: IPERF_INTERVAL_SECONDS,
         tellLimit: tellLimitOf(runtime),
         tell: line => {

@@ -1,7 +1,9 @@
 /** Throughput tests between nodes of a simulated lab, as their iperf servers know them. */
+
 import { hostOf } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
+import { iperfPort } from '../node/config-services.ts'
 import type { Node } from '../node/node.ts'
 import { runClient } from '../service/iperf/client.ts'
 import type { EndLine } from '../service/iperf/lines.ts'
@@ -46,7 +48,7 @@ export class LabIperf {
   begin(from: string, to: string, forMs = IPERF_MS): void {
     const node = this.lab.node(from)
     // The topology says that it has the service.
-    const port = this.lab.node(to).config.services.iperf!
+    const port = iperfPort(this.lab.node(to).config.services.iperf!)
     const address = hostOf(nodeOf(this.lab.topology, to).addresses[0]!)
     const run = this.measure(node, address, port, forMs / 1_000).then(
       result => ({ from, to, ...result, failed: null }),

@@ -30,6 +30,7 @@ import {
   UD_REFUSED_HERE,
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
+import { listenDriver } from './listen-driver.ts'
 
 /** Messages handed to the program before other streams have their turn. */
 const TURN_MESSAGES = 256
@@ -124,7 +125,12 @@ export class UdpEndpoint {
    * @throws StackError what binding or connecting throws; nothing stays open then
    */
   static open(runtime: Runtime, options: EndpointOptions = {}, name = 'udp'): UdpEndpoint {
-    const stream = Stream.open(runtime, 'udp', { name, options })
+    const other = listenDriver(runtime, 'udp', options.bind)
+    const there = other && {
+      family: other.address.includes(':') ? 6 : 4,
+      bind: { ...options.bind, address: other.address },
+    }
+    const stream = Stream.open(runtime, other?.driver ?? 'udp', { name, options: { ...options, ...there } })
     const end: unknown = stream.bottom.state
     if (isDatagramEnd(end)) return new UdpEndpoint(stream, end)
     stream.close()

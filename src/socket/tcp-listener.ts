@@ -4,12 +4,13 @@ import { freemsg } from '../streams/mblk/alloc.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import { getq } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import type { OpenOptions, Stream } from '../streams/stream.ts'
+import { type OpenOptions, Stream } from '../streams/stream.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import type { ListenOptions } from '../transport/tcp-options.ts'
+import { listenDriver } from './listen-driver.ts'
 import { TcpConnection } from './tcp-connection.ts'
 import { openTcp } from './tcp-open.ts'
 import { rethrow } from './uncaught.ts'
@@ -40,7 +41,10 @@ export class TcpListener {
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` (the stack is closed)
    */
   static open(runtime: Runtime, options: ListenOptions): TcpListener {
-    return new TcpListener(openTcp(runtime, { options: { listen: options } }))
+    const other = listenDriver(runtime, 'tcp', options)
+    if (other === null) return new TcpListener(openTcp(runtime, { options: { listen: options } }))
+    const listen = { ...options, address: other.address }
+    return new TcpListener(Stream.open(runtime, other.driver, { options: { listen } }))
   }
 
   /** Whether it listens; at once on a stack of this process, after {@link onOpen} over a port to another. */

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { StackError } from '../../src/base/errors.ts'
@@ -13,8 +13,8 @@ import { Journal } from '../../src/lab/journal.ts'
 import { LabDirectory } from '../../src/lab/lab-directory.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
 import { setLink, setPartition } from '../../src/lab/link-faults.ts'
-import { isAlive, labMark, MARK_VARIABLE, recordOf } from '../../src/lab/marks.ts'
-import { killNode, startAgain } from '../../src/lab/node-faults.ts'
+import { guardedBy, isAlive, labMark, MARK_VARIABLE, markedProcesses, recordOf } from '../../src/lab/marks.ts'
+import { killNode, powerOffNode, startAgain } from '../../src/lab/node-faults.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
 import { unreachable } from '../../src/lab/reach.ts'
 import { reconfigure } from '../../src/lab/reconfigure.ts'
@@ -23,7 +23,9 @@ import { RunningLab } from '../../src/lab/running-lab.ts'
 import { labStatus } from '../../src/lab/status.ts'
 import type { Topology } from '../../src/lab/topology.ts'
 import { bringUp } from '../../src/lab/up.ts'
+import { connectInside } from '../support/connect-inside.ts'
 import { freePort } from '../support/free-port.ts'
+import { until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'namespaces', 'ip')
@@ -161,6 +163,27 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
     await killNode(lab(), 'c')
     const missing = (await pingAllPairs(lab())).filter(({ isReached }) => !isReached)
     expect(missing.map(({ stopped, lost }) => [stopped, lost])).toEqual(Array(8).fill(['c', 0]))
+  })
+
+  it('a killed node resets idle connections and refuses new ones; one that lost its power says nothing', async () => {
+    const text = 'version: 1\nname: pnt\nnodes: { a: { services: [echo] }, b: }\nlinks: [a -- b]'
+    await bringUp(parseLab('pnt.yaml', text), options())
+    const guards = (): number => markedProcesses(lab().place.site.mark).filter(guardedBy).length
+    const open = (): Socket => connectInside(shim!, 'pnt-b', '10.77.1.2', 7)
+    const failure = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
+    const idle = open()
+    idle.write('x')
+    await once(idle, 'data')
+    const reset = failure(idle)
+    await killNode(lab(), 'a')
+    expect(await reset).toBe('ECONNRESET')
+    expect(await failure(open())).toBe('ECONNREFUSED')
+    await startAgain(lab(), 'a')
+    await until(() => guards() === 2)
+    await powerOffNode(lab(), 'a')
+    expect(guards()).toBe(1)
+    // Taking the lab down has to end a guard that answers, too.
+    await killNode(lab(), 'b')
   })
 
   it('--reconfigure starts only nodes again that have changed', async () => {

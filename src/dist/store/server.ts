@@ -140,13 +140,18 @@ export class StoreServer {
         // So that whoever asks for too much is told of what.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
       })
-      await server.server.listen({ port: options.port ?? STORE_PORT })
+      await server.listen(options.port ?? STORE_PORT)
       server.replica?.greet()
       return server
     } catch (error) {
       await server.close()
       throw error
     }
+  }
+
+  /** Accepts calls on one more port. @throws StackError `ERR_ADDR_IN_USE` */
+  async listen(port: number): Promise<void> {
+    await this.server.listen({ port })
   }
 
   private async open(): Promise<void> {

@@ -1,0 +1,82 @@
+/**
+ * Services with `kernel: true`. The kernel's sockets become drivers of the node's own runtime, and the ports of these
+ * services lead to them. So a service is the same in both places, and sees the true addresses of its clients.
+ */
+import { StackError } from '../base/errors.ts'
+import { KernelListening } from '../kernel/listening.ts'
+import type { SocketLoop } from '../kernel/loop.ts'
+import { KernelSockets } from '../kernel/sockets.ts'
+import { tcpDriver } from '../kernel/tcp-driver.ts'
+import { udpDriver } from '../kernel/udp-driver.ts'
+import { HostMachine } from '../machine/host.ts'
+import { type Machine, turnOf } from '../machine/machine.ts'
+import { setListenDriver } from '../socket/listen-driver.ts'
+import type { AnyDriver } from '../streams/module.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import { kernelAddressOf } from './config-kernel.ts'
+import { type ServicesConfig, servicePlaces } from './config-services.ts'
+
+/** A node's loop wakes by itself when a callback has queued something. */
+const loopOf = (runtime: Runtime): SocketLoop => ({
+  runtime,
+  enter() {},
+  leave() {},
+  within: action => action(),
+  gathers: gatherer => queueMicrotask(() => gatherer.flush()),
+})
+
+/** They use UDP on their TCP port, too. */
+const WITH_UDP = ['iperf', 'store', 'witness']
+
+export class KernelServices {
+  private readonly sockets: KernelSockets
+  private readonly drivers: Readonly<Record<'tcp' | 'udp', AnyDriver>>
+  private readonly machine: Machine
+  private readonly services: ServicesConfig
+
+  /** Before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
+  constructor(runtime: Runtime, machine: Machine, services: ServicesConfig) {
+    if (!(machine instanceof HostMachine))
+      throw new StackError('ERR_NOT_SUPPORTED', "a simulated node has no kernel's sockets", {
+        hint: 'leave out "kernel: true"',
+      })
+    this.machine = machine
+    this.services = services
+    this.sockets = new KernelSockets(loopOf(runtime))
+    this.drivers = {
+      tcp: { ...tcpDriver(this.sockets), name: 'kernel-tcp' },
+      udp: { ...udpDriver(this.sockets), name: 'kernel-udp' },
+    }
+    this.lead(service => service !== 'store')
+  }
+
+  private lead(isMeant: (service: string) => boolean): void {
+    for (const { service, protocol, port } of servicePlaces(this.services)) {
+      const address = kernelAddressOf(this.services[service])
+      if (address === null || !isMeant(service)) continue
+      for (const each of WITH_UDP.includes(service) ? (['tcp', 'udp'] as const) : [protocol])
+        setListenDriver(this.sockets.runtime, each, port, { driver: this.drivers[each], address })
+    }
+  }
+
+  /**
+   * After the services have started: waits until all listen.
+   * @param listenAgain - of the store, which also stays on the node, where other members and commands reach it
+   * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ACCESS`
+   */
+  async opened(listenAgain: () => Promise<void>): Promise<void> {
+    this.lead(service => service === 'store')
+    if (kernelAddressOf(this.services.store) !== null) await listenAgain()
+    for (const { bottom } of [...this.sockets.runtime.streams]) {
+      const end: unknown = bottom.state
+      if (!(end instanceof KernelListening)) continue
+      while (!end.isOpen && end.error === null) await turnOf(this.machine)
+      if (end.error !== null) throw end.error
+    }
+  }
+
+  /** After their streams were closed. */
+  close(): Promise<void> {
+    return this.sockets.close()
+  }
+}

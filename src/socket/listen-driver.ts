@@ -1,0 +1,28 @@
+/** Ports of a runtime whose servers listen on another driver than `tcp` or `udp`, without knowing of it. */
+import type { AnyDriver } from '../streams/module.ts'
+import type { Runtime } from '../streams/runtime.ts'
+
+export interface ListenDriver {
+  readonly driver: AnyDriver
+  readonly address: string
+}
+
+type Protocol = 'tcp' | 'udp'
+
+const drivers = new WeakMap<Runtime, Map<string, ListenDriver>>()
+
+/** Servers that open this port from now on get that driver and address. */
+export function setListenDriver(runtime: Runtime, protocol: Protocol, port: number, to: ListenDriver): void {
+  if (!drivers.has(runtime)) drivers.set(runtime, new Map())
+  drivers.get(runtime)!.set(`${protocol} ${port}`, to)
+}
+
+/** @returns null for the runtime's own driver, which a server at another address keeps too */
+export function listenDriver(
+  runtime: Runtime,
+  protocol: Protocol,
+  place: { readonly address?: string; readonly port?: number } | undefined,
+): ListenDriver | null {
+  const found = drivers.get(runtime)?.get(`${protocol} ${place?.port}`)
+  return found !== undefined && [undefined, '::', found.address].includes(place?.address) ? found : null
+}
