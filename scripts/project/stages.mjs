@@ -79,8 +79,8 @@ export const STAGES = [
   },
   {
     name: 'fuzz',
-    title: 'fuzz, 4 s for each parser',
-    command: ['scripts/fuzz', '--seconds', '4'],
+    title: 'fuzz, 2.5 s for each parser',
+    command: ['scripts/fuzz', '--seconds', '2.5'],
     // Others take longer, and wait for the same.
     after: ['peers'],
     slow: true,

@@ -4,6 +4,7 @@ import type { Random } from '../../src/base/prng.ts'
 import { seconds } from '../../src/base/time.ts'
 import { ARP_SIZE, emitArp } from '../../src/inet/wire/arp.ts'
 import { emitDhcp, readDhcp } from '../../src/inet/wire/dhcp.ts'
+import { isDomain } from '../../src/inet/wire/domain-names.ts'
 import { ETHERNET_HEADER_SIZE, emitEthernet } from '../../src/inet/wire/ethernet.ts'
 import { IPV6_HEADER_SIZE } from '../../src/inet/wire/ipv6.ts'
 import { emitNdp, NDP_OPTION_SIZE, NDP_SIZE } from '../../src/inet/wire/ndp.ts'
@@ -124,15 +125,22 @@ emitDhcp(DHCP_REPLY, 0, { type: 5, xid: 7, seconds: 0, client: 0, requested: 1, 
 DHCP_REPLY[0] = 2
 const ROUTED = DHCP_REPLY.slice()
 ROUTED.set([53, 1, 5, 1, 4, 255, 255, 0, 0, 121, 12, 16, 172, 16, 10, 0, 0, 9, 0, 10, 0, 0, 1, 255], 240)
+/** Options go on in `file` and `sname`, with a list of domains in two parts whose second name points into the first. */
+const OVERLOADED = DHCP_REPLY.slice()
+OVERLOADED.set([53, 1, 5, 52, 1, 3, 6, 8, 0, 0, 0, 0, 10, 0, 0, 53, 119, 4, 1, 97, 3, 108, 255], 240)
+OVERLOADED.set([119, 7, 97, 110, 0, 1, 98, 0xc0, 2, 121, 3, 8, 10, 10, 255], 108)
+OVERLOADED.set([121, 3, 0, 0, 1, 15, 3, 108, 97, 110, 255], 44)
 
 function dhcp(input: Uint8Array): string {
   const told = readDhcp(input, 0, input.length, MAC)
   if (told === null) return 'nothing'
   assert(told.prefixLength <= 32 && told.routes.every(({ length }) => length <= 32), 'a prefix is too long')
-  return `${told.routes.length} ${told.dns.length}`
+  assert(told.search.every(isDomain), 'a search domain is no name')
+  assert(!told.dns.includes(0), '0.0.0.0 counts as a name server')
+  return `${told.routes.length} ${told.dns.length} ${told.search.length}`
 }
 
 export const targets: readonly FuzzTarget[] = [
   { name: 'ether', seeds: SEEDS, run },
-  { name: 'dhcp', seeds: [DHCP_REPLY, ROUTED], run: dhcp },
+  { name: 'dhcp', seeds: [DHCP_REPLY, ROUTED, OVERLOADED], run: dhcp },
 ]

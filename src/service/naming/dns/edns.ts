@@ -1,6 +1,6 @@
 /** The OPT record of EDNS (RFC 6891). It belongs to one hop: it is neither passed on nor cached. */
 import { HEADER_BYTES, OPT_BYTES, TYPE, UDP_BYTES } from './constants.ts'
-import { u16 } from './question.ts'
+import { skipName, u16 } from './question.ts'
 import { recordsOf } from './records.ts'
 
 const ADDITIONAL_COUNT = 10
@@ -46,7 +46,9 @@ export function withoutOpt(message: Uint8Array): Uint8Array | null {
   const records = message.length < HEADER_BYTES ? null : recordsOf(message)
   if (records === null) return null
   const index = records.findIndex(({ type }) => type === TYPE.OPT)
-  if (index < 0) return message.slice()
+  // Bytes behind the last record would stand where a client looks for the OPT record that we append.
+  if (index < 0)
+    return message.slice(0, records.at(-1)?.end ?? skipName(message, HEADER_BYTES, message.length) + 4)
   const additional = index - u16(message, 6) - u16(message, 8)
   const { start, ttlAt } = records[index]!
   if (additional < 0 || message[ttlAt] !== 0) return null

@@ -135,9 +135,9 @@ export function addressesIn(answer: Uint8Array, name: string, type: number): str
     if (found === TYPE.CNAME) {
       const target = readName(answer, data, 0, answer.length)
       if (target !== null) aliases.set(owner.name, target.name)
-    } else if (found === type) {
+    } else if (found === type && at - data === (type === TYPE.A ? 4 : 16)) {
       const text = addressAt(answer, data, at - data)
-      if (text !== null) addresses.set(owner.name, [...(addresses.get(owner.name) ?? []), text])
+      addresses.set(owner.name, [...(addresses.get(owner.name) ?? []), text])
     }
   }
   let last = name
@@ -146,8 +146,7 @@ export function addressesIn(answer: Uint8Array, name: string, type: number): str
   return addresses.get(last) ?? []
 }
 
-function addressAt(bytes: Uint8Array, at: number, size: number): string | null {
+function addressAt(bytes: Uint8Array, at: number, size: number): string {
   const word = (i: number): number => (u16(bytes, at + 4 * i) << 16) | u16(bytes, at + 4 * i + 2)
-  if (size === 4) return formatAddress(fromV4Word(word(0)))
-  return size === 16 ? formatAddress(fromWords(6, word(0), word(1), word(2), word(3))) : null
+  return formatAddress(size === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3)))
 }
