@@ -26,7 +26,7 @@ const child = async env => (await promisify(execFile)(process.execPath, ['-e', a
 const worker = await text(new Worker(asker, { eval: true, stdout: true, env: { COLOR: 'green' } }).stdout)
 const inChild = await child({ NODE_OPTIONS: '--max-old-space-size=500' })
 const childThatOptsOut = await child({ ...process.env, PUTNEXT_PORT: '' })
-const helper = await ask(helperPort, '127.0.0.1')
+const helper = [...new Set(await Promise.all(Array.from({ length: 20 }, () => ask(helperPort, '127.0.0.1'))))]
 // With a server of the node at ::1, `localhost` must not lead to the kernel's at 127.0.0.1.
 server.close()
 await once(server.listen(bothPort, '::1'), 'listening')

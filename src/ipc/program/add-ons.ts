@@ -40,7 +40,7 @@ function loadedLibraries(): ReadonlySet<string> {
 }
 
 /** @returns the names that a library takes from others; none if it cannot be read */
-export function importsOf(path: string): readonly string[] {
+function importsOf(path: string): readonly string[] {
   let file: number | null = null
   try {
     file = openSync(path, 'r')

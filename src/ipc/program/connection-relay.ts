@@ -5,14 +5,15 @@ import { isLoopback, isUnspecified, parseAddress } from '../../base/address.ts'
 import { orThrow } from '../../host/host-error.ts'
 import { loadShim } from '../../host/shim.ts'
 import { Socket } from '../../socket/net-socket.ts'
-import { TcpListener } from '../../socket/tcp-listener.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, tell } from './answers.ts'
+import { codeOf, failure, tell } from './answers.ts'
 import type { Connect, Name } from './messages.ts'
 import { NearEnd } from './near-end.ts'
 
 /** Sockets have `setTypeOfService` from Node 24 on. A program that calls it runs on the same Node. */
 type FarEnd = kernelNet.Socket & { setTypeOfService?(value: number): unknown }
+
+const HALF_OPEN = { allowHalfOpen: true }
 
 export class ConnectionRelay {
   private readonly shim = loadShim()
@@ -34,40 +35,45 @@ export class ConnectionRelay {
   connect(client: IpcClient | null, order: Connect): void {
     const { id, to } = order
     if (client === null) return tell({ kind: 'broken', id, code: 'ENETDOWN' })
-    const fail = (error: Error): void => {
-      this.all.delete(id)
-      tell({ kind: 'broken', id, code: codeOf(error) })
-    }
-    const connected = (socket: FarEnd): void => {
-      const fd = this.join(id, socket)
-      tell({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
-    }
-    this.open(new Socket(client, { allowHalfOpen: true }), order, connected, refusal => {
-      if (codeOf(refusal) !== 'ECONNREFUSED' || !isThisHost(to.address)) return fail(refusal)
-      // A helper that Node does not run, such as a browser or a database, listens on the kernel's loopback.
-      const reached = async (socket: FarEnd): Promise<void> => {
-        socket.on('error', () => {})
-        const isShadowed = await listensOnOtherLoopback(client, to)
-        if (!isShadowed && !socket.destroyed) return connected(socket)
-        socket.destroy()
-        fail(refusal)
-      }
-      this.open(new kernelNet.Socket({ allowHalfOpen: true }), order, reached, () => fail(refusal))
-    })
+    this.reach(client, order).then(
+      socket => {
+        const fd = this.join(id, socket)
+        tell({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
+      },
+      error => {
+        this.all.delete(id)
+        tell({ kind: 'broken', id, code: codeOf(error) })
+      },
+    )
   }
 
-  private open(
-    socket: FarEnd,
-    { id, to, from, family }: Connect,
-    onConnect: (socket: FarEnd) => unknown,
-    onError: (error: Error) => void,
-  ): void {
+  private async reach(client: IpcClient, order: Connect): Promise<FarEnd> {
+    const onNode = (where: Connect): Promise<FarEnd> => this.open(new Socket(client, HALF_OPEN), where)
+    try {
+      return await onNode(order)
+    } catch (refusal) {
+      if (codeOf(refusal as Error) !== 'ECONNREFUSED' || !isThisHost(order.to.address)) throw refusal
+      // A helper that Node does not run, such as a browser or a database, listens on the kernel's loopback.
+      const helper = await this.open(new kernelNet.Socket(HALF_OPEN), order).catch(() => null)
+      if (helper === null) throw refusal
+      // `localhost` has two addresses. A server on the node wins over the helper, whichever of them is tried first.
+      const own = await onNode(atOtherLoopback(order)).catch(() => null)
+      const isWanted = this.all.has(order.id)
+      if (own !== null || !isWanted) helper.destroy()
+      if (own !== null) return own
+      if (helper.destroyed) throw refusal
+      this.all.set(order.id, helper)
+      return helper
+    }
+  }
+
+  /** Rejects also when the program closes the socket meanwhile. */
+  private open(socket: FarEnd, { id, to, from, family }: Connect): Promise<FarEnd> {
     const bound = from === null ? {} : { localAddress: from.address, localPort: from.port }
     this.all.set(id, socket)
-    socket.once('error', onError)
-    socket.connect({ host: to.address, port: to.port, family, ...bound }, () => {
-      socket.off('error', onError)
-      onConnect(socket)
+    return new Promise((resolve, reject) => {
+      socket.on('error', reject).once('close', () => reject(failure('ECANCELED')))
+      socket.connect({ host: to.address, port: to.port, family, ...bound }, () => resolve(socket))
     })
   }
 
@@ -161,16 +167,7 @@ function isThisHost(text: string): boolean {
   return address !== null && (isLoopback(address) || isUnspecified(address))
 }
 
-/** `localhost` has two addresses. A server on the node must win over one on the kernel, whichever of them is tried first. */
-function listensOnOtherLoopback(client: IpcClient, { address, port }: Name): Promise<boolean> {
-  return new Promise<boolean>(resolve => {
-    const probe = TcpListener.open(client.runtime, {
-      address: address.includes(':') ? '127.0.0.1' : '::1',
-      port,
-    })
-    probe.onOpen = error => {
-      probe.close()
-      resolve(error?.code === 'ERR_ADDR_IN_USE')
-    }
-  }).catch(() => false)
-}
+const atOtherLoopback = ({ id, to, family }: Connect): Connect => ({
+  ...{ kind: 'connect', id, from: null, family: family === 4 ? 6 : 4 },
+  to: { address: family === 4 ? '::1' : '127.0.0.1', port: to.port },
+})

@@ -54,6 +54,7 @@ say('refused', await hear(net.connect(7002, '127.0.0.1')))
 {
   server.once('connection', socket => socket.on('error', error => say('server', error.code)).resume())
   const client = net.connect(7000, '127.0.0.1')
+  await Promise.all([once(client, 'connect'), once(server, 'connection')])
   client.setTimeout(20, () => {
     say('idle')
     client.destroy()
