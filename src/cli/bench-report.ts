@@ -1,8 +1,10 @@
 /** `putnext bench report` and `putnext bench compare`: what is done with measurements that were taken. */
+
 import { constants } from 'node:fs'
 import { access, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { StackError } from '../base/errors.ts'
+import { parseJson } from '../base/json.ts'
 import type { CopiesResult } from '../bench/copies-result.ts'
 import { readTextFile, UNREADABLE } from '../host/text-file.ts'
 import { writeError } from '../host/write-error.ts'
@@ -81,7 +83,7 @@ function readJson(file: string): unknown {
       hint: 'save it as UTF-8',
     })
   try {
-    return JSON.parse(text)
+    return parseJson(text)
   } catch (cause) {
     const hint =
       'it takes what putnext bench wrote with --json; a file that was cut off has to be copied again'

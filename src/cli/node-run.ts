@@ -5,6 +5,7 @@ import type { Server } from 'node:net'
 import { dirname } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
+import { parseJson } from '../base/json.ts'
 import { assertFree } from '../host/socket-file.ts'
 import { readTextFile } from '../host/text-file.ts'
 import { Uncaught } from '../host/uncaught.ts'
@@ -89,7 +90,7 @@ async function readConfig(file: string): Promise<NodeConfig> {
 function writtenByProgram(text: string): unknown {
   if (!text.startsWith('{')) return undefined
   try {
-    const value: unknown = JSON.parse(text)
+    const value = parseJson(text)
     return `${JSON.stringify(value, null, 2)}\n` === text ? value : undefined
   } catch {
     return undefined

@@ -1,6 +1,8 @@
 /** `putnext plumb`: the modules of a live node, shown and changed. */
+
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
+import { JsonTooDeep, jsonProblem, parseJson } from '../base/json.ts'
 import type { ControlClient, PlumbingView } from '../node/control-client.ts'
 import type { PlumbingRequest } from '../node/control-requests.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
@@ -172,9 +174,9 @@ async function labelFor(client: ControlClient, name: string, key: string): Promi
 
 function jsonOf(text: string): unknown {
   try {
-    return JSON.parse(text) as unknown
-  } catch {
-    throw new UsageError(`"${text}" is no JSON`)
+    return parseJson(text)
+  } catch (error) {
+    throw new UsageError(`"${text.slice(0, 80)}" is ${jsonProblem(error)}`)
   }
 }
 
@@ -191,8 +193,9 @@ export function optionsOf(words: readonly string[]): { options?: Record<string, 
 
 function parseWord(text: string): unknown {
   try {
-    return JSON.parse(text) as unknown
-  } catch {
+    return parseJson(text)
+  } catch (error) {
+    if (error instanceof JsonTooDeep) throw new UsageError(`a value is ${error.message}`)
     return text
   }
 }

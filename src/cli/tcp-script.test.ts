@@ -41,6 +41,12 @@ describe('cli/tcp-script', () => {
     expect([code, stderr]).toEqual([0, ''])
   })
 
+  it('a line that is nested too deeply is answered, and the script goes on', async () => {
+    const stdin = `{"cmd":"now","id":${'['.repeat(2e4)}${']'.repeat(2e4)}}\n{"cmd":"now"}\n`
+    const { code, stdout } = await runLine(PROGRAM, 'tcp script', { stdin })
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/"bad-json".*nested too deeply.*\n.*"ok":true/)])
+  })
+
   it('the same script has the same answers, to the byte; another seed has other sequence numbers', async () => {
     const run = async (seed: number) =>
       (await runLine(PROGRAM, 'tcp script', { stdin: `{"cmd":"config","seed":${seed}}\n${SCRIPT}` })).stdout

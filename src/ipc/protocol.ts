@@ -3,7 +3,9 @@
  * (stream, kind, length, detail) and a body. Stream 0 is the port itself; a client numbers what it opens with odd numbers, the node
  * what it accepts with even ones. All frames of a port are in order.
  */
+
 import { type ErrorCode, StackError } from '../base/errors.ts'
+import { parseJson } from '../base/json.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
@@ -120,7 +122,7 @@ export function readText(mp: BorrowedMblk | null): unknown {
   if (mp === null) return null
   const text = new Uint8Array(messageBytes(mp))
   readMessage(mp, 0, text, 0, text.length, 'edge')
-  return JSON.parse(decoder.decode(text))
+  return parseJson(decoder.decode(text))
 }
 
 /** The same, and frees it, also when it throws. @param mp - consumed @throws SyntaxError */

@@ -1,6 +1,8 @@
 /** The port of a lab that runs in one process: other commands ask how its links are, and let things happen. */
+
 import { createServer, type Server } from 'node:http'
 import { StackError } from '../base/errors.ts'
+import { parseJson } from '../base/json.ts'
 import { listenOnSocket } from '../host/socket-file.ts'
 import { errorAnswer, readText, sendJson } from '../node/control.ts'
 import { ControlClient } from '../node/control-client.ts'
@@ -31,10 +33,11 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
   const server = createServer(async (request, response) => {
     try {
       const what = await readText(request)
-      if (what !== '') await lab.happen(JSON.parse(what))
+      if (what !== '') await lab.happen(parseJson(what) as Parameters<LiveLab['happen']>[0])
       sendJson(response, 200, lab.linkStatus())
     } catch (error) {
-      const told = error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
+      const isBad = error instanceof RangeError || error instanceof SyntaxError
+      const told = isBad ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
       const { status, document } = errorAnswer(told)
       sendJson(response, status, document)
     }

@@ -165,6 +165,9 @@ describe('node/control', () => {
 
   it('refuses what is no JSON, too long, nowhere, or by another method', async () => {
     expect(await raw('POST', '/plumbing', '{"op":')).toMatchObject({ status: 400 })
+    const deep = `{"op":"ioctl","stream":"w0","command":"info","argument":${'['.repeat(1e4)}${']'.repeat(1e4)}}`
+    const refused = await raw('POST', '/plumbing', deep)
+    expect(refused).toMatchObject({ status: 400, text: expect.stringContaining('nested too deeply') })
     expect(await raw('POST', '/plumbing', Buffer.alloc(3 * 1024 * 1024 + 1, 0x20))).toMatchObject({
       status: 413,
     })

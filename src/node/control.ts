@@ -2,10 +2,12 @@
  * The control port of a node: HTTP and JSON on a Unix socket. Answers are JSON documents, errors are
  * `{"error": {"code", "message", "hint"}}` with a status that fits; see docs/reference/control-port.md.
  */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { type ErrorCode, StackError } from '../base/errors.ts'
+import { jsonProblem, parseJson } from '../base/json.ts'
 import { listenOnSocket } from '../host/socket-file.ts'
 import { Captures } from './captures.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './control-connections.ts'
@@ -256,9 +258,9 @@ export async function readText(request: IncomingMessage): Promise<string> {
 function checkBody(schema: GenericSchema, text: string): unknown {
   let value: unknown
   try {
-    value = text === '' ? {} : JSON.parse(text)
-  } catch {
-    throw new StackError('ERR_BAD_ARGUMENT', 'the body is no JSON')
+    value = text === '' ? {} : parseJson(text)
+  } catch (error) {
+    throw new StackError('ERR_BAD_ARGUMENT', `the body is ${jsonProblem(error)}`)
   }
   return checkRequest(schema, value)
 }

@@ -1,5 +1,7 @@
 /** The same calls as JSON over HTTP/1.1: a POST for each method. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
+import { parseJson } from '../../base/json.ts'
 import type { Pacer, Steps } from '../../base/steps.ts'
 import { AnswerQueue, type AnswerSink } from '../grpc/answer-queue.ts'
 import type { CallContext, Exchange, Served } from '../grpc/exchange.ts'
@@ -184,7 +186,7 @@ async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<strin
 /** @throws GrpcError */
 function requestOf(served: Served, text: string): unknown {
   try {
-    return fromJson(served.method.request, text.trim() === '' ? {} : JSON.parse(text))
+    return fromJson(served.method.request, text.trim() === '' ? {} : parseJson(text))
   } catch (error) {
     const isOurs = error instanceof JsonFault || error instanceof SyntaxError
     throw isOurs ? new GrpcError('INVALID_ARGUMENT', error.message) : error

@@ -3,6 +3,7 @@
  * four bytes of length in front; each connection of the test begins with the same cookie. There is no specification: this is
  * what iperf3 3.12 does, as recorded in `testdata/`.
  */
+import { parseJson } from '../../base/json.ts'
 
 export const COOKIE_BYTES = 37
 const COOKIE_CHARACTERS = 'abcdefghijklmnopqrstuvwxyz234567'
@@ -98,7 +99,7 @@ export class ControlIntake {
     const bytes = this.take(LENGTH_BYTES + size)
     if (bytes === null) return null
     try {
-      return { value: JSON.parse(new TextDecoder().decode(bytes.subarray(LENGTH_BYTES))) as unknown }
+      return { value: parseJson(new TextDecoder().decode(bytes.subarray(LENGTH_BYTES))) }
     } catch {
       return 'invalid'
     }

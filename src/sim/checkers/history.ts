@@ -2,7 +2,9 @@
  * What clients did and were told, as lines of JSON with the names that Jepsen uses, so that other checkers read them too. Each operation begins with an
  * `invoke`; then comes `ok` (done, with its result), `fail` (not done, and never will be) or `info` (nobody knows), or nothing.
  */
+
 import { StackError } from '../../base/errors.ts'
+import { parseJson } from '../../base/json.ts'
 
 export interface HistoryEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'info'
@@ -48,7 +50,7 @@ export function parseHistory(text: string): HistoryEvent[] {
 
 function readEvent(line: string): HistoryEvent | null {
   try {
-    const { index: _, ...event } = JSON.parse(line) as HistoryEvent & { index?: number }
+    const { index: _, ...event } = parseJson(line) as HistoryEvent & { index?: number }
     const isEvent =
       TYPES.includes(event.type) && Number.isInteger(event.process) && typeof event.f === 'string'
     return isEvent ? event : null

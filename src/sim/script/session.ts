@@ -2,6 +2,7 @@
  * A script that is running: takes commands as lines of JSON, and gives a line of JSON for each. A call that waits is answered
  * when it is done, which may be after the answers of later commands. One answer for each command, whatever happens.
  */
+import { parseJson } from '../../base/json.ts'
 import { ScriptArguments } from './arguments.ts'
 import { type CallResult, type Outcome, SOCKETS_MAX, Waiting } from './call.ts'
 import { Errno, Misuse } from './errno.ts'
@@ -261,7 +262,7 @@ function tellError(error: unknown): Record<string, unknown> {
 function readMembers(text: string): Readonly<Record<string, unknown>> {
   let value: unknown
   try {
-    value = JSON.parse(text)
+    value = parseJson(text)
   } catch (error) {
     throw new Misuse('bad-json', (error as Error).message)
   }

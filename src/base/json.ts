@@ -1,0 +1,36 @@
+/** JSON that users and peers wrote. */
+
+/** Most arrays and objects within each other. `JSON.stringify` and checks of options recurse, and would run out of stack. */
+export const JSON_DEPTH_MAX = 256
+
+const [QUOTE, BACKSLASH] = [0x22, 0x5c]
+/** With this bit, `[` and `]` become `{` and `}`. */
+const CURLY = 0x20
+const [OPEN, CLOSE] = [0x7b, 0x7d]
+
+/** The text is JSON, but deeper than {@link JSON_DEPTH_MAX}. */
+export class JsonTooDeep extends SyntaxError {
+  constructor() {
+    super(`nested too deeply: at most ${JSON_DEPTH_MAX} levels`)
+  }
+}
+
+/** `JSON.parse` with a bound on the depth. @throws SyntaxError */
+export function parseJson(text: string): unknown {
+  const value: unknown = JSON.parse(text)
+  let depth = 0
+  let isInString = false
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) isInString = !isInString
+    else if (code === BACKSLASH) at++
+    else if (isInString) continue
+    else if ((code | CURLY) === CLOSE) depth--
+    else if ((code | CURLY) === OPEN && ++depth > JSON_DEPTH_MAX) throw new JsonTooDeep()
+  }
+  return value
+}
+
+/** Why {@link parseJson} refused a text, to follow "... is". */
+export const jsonProblem = (error: unknown): string =>
+  error instanceof JsonTooDeep ? error.message : 'no JSON'
