@@ -1,6 +1,8 @@
 /** `putnext module check`: the compliance suite on a module file. */
 
+import { runInNewContext } from 'node:vm'
 import { StackError } from '../base/errors.ts'
+import { jsonProblem, parseJson } from '../base/json.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
 import { loadModuleFile } from '../node/module-loader.ts'
 import { type AnyModule, isDriver } from '../streams/module.ts'
@@ -21,6 +23,9 @@ const KNOWN: readonly string[] = [
 /** For a rule that holds as soon as the number and the bytes of messages do not count. */
 const CHANGES =
   'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }'
+
+/** Longest time for one rule, by default. Most need a few milliseconds. */
+const RULE_MS = 10_000
 
 /** What became of one rule. */
 interface CaseResult {
@@ -51,27 +56,35 @@ export const moduleCheck: CommandRun = async invocation => {
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-function checkModule({ out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
+function checkModule({ args, out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
   out.line(`${info.name}:`)
+  const timeoutMs = args.number('timeout') ?? RULE_MS
   const lenient = moduleCompliance(() => info, { ...options, transparent: false })
-  let isHinted = false
-  return moduleCompliance(() => info, options).map(({ name: rule, run }, i) => {
-    const problem = problemOf(run)
-    const hint = problem !== '' && problemOf(lenient[i]!.run) === '' ? CHANGES : ''
+  const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
+  const results: CaseResult[] = []
+  for (const [i, { name: rule, run }] of moduleCompliance(() => info, options).entries()) {
+    const found = problemOf(run, timeoutMs)
+    const problem = found ?? endless
+    const hint = found !== null && found !== '' && problemOf(lenient[i]!.run, timeoutMs) === '' ? CHANGES : ''
     const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
     out.line(`  ${mark} ${rule}`)
     if (problem !== '') out.line(`       ${problem}`)
-    if (hint !== '' && !isHinted) out.line(`       ${hint}`)
-    isHinted ||= hint !== ''
-    return { module: info.name, rule, ok: problem === '', problem, hint }
-  })
+    if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
+    results.push({ module: info.name, rule, ok: problem === '', problem, hint })
+    // It was stopped in the middle of its code, and would probably loop again.
+    if (found === null) break
+  }
+  return results
 }
 
-function problemOf(run: () => void): string {
+/** @returns '' if the rule is kept; null if its check had to be stopped */
+function problemOf(run: () => void, timeout: number): string | null {
   try {
-    run()
+    // V8 ends whatever the script has called, and no `catch` within can prevent that.
+    runInNewContext('run()', { run }, { timeout })
     return ''
   } catch (error) {
+    if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null
     return error instanceof Error ? error.message : String(error)
   }
 }
@@ -82,8 +95,8 @@ function complianceOptions(exported: unknown, given: string | undefined): Compli
   const options = (exported ?? {}) as ComplianceOptions
   if (given === undefined) return options
   try {
-    return { ...options, open: JSON.parse(given) as unknown }
-  } catch {
-    throw new UsageError('--options is no JSON')
+    return { ...options, open: parseJson(given) }
+  } catch (error) {
+    throw new UsageError(`--options is ${jsonProblem(error)}`)
   }
 }

@@ -41,6 +41,17 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
     expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
   })
 
+  it('check: ends a module that loops, and names the rule', () => {
+    writeFileSync(
+      join(directory, 'loop.mjs'),
+      `const side = { put() { for (;;) try { for (;;); } catch {} } }
+      export const loop = { name: 'loop', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`,
+    )
+    const { code, stdout } = putnext('module', 'check', 'loop.mjs', '--timeout', '200ms')
+    expect(stdout).toMatch(/FAIL ordinary messages arrive once and in order\n +it does not end within 0.2 s/)
+    expect(code).toBe(3)
+  })
+
   it('new: npm can install other packages beside it, though no registry has Putnext', () => {
     const made = (): Record<string, unknown> =>
       JSON.parse(readFileSync(join(directory, 'hop/package.json'), 'utf8')) as Record<string, unknown>
