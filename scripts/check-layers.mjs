@@ -70,7 +70,7 @@ const BUILTINS = {
   ipc: ANY_BUILTIN,
   kernel: /^node:(crypto|dgram|net|os)$/,
   // MapReduce runs programs of users, and their functions on threads.
-  service: /^node:(child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads)(\/|$)/,
+  service: /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads)(\/|$)/,
   node: ANY_BUILTIN,
   lab: ANY_BUILTIN,
   bench: ANY_BUILTIN,

@@ -95,6 +95,13 @@ export const NODE: ArgumentSpec = {
   names: 'nodes',
 }
 
+/** In the place of {@link NODE}, for commands that need nothing but the store. */
+export const STORE: ArgumentSpec = {
+  ...NODE,
+  summary:
+    'a node that has the store; or, from any machine, ADDRESS[:PORT] of members, with commas between them',
+}
+
 /** A port of TCP or UDP. @param fallback - what happens without it */
 export function portOption(summary: string, fallback?: string): OptionSpec {
   const more = fallback === undefined ? {} : { fallback }
@@ -108,4 +115,16 @@ export const GLOBAL_OPTIONS: Readonly<Record<string, OptionSpec>> = {
   verbose: { type: 'flag', short: 'v', summary: 'more on stderr' },
   'no-color': { type: 'flag', summary: 'no colours (also: NO_COLOR, TERM=dumb)' },
   help: { type: 'flag', short: 'h', summary: 'help, examples first' },
+}
+
+/** Of commands that take {@link STORE}. */
+export const STORE_OPTIONS: Readonly<Record<string, OptionSpec>> = {
+  port: portOption("the store's port", '7379'),
+  node: {
+    type: 'string',
+    short: 'n',
+    value: 'NODE',
+    summary: "reach the store's address through this node's own stack",
+    fallback: 'the sockets of this machine',
+  },
 }

@@ -1,5 +1,5 @@
 /** The commands about files of NFS servers, as data; see {@link CommandSpec}. */
-import { type ArgumentSpec, type CommandSpec, NODE, type OptionSpec, portOption } from './command.ts'
+import { type ArgumentSpec, type CommandSpec, type OptionSpec, portOption, STORE } from './command.ts'
 import { LEASE_RUN } from './lease-commands.ts'
 
 const ID = { type: 'integer', value: 'N', min: 0, max: 0xffff_ffff, fallback: 'yours' } as const
@@ -111,10 +111,7 @@ const lock: CommandSpec = {
   summary: 'run a program while only one client may change a file',
   description:
     'For a file server of Putnext that has a store. Whoever else changes the file waits; everybody can read it. Of a directory, that counts for all that is in it.',
-  arguments: [
-    { ...NODE, summary: 'that has the store' },
-    { name: 'PATH', summary: 'EXPORT/PATH, as clients mount it' },
-  ],
+  arguments: [STORE, { name: 'PATH', summary: 'EXPORT/PATH, as clients mount it' }],
   options: {
     ...LEASE_RUN.options,
     for: { type: 'string', value: 'ADDRESS', summary: 'from which the file may be changed' },

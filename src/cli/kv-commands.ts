@@ -1,6 +1,6 @@
 /** The commands about the store of a node, as data; see {@link CommandSpec}. */
 
-import { type ArgumentSpec, type CommandSpec, NODE, portOption } from './command.ts'
+import { type ArgumentSpec, type CommandSpec, STORE, STORE_OPTIONS } from './command.ts'
 import { LEASE_RUN } from './lease-commands.ts'
 
 const KEY: ArgumentSpec = { name: 'KEY', summary: 'any text' }
@@ -9,14 +9,14 @@ const PREFIX: ArgumentSpec = {
   summary: 'how the keys begin; all keys without it',
   optional: true,
 }
-const options = { port: portOption("the store's port", '7379') }
+const options = STORE_OPTIONS
 
 const get: CommandSpec = {
   name: 'kv get',
   summary: "print a value of a node's store",
   description:
     'Exit code 1 if the key does not exist. With --json, and in lists, a value that is no text is "base64:...".',
-  arguments: [NODE, KEY],
+  arguments: [STORE, KEY],
   options,
   examples: [{ command: 'kv get n1 color', text: 'its bytes as they are, and a line end' }],
   load: async () => (await import('./kv.ts')).kvGet,
@@ -25,7 +25,7 @@ const get: CommandSpec = {
 const put: CommandSpec = {
   name: 'kv put',
   summary: "set a value of a node's store",
-  arguments: [NODE, KEY, { name: 'VALUE', summary: 'any text', optional: true }],
+  arguments: [STORE, KEY, { name: 'VALUE', summary: 'any text', optional: true }],
   options: {
     ...options,
     stdin: { type: 'flag', summary: 'take the value from stdin, byte for byte, in the place of VALUE' },
@@ -41,7 +41,7 @@ const remove: CommandSpec = {
   name: 'kv remove',
   summary: "remove a key from a node's store",
   description: 'Exit code 1 if the key does not exist.',
-  arguments: [NODE, KEY],
+  arguments: [STORE, KEY],
   options,
   examples: [{ command: 'kv remove n1 color', text: 'one key' }],
   load: async () => (await import('./kv.ts')).kvRemove,
@@ -52,7 +52,7 @@ const list: CommandSpec = {
   summary: "list keys and values of a node's store",
   description:
     'A line for each key. One that has line breaks or control characters, or could be taken for something else, stands there as a string of JSON; so does a value.',
-  arguments: [NODE, PREFIX],
+  arguments: [STORE, PREFIX],
   options,
   examples: [{ command: 'kv list n1 lease/', text: 'who holds leases, and who waits for them' }],
   load: async () => (await import('./kv.ts')).kvList,
@@ -61,7 +61,7 @@ const list: CommandSpec = {
 const watch: CommandSpec = {
   name: 'kv watch',
   summary: "print changes of a node's store as they happen",
-  arguments: [NODE, PREFIX],
+  arguments: [STORE, PREFIX],
   options: {
     ...options,
     since: {
@@ -82,7 +82,7 @@ const txn: CommandSpec = {
   summary: "compare and change keys of a node's store in one step",
   description:
     'If all conditions hold, the steps of --do are done, else those of --else, and nobody sees a part of it. Conditions: "KEY = VALUE", also !=, > and <; "create(KEY) = 0" for a key that does not exist; mod(KEY) and changes(KEY) too. Steps: "put KEY VALUE", "get KEY", "remove KEY". A key with spaces is a JSON string. Exit code 3 if a condition does not hold.',
-  arguments: [NODE],
+  arguments: [STORE],
   options: {
     ...options,
     if: { type: 'string', value: 'CONDITION', repeat: true, summary: 'what has to hold' },
@@ -117,7 +117,7 @@ const save: CommandSpec = {
   summary: "copy a node's store into a new folder",
   description:
     'The copy has the keys of one moment, and their values. It leaves out revisions, leases, and keys that end with a lease.',
-  arguments: [NODE, { name: 'FOLDER', summary: 'to be made' }],
+  arguments: [STORE, { name: 'FOLDER', summary: 'to be made' }],
   options,
   examples: [{ command: 'kv save n1 backup-monday', text: 'while the store is used' }],
   load: async () => (await import('./kv-copy.ts')).kvSave,
@@ -129,7 +129,7 @@ const load: CommandSpec = {
   description:
     'Keys that end with a lease are left out. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
   arguments: [
-    NODE,
+    STORE,
     { name: 'FOLDER', summary: 'a folder of "kv save", or a file of "etcdctl snapshot save"' },
   ],
   options: {

@@ -1,13 +1,15 @@
 /** `putnext lease run` and `fs lock`: a program that runs while its lease lasts. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Lease, LeaseTime } from '../dist/lease/lease.ts'
-import { type LeaseOptions, Leases } from '../dist/lease/leases.ts'
+import { type LeaseOptions, Leases, TTL_MS } from '../dist/lease/leases.ts'
+import { RunningLeases } from '../dist/lease/running-leases.ts'
 import { isAway } from '../dist/store/away.ts'
 import { StoreClient } from '../dist/store/client.ts'
 import { HostMachine } from '../machine/host.ts'
 import { timersOf } from '../machine/timers.ts'
-import { runChild } from './child.ts'
 import type { CommandRun, Invocation } from './command.ts'
 import { UsageError } from './exit-codes.ts'
+import { runLeased } from './lease-program.ts'
 import { storeApi } from './node-store.ts'
 
 export const leaseRun: CommandRun = invocation => {
@@ -50,28 +52,28 @@ async function runUnderLease(
   // Ctrl-C is for the program; the lease is given back when that has ended.
   const api = storeApi(invocation, new AbortController().signal)
   const store = new StoreClient(Object.assign(api, { isAway }))
-  const [ttlMs, waitMs] = [args.number('ttl'), args.number('wait')]
-  const options: LeaseOptions = {
-    ...(ttlMs === undefined ? {} : { ttlMs }),
-    ...(waitMs === undefined ? {} : { waitMs }),
-    signal,
-  }
-  const lease = await acquire(store, time, options).catch(error => {
-    if (signal.aborted) return null
-    throw error
-  })
-  if (lease === null) return undefined
-  out.note(`the lease "${name}" is ours`)
+  const [ttlMs = TTL_MS, waitMs] = [args.number('ttl'), args.number('wait')]
+  const held: Lease[] = []
   try {
-    const exitCode = await runChild(args.rest, {
-      env: { PUTNEXT_LEASE: `${lease.number}` },
-      ...{ isJson: out.json, interrupt: signal, end: lease.signal },
-    })
-    lease.signal.throwIfAborted()
-    out.report({ name, number: `${lease.number}`, command: args.rest, exitCode })
+    const named = await acquire(store, time, { ttlMs, ...(waitMs === undefined ? {} : { waitMs }), signal })
+    held.unshift(named)
+    const whileHeld = AbortSignal.any([signal, named.signal])
+    const running = await new RunningLeases(store, time).acquire(named.name, { ttlMs, signal: whileHeld })
+    held.unshift(running)
+    out.note(`the lease "${name}" is ours`)
+    const exitCode = await runLeased(invocation, { ttlMs, named, running })
+    out.report({ name, number: `${named.number}`, command: args.rest, exitCode })
     return exitCode
+  } catch (error) {
+    if (signal.aborted && (held.length < 2 || error === signal.reason)) return undefined
+    throw error
   } finally {
-    // It ends by itself if the store does not answer.
-    await lease.release().catch(() => {})
+    await Promise.all(held.map(release))
   }
+}
+
+/** If the store does not answer, the lease ends by itself: waiting longer than that is useless. */
+async function release(lease: Lease): Promise<void> {
+  const expired = delay(lease.remainingMs, undefined, { ref: false })
+  await Promise.race([expired, lease.release().catch(() => {})])
 }

@@ -42,11 +42,11 @@ it('lease run: one program at a time, its exit code, and the next in line', asyn
 
 it('lease revoke ends the program of a lease', async () => {
   const { words, isRunning } = program('third')
-  const running = run(['lease', 'run', 'n1', 'job', '--ttl', '1s', ...words])
+  const running = run(['lease', 'run', 'n1', 'job', '--ttl', '3s', ...words])
   await until(async () => isRunning())
   const { result } = JSON.parse((await run('lease list n1 --json')).stdout)
   const ours = result.leases.filter(({ keys }: { keys: string[] }) => keys[0]!.startsWith('lease/job/'))
-  expect(ours).toMatchObject([{ ttlSeconds: 1, keyCount: 1 }])
+  expect(ours).toMatchObject([{ ttlSeconds: 3, keyCount: 1 }])
   expect(await run('lease revoke n1 xyz')).toMatchObject({ code: 1 })
   expect(await run(`lease revoke n1 ${ours[0].id.slice(0, 8)}`)).toMatchObject({ code: 0 })
   const { code, stderr } = await running

@@ -1,4 +1,5 @@
 /** `putnext lease list` and `revoke`. */
+import { RUNNING_ROOT } from '../dist/lease/running-leases.ts'
 import { StoreRefusal } from '../dist/store/refusal.ts'
 import type { LeaseTold } from '../dist/store/store-types.ts'
 import type { CommandRun } from './command.ts'
@@ -6,9 +7,12 @@ import { chosen, inLine, leaderApi, nameOf } from './node-store.ts'
 
 const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
 
+/** Not the second lease of `lease run`: that one goes with the first. */
+const isListed = ({ keys }: LeaseTold): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
+
 export const leaseList: CommandRun = async invocation => {
   const told = await (await leaderApi(invocation)).leases()
-  const leases = told.leases.map(lease => ({
+  const leases = told.leases.filter(isListed).map(lease => ({
     id: idOf(lease),
     ttlSeconds: lease.ttlMs / 1_000,
     leftSeconds: lease.leftMs / 1_000,
@@ -28,7 +32,12 @@ export const leaseRevoke: CommandRun = async invocation => {
   const { args, out } = invocation
   const store = await leaderApi(invocation)
   const { leases } = await store.leases()
-  const lease = chosen(leases, idOf, args.required('ID'), `lease list ${args.required('NODE')}`)
+  const lease = chosen(
+    leases.filter(isListed),
+    idOf,
+    args.required('ID'),
+    `lease list ${args.required('NODE')}`,
+  )
   const refusal = await store.revoke(lease.lease)
   if (refusal !== '') throw new StoreRefusal(refusal)
   out.report({ id: idOf(lease) }, `ended ${idOf(lease)}`)

@@ -1,7 +1,8 @@
 /** `putnext name register`: keeps the entry of a service that knows nothing of us, and looks after its health. */
 
-import { execFile } from 'node:child_process'
 import { addressesOfHost } from '../base/hosts.ts'
+import { spawnPiped, whenClosed } from '../host/pipes.ts'
+import { sendSignal } from '../host/processes.ts'
 import { isAlive } from '../host/socket-file.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import type { CommandRun } from './command.ts'
@@ -25,7 +26,7 @@ export const nameRegister: CommandRun = async invocation => {
   const command = args.string('check')
   const check =
     command !== undefined
-      ? () => succeeds(command)
+      ? () => succeeds(command, signal)
       : () => (protocol === 'udp' ? Promise.resolve(true) : answers(client, addresses[0]!, port))
   // Fails at once if there is no store; a registration would wait for it.
   await (await namesStore(invocation)).api.status()
@@ -68,12 +69,22 @@ function pairOf(pair: string): [string, string] {
   return [pair.slice(0, at), pair.slice(at + 1)]
 }
 
-const succeeds = (command: string): Promise<boolean> =>
-  new Promise(resolve => {
-    execFile('sh', ['-c', command], { timeout: CHECK_MS, killSignal: 'SIGKILL' }, error =>
-      resolve(error === null),
-    )
-  })
+/** A check that takes too long is ended with all that it started. */
+async function succeeds(command: string, interrupt: AbortSignal): Promise<boolean> {
+  const check = spawnPiped('sh', ['-c', command], { detached: true })
+  const { child, stdout, stderr } = check
+  const end = (): void => {
+    if (child.pid !== undefined) sendSignal(-child.pid, 'SIGKILL')
+    for (const output of [stdout, stderr]) output.destroy()
+  }
+  const timer = setTimeout(end, CHECK_MS)
+  interrupt.addEventListener('abort', end)
+  for (const output of [stdout, stderr]) output.resume()
+  const [code] = await whenClosed(check).catch(() => [null])
+  clearTimeout(timer)
+  interrupt.removeEventListener('abort', end)
+  return code === 0
+}
 
 /** Whether somebody listens there, as seen from the node. */
 async function answers(client: ControlClient, to: string, toPort: number): Promise<boolean> {

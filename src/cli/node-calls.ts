@@ -5,10 +5,12 @@ import type { ControlClient } from '../node/control-client.ts'
 import type { RpcCallLine } from '../node/rpc-calls.ts'
 import type { RpcCaller } from '../rpc/stub-types.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
+import { addressFrom } from './host-port.ts'
 
 /** The node itself, inside its stack. */
 const HERE = '127.0.0.1'
-const TIMEOUT_MS = 10_000
+/** Longest wait for an answer, in ms. */
+export const CALL_MS = 10_000
 
 export interface NodeService {
   /** `store`. */
@@ -32,9 +34,13 @@ export function throughNode(control: ControlClient, service: NodeService, signal
   return {
     call: async ({ program, version, procedure, argument, result, name }, value) => {
       const request = {
-        ...{ address: service.address ?? HERE, port: service.port, transport: 'tcp' as const },
+        ...{
+          address: await addressFrom(control, service.address ?? HERE),
+          port: service.port,
+          transport: 'tcp' as const,
+        },
         ...{ program, version, procedure },
-        ...{ count: 1, intervalMs: 0, timeoutMs: service.timeoutMs?.(name) ?? TIMEOUT_MS },
+        ...{ count: 1, intervalMs: 0, timeoutMs: service.timeoutMs?.(name) ?? CALL_MS },
         args: Buffer.from(xdr.encode(argument, value)).toString('base64'),
       }
       let line: RpcCallLine | null = null

@@ -1,4 +1,4 @@
-/** Calls that a node makes on its own stack: to its store, or to the member that leads that store, if several nodes have it. */
+/** Calls of commands, which a node makes on its own stack, or this machine: to a store, or to the member that leads that store, if several nodes have it. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import { isAway, isNotLeading } from '../dist/store/away.ts'
@@ -9,6 +9,7 @@ import { storeV1Procedures } from '../dist/store/store-procedures.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import type { RpcCaller, RpcProcedure } from '../rpc/stub-types.ts'
 import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
+import { type StoreAddress, throughKernel } from './store-address.ts'
 
 /** What an answer may take beyond the time that a watch waits. */
 const WATCH_MS = 45_000
@@ -32,11 +33,11 @@ const STORE = {
 /** Where the store is asked: at the node, as its user calls it, or at the addresses of members, of which some may be gone. */
 export type StorePlace = { readonly port: number } & (
   | { readonly node: string; readonly hint?: string }
-  | { readonly addresses: readonly string[]; readonly hint: string }
+  | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
 )
 
 export class NodeStoreCaller implements RpcCaller {
-  private readonly control: ControlClient
+  private readonly control: ControlClient | null
   private readonly signal: AbortSignal
   private readonly places: readonly NodeService[]
   /** Who is asked first: the node itself, or a member that it knows. */
@@ -46,12 +47,18 @@ export class NodeStoreCaller implements RpcCaller {
   /** Who led when that was last asked; null: whoever is asked first. */
   private leader: NodeService | null = null
 
-  constructor(control: ControlClient, place: StorePlace, signal: AbortSignal) {
+  /** @param control - of the node that makes the calls; null: the sockets of this machine do */
+  constructor(control: ControlClient | null, place: StorePlace, signal: AbortSignal) {
     this.control = control
     this.signal = signal
     this.places =
       'addresses' in place
-        ? place.addresses.map(address => ({ ...STORE, port: place.port, hint: place.hint, address }))
+        ? place.addresses.map(one => ({
+            ...STORE,
+            port: place.port,
+            hint: place.hint,
+            ...(typeof one === 'string' ? { address: one } : one),
+          }))
         : [{ ...STORE, ...place }]
     this.home = this.places[0]!
     this.isFound = this.places.length === 1
@@ -64,7 +71,7 @@ export class NodeStoreCaller implements RpcCaller {
         end ??= performance.now() + LEADERLESS_MS
         if (!isNotLeading(answer) || performance.now() >= end) return answer
       } catch (error) {
-        this.goOn(error, isWatch(procedure), left > 0)
+        this.goOn(error, isRepeatable(procedure), left > 0)
       }
       await this.back()
     }
@@ -114,7 +121,8 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private at(place: NodeService, until: AbortSignal): RpcCaller {
-    return throughNode(this.control, place, AbortSignal.any([this.signal, until]))
+    const signal = AbortSignal.any([this.signal, until])
+    return this.control === null ? throughKernel(place, signal) : throughNode(this.control, place, signal)
   }
 
   /** One that is gone would be waited for: the first one that answers is asked from now on. */
@@ -140,7 +148,7 @@ export class NodeStoreCaller implements RpcCaller {
     const place = this.leader ?? this.home
     const leave = new AbortController()
     const caller = this.at(place, leave.signal)
-    if (!isWatch(procedure) || place.address === undefined) return caller.call(procedure, value)
+    if (!isRepeatable(procedure) || place.address === undefined) return caller.call(procedure, value)
     const looking = setInterval(() => void this.look(place, leave), LOOK_MS)
     try {
       return await caller.call(procedure, value)
@@ -165,4 +173,6 @@ export class NodeStoreCaller implements RpcCaller {
   }
 }
 
-const isWatch = ({ name }: { readonly name: string }): boolean => name === storeV1Procedures.changes.name
+/** These calls leave a member that is silent or no longer leads, and go to the next one. */
+const isRepeatable = ({ name }: { readonly name: string }): boolean =>
+  name === storeV1Procedures.changes.name || name === storeV1Procedures.renew.name

@@ -1,4 +1,4 @@
-/** The store of a node, which is asked through the node's own stack. */
+/** The store that a command names: that of a node, asked through the node's own stack, or one at an address. */
 import { StackError } from '../base/errors.ts'
 import { keyBytes } from '../dist/store/bytes.ts'
 import { StoreClient } from '../dist/store/client.ts'
@@ -6,8 +6,12 @@ import { STORE_PORT } from '../dist/store/port.ts'
 import { statusOf } from '../dist/store/status.ts'
 import { StoreV1Client } from '../dist/store/store-client.ts'
 import type { Invocation } from './command.ts'
+import { UsageError } from './exit-codes.ts'
 import { NodeStoreCaller } from './node-store-caller.ts'
 import { nodeClient } from './node-target.ts'
+import { storeAddresses } from './store-address.ts'
+
+const ADDRESS_HINT = 'name a member of the store that this machine has a route to, or a node that runs here'
 
 /** Its calls as they are. @param signal - gives calls up; that of the command by default */
 export function storeApi(invocation: Invocation, signal = invocation.signal): StoreV1Client {
@@ -21,7 +25,13 @@ export function callerOf(
   node = invocation.args.required('NODE'),
 ): NodeStoreCaller {
   const port = invocation.args.number('port') ?? STORE_PORT
-  return new NodeStoreCaller(nodeClient(invocation, node), { node, port }, signal)
+  const addresses = storeAddresses(node, port, invocation.host.env)
+  const through = invocation.args.string('node')
+  if (addresses === null && through !== undefined)
+    throw new UsageError(`${node} is no address`, '--node goes with the address of a store')
+  if (addresses === null) return new NodeStoreCaller(nodeClient(invocation, node), { node, port }, signal)
+  const control = through === undefined ? null : nodeClient(invocation, through)
+  return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal)
 }
 
 /** For what a member that does not lead cannot answer: its calls go to the one that does. */

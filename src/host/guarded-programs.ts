@@ -1,7 +1,9 @@
 /** Programs that never outlive the right to run them; see `program-guard.ts`, the process that sees to that. */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from './package-path.ts'
+import { descendantsOf, sendSignal, withholdDescriptors } from './processes.ts'
 import type { EndedBy, GuardedProgram, GuardNews, GuardOrder } from './program-guard.ts'
 import { sharedNowUs } from './shared-clock.ts'
 
@@ -12,6 +14,9 @@ export interface ProgramLeash {
   readonly kill: AbortSignal
   /** It ends before this time is over, unless it was prolonged. */
   readonly remainingMs: () => number
+  /** Aborted: it gets SIGINT. */
+  readonly interrupt?: AbortSignal
+  readonly onBegan?: (pid: number) => void
 }
 
 export type ProgramEnd =
@@ -33,26 +38,35 @@ const GUARD = `${PACKAGE_ROOT}dist/host/program-guard.js`
 
 export class GuardedPrograms {
   private readonly earlyMs: number
+  private readonly streams: readonly number[] | null
   private readonly known = new Map<number, Known>()
   private guard: ChildProcess | null = null
   private telling: NodeJS.Timeout | null = null
   private last = 0
 
-  /** @param earlyMs - so long before their time is over programs are ended; the time that is left is looked at twice as often */
-  constructor(earlyMs: number) {
+  /**
+   * @param earlyMs - programs are ended so long before their time is over; the guard hears the time left twice as often
+   * @param streams - standard input, output and error of the only program, which runs in the foreground
+   */
+  constructor(earlyMs: number, streams: readonly number[] | null = null) {
     this.earlyMs = earlyMs
+    this.streams = streams
+  }
+
+  /** Starts the guard, so that its start does not use up the time of the first program. */
+  async ready(): Promise<void> {
+    const guard = this.start()
+    await Promise.race([once(guard, 'message'), once(guard, 'exit')])
   }
 
   /** @returns when nothing of it runs any more */
   run(program: GuardedProgram, leash: ProgramLeash): Promise<ProgramEnd> {
     const id = ++this.last
     return new Promise((resolve, reject) => {
-      const { kill, stop } = leash
-      const onKill = (): void => this.kill(id)
-      const onStop = (): void => this.order({ kind: 'stop', id })
+      const { kill, stop, interrupt } = leash
+      const over = new AbortController()
       const end = (ended: ProgramEnd): void => {
-        kill.removeEventListener('abort', onKill)
-        stop.removeEventListener('abort', onStop)
+        over.abort()
         this.known.delete(id)
         this.rest()
         resolve(ended)
@@ -64,8 +78,11 @@ export class GuardedPrograms {
         return reject(error)
       }
       this.known.set(id, { leash, pid: null, end })
-      kill.addEventListener('abort', onKill, { once: true })
-      stop.addEventListener('abort', onStop, { once: true })
+      kill.addEventListener('abort', () => this.kill(id), { signal: over.signal })
+      stop.addEventListener('abort', () => this.order({ kind: 'stop', id }), { signal: over.signal })
+      interrupt?.addEventListener('abort', () => this.order({ kind: 'interrupt', id }), {
+        signal: over.signal,
+      })
       this.order({ kind: 'run', id, program, untilUs: this.untilUs(leash) })
     })
   }
@@ -81,14 +98,19 @@ export class GuardedPrograms {
     return now + (remainingMs() - this.earlyMs) * 1_000
   }
 
-  private start(): void {
+  private start(): ChildProcess {
     this.telling ??= setInterval(() => this.tellTimes(), this.earlyMs / 2)
-    if (this.guard !== null) return
-    // The guard is no part of the terminal's group: Ctrl-C is for the node. It needs none of the options that Node was given.
+    if (this.guard !== null) return this.guard
+    // It needs none of the options that Node was given.
     const env = { ...process.env }
     delete env['NODE_OPTIONS']
+    const { streams } = this
+    if (streams === null) withholdDescriptors()
+    // Ctrl-C is not for the guard. That of a foreground program leaves our process group when it has started the program.
     const guard = spawn(process.execPath, [GUARD], {
-      ...{ env, detached: true, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] },
+      env,
+      detached: streams === null,
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...(streams ?? [])],
     })
     if (guard.pid === undefined) {
       guard.once('error', () => {})
@@ -101,6 +123,7 @@ export class GuardedPrograms {
     guard.on('message', news => this.hear(news as GuardNews))
     guard.on('error', () => {})
     guard.once('exit', () => this.lost(guard))
+    return guard
   }
 
   private tellTimes(): void {
@@ -112,7 +135,15 @@ export class GuardedPrograms {
   /** Without the guard, too: that may stand still itself. */
   private kill(id: number): void {
     this.order({ kind: 'kill', id })
-    killGroup(this.known.get(id)?.pid ?? null)
+    this.killFamily(this.known.get(id)?.pid ?? null)
+  }
+
+  private killFamily(pid: number | null): void {
+    if (pid === null) return
+    // The guard of a foreground program has adopted its orphans.
+    const root = this.streams === null ? pid : (this.guard?.pid ?? pid)
+    for (const one of [-pid, ...descendantsOf(root), ...(root === pid ? [pid] : [])])
+      sendSignal(one, 'SIGKILL')
   }
 
   private order(order: GuardOrder): void {
@@ -120,18 +151,20 @@ export class GuardedPrograms {
   }
 
   private hear(news: GuardNews): void {
+    if (news.kind === 'ready') return
     const known = this.known.get(news.id)
     if (known === undefined) return
-    if (news.kind === 'began') known.pid = news.pid
-    else known.end(news)
+    if (news.kind !== 'began') return known.end(news)
+    known.pid = news.pid
+    known.leash.onBegan?.(news.pid)
   }
 
-  /** Somebody killed the guard: nobody would end the programs in time. */
+  /** The guard was killed, so the programs would not be ended in time. */
   private lost(guard: ChildProcess): void {
     if (this.guard !== guard) return
     this.guard = null
     for (const { pid, end } of [...this.known.values()]) {
-      killGroup(pid)
+      this.killFamily(pid)
       end(KILLED)
     }
   }
@@ -146,17 +179,10 @@ export class GuardedPrograms {
   /** Ends all that runs. */
   close(): void {
     const { guard } = this
+    this.rest()
     // It ends its programs when nobody is at the other end.
     if (guard?.connected === true) guard.disconnect()
   }
 }
 
 const KILLED: ProgramEnd = { kind: 'ended', exitCode: -1, by: 'kill', outputTrouble: null }
-
-function killGroup(pid: number | null): void {
-  try {
-    if (pid !== null) process.kill(-pid, 'SIGKILL')
-  } catch {
-    // It has ended.
-  }
-}

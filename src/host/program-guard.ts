@@ -1,33 +1,32 @@
 /**
- * A process between a node and the programs that it runs for others. It ends them, with all that they started, when their time is over, when the node
- * dies, and also while the node stands still: the kernel would let them go on in each of these cases.
+ * A process between programs and their owner: a node that runs jobs, or a command that holds a lease. It ends the programs,
+ * with all that they started, when their time is over, when the owner dies, and also while the owner is stopped. The kernel
+ * would let them go on in each of these cases.
  *
- * It also keeps what they print, in files of a bounded size.
+ * It also keeps the output of jobs, in files of a bounded size.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { constants } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from './output-files.ts'
+import { shellExitCode } from './processes.ts'
+import { type Family, type ProgramStart, startInForeground, startPiped } from './program-family.ts'
 import { sharedNowUs } from './shared-clock.ts'
 
-export interface GuardedProgram {
-  readonly command: readonly string[]
-  readonly cwd: string
-  readonly env: Readonly<Record<string, string>>
-  /** Where `stdout.0`, `stdout.1`, ..., `stderr.0` and so on are written. */
-  readonly output: string
-  readonly limits: OutputLimits
+export interface GuardedProgram extends ProgramStart {
+  /** Where `stdout.0`, `stdout.1`, ..., `stderr.0` and so on are written. Null: it runs in the foreground of its owner. */
+  readonly output: { readonly directory: string; readonly limits: OutputLimits } | null
   /** 0: none. */
   readonly timeoutMs: number
-  /** Between the request to end and the end. */
+  /** Longest time between SIGTERM and SIGKILL. */
   readonly graceMs: number
+  /** It gets SIGTERM so long before its time is over. */
+  readonly warningMs: number
 }
 
 /** To the guard. Times are of the clock that all processes of a machine share. */
 export type GuardOrder =
   | { readonly kind: 'run'; readonly id: number; readonly program: GuardedProgram; readonly untilUs: number }
   | { readonly kind: 'until'; readonly id: number; readonly untilUs: number }
-  | { readonly kind: 'stop'; readonly id: number }
-  | { readonly kind: 'kill'; readonly id: number }
+  | { readonly kind: 'interrupt' | 'stop' | 'kill'; readonly id: number }
   /** Of the output in `PATH.0`, `PATH.1` and so on. */
   | { readonly kind: 'asked'; readonly path: string; readonly reader: number; readonly from: number }
 
@@ -35,6 +34,7 @@ export type GuardOrder =
 export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late'
 
 export type GuardNews =
+  | { readonly kind: 'ready' }
   | { readonly kind: 'began'; readonly id: number; readonly pid: number }
   | { readonly kind: 'failed'; readonly id: number; readonly errno: string }
   | {
@@ -47,116 +47,138 @@ export type GuardNews =
       readonly outputTrouble: string | null
     }
 
-/** What shells answer for a program that a signal has ended. */
-const SIGNAL_EXIT = 128
-const LOOK_MS = 50
-/** Until what a program started has ended, and its output is read to the end. */
+const POLL_MS = 50
+/** Longest wait for the processes of a job to vanish, and for the end of its output. */
 const GONE_MS = 2_000
+const NEVER = Number.POSITIVE_INFINITY
 
 interface Running {
-  readonly child: ChildProcess
-  readonly graceMs: number
+  readonly program: GuardedProgram
+  readonly family: Family
   untilUs: number
   by: EndedBy
-  /** When it is ended, having been asked to. */
+  /** When SIGKILL follows SIGTERM. */
   killAtUs: number
   readonly timeoutAtUs: number
 }
 
 const running = new Map<number, Running>()
 const written = new Map<string, OutputFiles>()
-const tell = (news: GuardNews): void => void process.send?.(news, () => {})
+const report = (news: GuardNews): void => void process.send?.(news, () => {})
 
-/** @returns whether anything of its group was there */
-function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    process.kill(-pid, signal)
-    return true
-  } catch {
-    return false
-  }
+function kill(one: Running, by: EndedBy): void {
+  if (one.by === 'itself' || by === 'late') one.by = by
+  one.killAtUs = 0
+  one.family.signal('SIGKILL')
 }
 
-function kill(program: Running, by: EndedBy): void {
-  if (program.by === 'itself' || by === 'late') program.by = by
-  signalGroup(program.child.pid!, 'SIGKILL')
+function stop(one: Running, by: EndedBy): void {
+  if (one.killAtUs !== NEVER) return
+  one.by = by
+  one.killAtUs = sharedNowUs() + one.program.graceMs * 1_000
+  one.family.signal('SIGTERM')
 }
 
-function stop(program: Running, by: EndedBy): void {
-  if (program.by !== 'itself') return
-  program.by = by
-  program.killAtUs = sharedNowUs() + program.graceMs * 1_000
-  signalGroup(program.child.pid!, 'SIGTERM')
-}
-
-function look(): void {
+function poll(): void {
   const now = sharedNowUs()
-  for (const program of running.values()) {
-    if (now >= program.untilUs) kill(program, 'late')
-    else if (now >= program.killAtUs) signalGroup(program.child.pid!, 'SIGKILL')
-    else if (now >= program.timeoutAtUs) stop(program, 'timeout')
+  for (const one of running.values()) {
+    if (!one.family.poll()) continue
+    if (now >= one.untilUs) kill(one, 'late')
+    else if (now >= one.killAtUs) one.family.signal('SIGKILL')
+    else if (now >= one.untilUs - one.program.warningMs * 1_000) stop(one, 'late')
+    else if (now >= one.timeoutAtUs) stop(one, 'timeout')
   }
 }
 
-async function run(id: number, program: GuardedProgram, untilUs: number): Promise<void> {
-  const { command, cwd, env, output, limits, timeoutMs, graceMs } = program
-  const ended = (exitCode: number, by: EndedBy, outputTrouble: string | null): void =>
-    tell({ kind: 'ended', id, exitCode, by, outputTrouble })
-  // The order waited while the node or this process stood still.
-  if (sharedNowUs() >= untilUs) return ended(-1, 'late', null)
-  const [name, ...args] = command
-  const child = spawn(name!, args, { cwd, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
-  const failed = new Promise<NodeJS.ErrnoException>(resolve => child.once('error', resolve))
-  if (child.pid === undefined) return tell({ kind: 'failed', id, errno: (await failed).code ?? 'EIO' })
-  const { pid } = child
-  const timeoutAtUs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : sharedNowUs() + timeoutMs * 1_000
-  const known: Running = {
-    ...{ child, graceMs, untilUs, timeoutAtUs },
-    ...{ by: 'itself', killAtUs: Number.POSITIVE_INFINITY },
+function start(program: GuardedProgram): { family: Family; outputs: Map<string, Promise<void>> } {
+  const outputs = new Map<string, Promise<void>>()
+  if (program.output === null) return { family: startInForeground(program), outputs }
+  const family = startPiped(program)
+  for (const name of ['stdout', 'stderr'] as const) {
+    if (family.child.pid === undefined) family[name]?.destroy()
+    else {
+      const path = `${program.output.directory}/${name}`
+      const files = new OutputFiles(path, program.output.limits)
+      written.set(path, files)
+      outputs.set(path, files.takeAll(family[name]))
+    }
   }
-  running.set(id, known)
-  tell({ kind: 'began', id, pid })
-  const outputs = (['stdout', 'stderr'] as const).map(one => {
-    const path = `${output}/${one}`
-    const files = new OutputFiles(path, limits)
-    written.set(path, files)
-    return { path, files, done: files.takeAll(child[one]!) }
+  return { family, outputs }
+}
+
+/** @throws the error of `spawn` */
+async function run(id: number, program: GuardedProgram, untilUs: number): Promise<GuardNews> {
+  // The order waited while the owner or this process was stopped.
+  if (sharedNowUs() >= untilUs) return { kind: 'ended', id, exitCode: -1, by: 'late', outputTrouble: null }
+  const { family, outputs } = start(program)
+  const { child } = family
+  const exited = new Promise<number>((resolve, reject) => {
+    child.on('error', reject).once('exit', (code, signal) => resolve(shellExitCode(code, signal)))
   })
-  const exitCode = await new Promise<number>(resolve =>
-    child.once('exit', (code, by) =>
-      resolve(code ?? SIGNAL_EXIT + (by === null ? 0 : constants.signals[by])),
-    ),
-  )
-  // A job ends with its program: what that left behind goes, too.
-  signalGroup(pid, 'SIGKILL')
-  for (const { files } of outputs) files.end()
-  const end = performance.now() + GONE_MS
-  while (signalGroup(pid, 0) && performance.now() < end) await delay(LOOK_MS / 10)
+  if (child.pid === undefined) await exited
+  const timeoutAtUs = program.timeoutMs === 0 ? NEVER : sharedNowUs() + program.timeoutMs * 1_000
+  const one: Running = { program, family, untilUs, timeoutAtUs, by: 'itself', killAtUs: NEVER }
+  running.set(id, one)
+  report({ kind: 'began', id, pid: child.pid! })
+  const exitCode = await exited
+  const files = [...outputs.keys()].map(path => written.get(path)!)
+  for (const each of files) each.end()
+  await endRest(one)
   running.delete(id)
-  await Promise.race([Promise.all(outputs.map(({ done }) => done)), delay(GONE_MS)])
-  for (const { path } of outputs) written.delete(path)
-  const trouble = outputs.map(({ files }) => files.trouble).find(one => one !== null) ?? null
-  ended(exitCode, known.by, trouble)
+  if (outputs.size > 0) await Promise.race([Promise.all(outputs.values()), delay(GONE_MS)])
+  for (const path of outputs.keys()) written.delete(path)
+  const outputTrouble = files.map(({ trouble }) => trouble).find(trouble => trouble !== null) ?? null
+  return { kind: 'ended', id, exitCode, by: one.by, outputTrouble }
 }
 
-const delay = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
+/**
+ * Ends what a program has left behind. The wait for a job is bounded, because init reaps its orphans, and may never do so.
+ * A lease is held for as long as any process is left.
+ */
+async function endRest(one: Running): Promise<void> {
+  const { family, program } = one
+  if (!family.poll()) return
+  if (program.output === null) stop(one, one.by)
+  else family.signal('SIGKILL')
+  const end = program.output === null ? NEVER : performance.now() + GONE_MS
+  while (family.poll() && performance.now() < end) await delay(POLL_MS / 10)
+}
 
 function obey(order: GuardOrder): void {
-  if (order.kind === 'run') return void run(order.id, order.program, order.untilUs)
+  if (order.kind === 'run') {
+    const { id } = order
+    const failed = ({ code = 'EIO' }: NodeJS.ErrnoException): GuardNews => ({
+      kind: 'failed',
+      id,
+      errno: code,
+    })
+    return void run(id, order.program, order.untilUs).catch(failed).then(report).then(exitIfDone)
+  }
   if (order.kind === 'asked') return written.get(order.path)?.asked(order.reader, order.from)
-  const program = running.get(order.id)
-  if (program === undefined) return
-  if (order.kind === 'until') program.untilUs = order.untilUs
-  else if (order.kind === 'stop') stop(program, 'stop')
-  else kill(program, 'kill')
+  const one = running.get(order.id)
+  if (one === undefined) return
+  if (order.kind === 'until') one.untilUs = order.untilUs
+  else if (order.kind === 'interrupt') one.family.interrupt()
+  else if (order.kind === 'stop') stop(one, 'stop')
+  else kill(one, 'kill')
+}
+
+function exitIfDone(): void {
+  if (!process.connected && running.size === 0) process.exit()
 }
 
 process.on('message', obey)
-// The node is gone, however it ended.
+// The owner is gone, however it ended.
 process.on('disconnect', () => {
-  for (const program of running.values()) kill(program, 'late')
-  process.exit()
+  for (const one of running.values())
+    if (one.program.warningMs > 0) stop(one, 'late')
+    else kill(one, 'late')
+  exitIfDone()
 })
-// These are for the node, which ends the programs in order.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {})
-setInterval(look, LOOK_MS)
+// These are for the owner, which ends the programs in order.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) process.on(signal, () => {})
+// Orders that wait in the channel are read first: they may prolong a program's time.
+setInterval(() => setImmediate(poll), POLL_MS)
+// The owner may have died while this process started.
+exitIfDone()
+report({ kind: 'ready' })

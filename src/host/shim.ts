@@ -162,7 +162,28 @@ export interface ShimIpc {
   memoryMap(fd: number, bytes: number): ArrayBuffer | number
 }
 
-export interface Shim extends ShimPorts, ShimFiles, ShimMemory, ShimTun, ShimPacket, ShimNamespaces, ShimIpc {
+/** Starting and ending other programs. */
+export interface ShimProcesses {
+  /** @param into - its first two words become the ends for reading and for writing; both close on exec */
+  pipeMake(into: Int32Array): number
+  closeOnExec(fd: number): number
+  /** Descendants whose parent ends become children of this process (prctl(2), PR_SET_CHILD_SUBREAPER). */
+  adoptOrphans(): number
+  /** @returns the child that was reaped; 0 if none has ended, or `except` is next; `-ECHILD` without children */
+  reapChild(except: number): number
+  /** setsid(2). */
+  newSession(): number
+}
+
+export interface Shim
+  extends ShimProcesses,
+    ShimPorts,
+    ShimFiles,
+    ShimMemory,
+    ShimTun,
+    ShimPacket,
+    ShimNamespaces,
+    ShimIpc {
   /** Microseconds of CLOCK_BOOTTIME: monotonic, and it goes on while the machine sleeps. */
   now(): number
   /** Asks the kernel to send `signal` to this process when its parent ends (prctl(2), PR_SET_PDEATHSIG). */

@@ -1,14 +1,11 @@
 /** Runs a program in the namespace of a node. */
 
 import type { StdioOptions } from 'node:child_process'
-import { constants } from 'node:os'
 import { StackError } from '../base/errors.ts'
+import { runInForeground } from '../host/foreground.ts'
 import { withNodeView } from './namespace-view.ts'
 import { spawnInside } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
-
-/** What shells answer for a program that a signal has ended. */
-const SIGNAL_EXIT = 128
 
 export interface ExecOptions {
   readonly stdio?: StdioOptions
@@ -34,7 +31,7 @@ export function kernelAdvice(lab: RunningLab, name: string): string | null {
  * @returns the program's exit code
  * @throws StackError `ERR_NOT_FOUND` if there is no such program, `ERR_ACCESS` if it may not be run
  */
-export function execInNode(
+export async function execInNode(
   lab: RunningLab,
   node: string,
   command: readonly string[],
@@ -44,24 +41,16 @@ export function execInNode(
   const [asked] = command
   const seen = { lab: lab.name, node, ...lab.directory.namesOf(node) }
   const [program, ...args] = withNodeView(seen, command)
-  return new Promise((resolve, reject) => {
-    const child = spawnInside(lab.place, lab.node(node).name, program!, args, { stdio, env })
-    // A terminal tells the whole group by itself; asking twice does no harm.
-    const stop = (): boolean => child.kill('SIGINT')
-    signal?.addEventListener('abort', stop, { once: true })
-    child.on('error', (error: NodeJS.ErrnoException) => {
-      reject(
-        error.code === 'ENOENT'
-          ? new StackError('ERR_NOT_FOUND', `there is no program ${asked}`, {
-              hint: 'one in this folder is ./NAME; others are looked up in PATH',
-              cause: error,
-            })
-          : new StackError('ERR_ACCESS', `cannot run ${asked}: ${error.code}`, { cause: error }),
-      )
+  const { name } = lab.node(node)
+  try {
+    return await runInForeground(() => spawnInside(lab.place, name, program!, args, { stdio, env }), signal)
+  } catch (cause) {
+    const { code, syscall } = cause as NodeJS.ErrnoException
+    if (syscall?.startsWith('spawn') !== true) throw cause
+    if (code !== 'ENOENT') throw new StackError('ERR_ACCESS', `cannot run ${asked}: ${code}`, { cause })
+    throw new StackError('ERR_NOT_FOUND', `there is no program ${asked}`, {
+      hint: 'one in this folder is ./NAME; others are looked up in PATH',
+      cause,
     })
-    child.on('exit', (code, by) => {
-      signal?.removeEventListener('abort', stop)
-      resolve(code ?? SIGNAL_EXIT + (by === null ? 0 : constants.signals[by]))
-    })
-  })
+  }
 }

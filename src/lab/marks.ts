@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { namespaceOf } from '../host/namespace.ts'
+import { statFields } from '../host/processes.ts'
 import { GUARD_VARIABLE } from '../host/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
 
@@ -21,12 +22,6 @@ function readProc(pid: number, file: string): string | null {
   } catch {
     return null
   }
-}
-
-/** The process's name may hold spaces and brackets, so fields are counted behind its last bracket. @see proc(5) */
-function statFields(pid: number): string[] | null {
-  const text = readProc(pid, 'stat')
-  return text === null ? null : text.slice(text.lastIndexOf(')') + 2).split(' ')
 }
 
 /** @returns null if there is no such process */

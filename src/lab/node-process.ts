@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { insideNamespace, netnsPath } from '../host/namespace.ts'
+import { withholdDescriptors } from '../host/processes.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { compiledFile } from './compiled-file.ts'
 import { ethernetConfigOf } from './ethernet.ts'
@@ -100,6 +101,7 @@ export function startNode(
   // Services of a user's own import the package: they and the node have to have the same one.
   const main = Object.hasOwn(node.services, 'programs') ? compiledFile('cli/main.js') : nodeProgram()
   journal.write({ kind: 'process', node: node.name })
+  withholdDescriptors()
   const log = openSync(directory.log(node.name), 'a', 0o600)
   let child: ChildProcess
   try {
@@ -145,6 +147,8 @@ export function logTail(directory: LabDirectory, node: string): string {
  * @throws StackError `ERR_HOST` at the first that fails
  */
 export async function runCommands(place: LabPlace, node: LabNode, signal?: AbortSignal): Promise<void> {
+  // A command may leave a daemon behind.
+  withholdDescriptors()
   for (const command of node.exec) {
     signal?.throwIfAborted()
     const log = openSync(place.directory.log(node.name), 'a', 0o600)
@@ -179,6 +183,7 @@ export async function runCommands(place: LabPlace, node: LabNode, signal?: Abort
 /** Keeps the user namespace of a lab open when the command that made it has ended. */
 export function startHolder(journal: Journal, mark: string): ProcessRecord {
   journal.write({ kind: 'process', node: '(holder)' })
+  withholdDescriptors()
   const child = spawn('sleep', ['infinity'], {
     detached: true,
     stdio: 'ignore',

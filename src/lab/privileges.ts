@@ -2,8 +2,9 @@
  * What a lab in namespaces needs of the host, and the way to have it without being root: a user namespace, in which
  * an ordinary user has all capabilities over the namespaces that are made there.
  */
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { StackError } from '../base/errors.ts'
+import { runInForeground } from '../host/foreground.ts'
 import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../host/privilege.ts'
 import { stateDirectory } from '../node/state-dir.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from './host-ports.ts'
@@ -77,7 +78,7 @@ export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
  */
 function runAgain(before: readonly string[], signal: AbortSignal): Promise<number> {
   const [program, ...args] = [...before, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
-  return new Promise((resolve, reject) => {
+  const start = (): ChildProcess => {
     const child = spawn(program!, args, {
       stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
       env: {
@@ -88,15 +89,9 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
       },
     })
     listenFor(child)
-    // A terminal tells the whole group, but a lone SIGTERM would stop here.
-    const stop = (): boolean => child.kill('SIGTERM')
-    signal.addEventListener('abort', stop, { once: true })
-    child.on('error', reject)
-    child.on('exit', (code, by) => {
-      signal.removeEventListener('abort', stop)
-      resolve(code ?? (by === null ? 1 : 130))
-    })
-  })
+    return child
+  }
+  return runInForeground(start, signal, 'SIGTERM')
 }
 
 /** Runs this command in a new user namespace, in which its user is root. @returns its exit code */

@@ -49,12 +49,9 @@ export class JobRunner implements TaskRunner {
       }
       const end = await this.programs.run(
         {
-          ...{ command: order.command, cwd: work, env: await this.environment(launch, work), output },
-          ...{
-            limits: { ...LIMITS, isFollowed: launch.isFollowed },
-            timeoutMs: order.timeoutMs,
-            graceMs: GRACE_MS,
-          },
+          ...{ command: order.command, cwd: work, env: await this.environment(launch, work) },
+          output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
+          ...{ timeoutMs: order.timeoutMs, graceMs: GRACE_MS, warningMs: 0 },
         },
         leash,
       )

@@ -74,7 +74,9 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     'exit codes, signals, and what cannot be run',
     () => {
       writeFileSync(join(directory, 'plain.txt'), 'no program\n')
-      expect(submit('--', 'sh', '-c', 'echo out; echo err >&2; exit 7')).toMatchObject({
+      expect(
+        submit('--', 'sh', '-c', 'echo out >/dev/stdout; echo err >/dev/stderr && exit 7'),
+      ).toMatchObject({
         status: 7,
         stdout: 'out\n',
       })
@@ -91,6 +93,19 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
       expect(submit('--on-stack', '--', 'sh', '-c', 'echo $PUTNEXT_PORT').stdout).toMatch(
         /\/jobfaults\/n[123]\.ipc\n$/,
       )
+    },
+    TIMEOUT_MS,
+  )
+
+  it(
+    'a store is reached by its address, from a machine where no node is known',
+    () => {
+      const script = `export PUTNEXT_STATE_DIR=$PWD/none
+        putnext lease run keeper:1,keeper:7379 far -q -- putnext kv put keeper:7379 far yes -q
+        putnext kv get keeper:1 far`
+      const { stderr } = run('lab', 'exec', 'jobfaults/n1', '--', 'sh', '-c', script)
+      expect(stderr).toContain('no store is reached at keeper port 1')
+      expect(run('kv', 'get', 'keeper:7379', 'far', '--node', 'jobfaults/n2').stdout).toBe('yes\n')
     },
     TIMEOUT_MS,
   )

@@ -153,6 +153,15 @@ describe.skipIf(reason !== '')(titled('lab commands: interrupted', reason), () =
     expect(lab.said()).toContain('rolling back')
   })
 
+  it('no process of a lab keeps a lock that lab up has inherited', () => {
+    write('nodes: {a: {kind: linux, exec: ["sleep 25 &"]}, b: {}}')
+    const lock = join(state.path, 'lock')
+    const up = ['env', `PUTNEXT_STATE_DIR=${state.path}/s`, process.execPath, CLI, 'lab', 'up', file()]
+    expect(run('bash', ['-c', '(flock 200; "$@") 200>"$0"', lock, ...up])).toMatchObject({ code: 0 })
+    const { code } = run('flock', ['--nonblock', lock, 'true'])
+    expect([code, putnext('lab', 'down', 'pncmd').code]).toEqual([0, 0])
+  })
+
   it('lab down during lab up: the one goes back, the other finds nothing left to do', async () => {
     const lab = await starting(/namespaces and/, file())
     expect(putnext('lab', 'up', file()).text).toContain('is being brought up')

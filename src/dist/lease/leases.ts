@@ -31,7 +31,7 @@ export interface LeaseOptions {
   readonly savepoint?: boolean
 }
 
-const TTL_MS = 10_000
+export const TTL_MS = 10_000
 const ID_DIGITS = 16
 /** A question whether the one before has gone is asked again after this time. */
 const WAIT_MS = 30_000
@@ -51,6 +51,8 @@ interface Entry {
 export class Leases {
   private readonly store: StoreClient
   private readonly time: LeaseTime
+  /** How the keys of all its lines begin. */
+  protected readonly root: string = 'lease/'
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: LeaseTime) {
@@ -117,7 +119,7 @@ export class Leases {
     const kept = new KeptLease(this.store, this.time, grant, askedAt)
     try {
       // Names may have slashes: "a/b" is not in line for "a".
-      const prefix = `lease/${name.replace(/[%/]/g, encodeURIComponent)}/`
+      const prefix = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`
       const key = prefix + grant.lease.toString(16).padStart(ID_DIGITS, '0')
       const number = await this.store.put(key, '', { lease: grant.lease })
       return { prefix: keyOf(prefix), key: keyOf(key), number, kept }

@@ -1,0 +1,67 @@
+/** Other processes of this machine: their families, their signals, and what they inherit. @see proc(5) */
+import { readdirSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
+import { tryShim } from './shim.ts'
+
+/** Shells add the number of the signal that ended a program to this. */
+const SIGNAL_EXIT = 128
+const STDERR = 2
+
+/** The exit code as a shell reports it. */
+export const shellExitCode = (code: number | null, signal: NodeJS.Signals | null): number =>
+  code ?? SIGNAL_EXIT + (signal === null ? 0 : constants.signals[signal])
+
+/** @param pid - negative for a process group @returns whether the signal was sent */
+export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal)
+  } catch {
+    return false
+  }
+}
+
+/** The fields of /proc/PID/stat after the name, which may have spaces and brackets. Null without such a process. */
+export function statFields(pid: number): string[] | null {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    return text.slice(text.lastIndexOf(')') + 2).split(' ')
+  } catch {
+    return null
+  }
+}
+
+/** @returns null if there is no such process, or no /proc */
+export function processGroupOf(pid: number): number | null {
+  const group = statFields(pid)?.[2]
+  return group === undefined ? null : Number(group)
+}
+
+/** Children of a process, their children and so on. Parents come first. */
+export function descendantsOf(root: number): number[] {
+  const children = new Map<number, number[]>()
+  for (const pid of numbersIn('/proc')) {
+    const parent = Number(statFields(pid)?.[1])
+    if (!children.has(parent)) children.set(parent, [])
+    children.get(parent)!.push(pid)
+  }
+  const found = new Set([root])
+  for (const pid of found) for (const child of children.get(pid) ?? []) found.add(child)
+  return [...found].slice(1)
+}
+
+/**
+ * Call it before starting a process that outlives this one. That process would keep what this one inherited, such as a
+ * lock of flock(1) or a pipe whose reader waits for its end. Node withholds only the first few descriptors itself.
+ */
+export function withholdDescriptors(): void {
+  const shim = tryShim()
+  for (const fd of numbersIn('/proc/self/fd')) if (fd > STDERR) shim?.closeOnExec(fd)
+}
+
+function numbersIn(directory: string): number[] {
+  try {
+    return readdirSync(directory).map(Number).filter(Number.isInteger)
+  } catch {
+    return []
+  }
+}
