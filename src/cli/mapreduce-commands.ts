@@ -25,6 +25,7 @@ const run: CommandSpec = {
       summary: 'a file, or the files of a directory',
       repeat: true,
     },
+    recursive: { type: 'flag', summary: 'read the folders within a directory, too' },
     output: { type: 'string', short: 'o', value: 'DIR', summary: 'where the result will be; must not exist' },
     maps: {
       type: 'integer',

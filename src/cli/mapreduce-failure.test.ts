@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { numberOf } from '../service/mapreduce/collect.ts'
 import type { JobState } from '../service/mapreduce/mapreduce-types.ts'
+import { numberOf } from '../service/mapreduce/numbers.ts'
 import { failureOf } from './mapreduce.ts'
 
 const failed = (reason: string) =>

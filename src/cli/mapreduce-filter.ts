@@ -8,6 +8,7 @@ import { loadSteps } from '../service/mapreduce/load-steps.ts'
 import { type Step, StepKind } from '../service/mapreduce/mapreduce-types.ts'
 import { Merge } from '../service/mapreduce/merge.ts'
 import { Output } from '../service/mapreduce/output.ts'
+import { chunksOf } from '../service/mapreduce/program-steps.ts'
 import { placeOf, RecordFailure } from '../service/mapreduce/record-failure.ts'
 import type { CommandRun } from './command.ts'
 import { UsageError } from './exit-codes.ts'
@@ -30,26 +31,24 @@ function patiently(act: () => number): number {
     }
 }
 
-/** Standard input from its beginning to its end; what a reader has not used yet can be read again. */
-class Input implements Source {
-  readonly size = Number.POSITIVE_INFINITY
-  private kept = Buffer.alloc(0)
-  private position = 0
+/** Standard input, which is read once, in order. */
+const INPUT: Source = {
+  size: Number.POSITIVE_INFINITY,
+  read: into => patiently(() => readSync(STDIN, into, 0, into.length, null)),
+  close: () => {},
+}
 
-  read(into: Uint8Array, position: number): number {
-    this.kept = this.kept.subarray(position - this.position)
-    this.position = position
-    if (this.kept.length > 0) {
-      const found = this.kept.subarray(0, into.length)
-      into.set(found)
-      return found.length
-    }
-    const count = patiently(() => readSync(STDIN, into, 0, into.length, null))
-    this.kept = Buffer.from(into.subarray(0, count))
+/** The same for reduce, which needs an LF after each line, also after the last one. */
+function withPlainLines(input: Source): Source {
+  const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
+  let rest: Buffer = Buffer.alloc(0)
+  const read = (into: Uint8Array): number => {
+    if (rest.length === 0) rest = chunks.next().value ?? rest
+    const count = rest.copy(into)
+    rest = rest.subarray(count)
     return count
   }
-
-  close(): void {}
+  return { ...input, read }
 }
 
 const OUTPUT: Sink = {
@@ -79,13 +78,12 @@ async function filterBy(
   output: Output,
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<void> {
-  const input = new Input()
   if (kind === 'map') {
     const { mapper } = await loadSteps({ map: step, combine: NOTHING, reduce: NOTHING, folder: '.' })
     const file = env['mapreduce_map_input_file'] ?? env['map_input_file'] ?? ''
-    await mapper(linesOf(input, 0, input.size), output, { file, input: 0 }, new Set())
+    await mapper(linesOf(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
   } else {
     const { reducer } = await loadSteps({ map: NOTHING, combine: NOTHING, reduce: step, folder: '.' })
-    await reducer(new Merge([input]), output, new Set())
+    await reducer(new Merge([withPlainLines(INPUT)]), output, new Set())
   }
 }

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
 import { FolderJob } from '../service/mapreduce/folder-job.ts'
+import type { LeftOut } from '../service/mapreduce/inputs.ts'
 import type { JobSpec } from '../service/mapreduce/mapreduce-types.ts'
 import type { Invocation } from './command.ts'
 
@@ -18,7 +19,11 @@ const ERROR_SHOWN = 2_000
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
 /** @throws StackError `ERR_NOT_FOUND` there is no Slurm here; `ERR_HOST` the job failed */
-export async function runOnSlurm({ args, out, signal }: Invocation, spec: JobSpec): Promise<void> {
+export async function runOnSlurm(
+  { args, out, signal }: Invocation,
+  spec: JobSpec,
+  leftOut: readonly LeftOut[],
+): Promise<void> {
   const shared = args.string('shared')
   const name = `mapreduce-${randomBytes(6).toString('hex')}`
   const folder = shared === undefined ? `${spec.output}.${name}` : join(resolve(shared), name)
@@ -68,7 +73,7 @@ export async function runOnSlurm({ args, out, signal }: Invocation, spec: JobSpe
   const seconds = Math.round(performance.now() - began) / 1_000
   const { output, reduces } = spec
   out.report(
-    { output, seconds, maps: job.maps, reduces, jobs },
+    { output, seconds, maps: job.maps, reduces, jobs, leftOut },
     `${output}: ${seconds.toFixed(2)} s, ${counted(job.maps, 'map')}, ${counted(reduces, 'reduce')} at Slurm`,
   )
 }

@@ -21,11 +21,12 @@ describe('map and reduce, before a job begins', () => {
 
   it('programs in PATH, in the folder, and built-in reducers are found', async () => {
     await check('cat', 'sum')
+    await check('map.sh')
     await check('./map.sh', 'sh -c "sort | uniq -c"')
   })
 
   it.each([
-    ['map.sh', undefined, 'there is no program map.sh', 'write ./map.sh for the one in this folder'],
+    ['plain', undefined, 'plain cannot be run', 'chmod +x plain'],
     ['./plain', undefined, './plain cannot be run', 'chmod +x ./plain'],
     ['cat', 'summ', 'there is no program summ', 'sum, min, max'],
   ])('map %s, reduce %s: %s', async (map, reduce, message, hint) => {

@@ -1,5 +1,5 @@
 /** What a user gives as map and reduce is looked at before a job begins. */
-import { accessSync, constants, existsSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
@@ -7,6 +7,7 @@ import { importFile } from '../node/module-loader.ts'
 import { argumentsOf, type Functions, shellWordIn } from '../service/mapreduce/functions.ts'
 import { loadSteps } from '../service/mapreduce/load-steps.ts'
 import { type JobSpec, type Step, StepKind } from '../service/mapreduce/mapreduce-types.ts'
+import { isProgram } from '../service/mapreduce/program.ts'
 
 /** Workers see the same files, and find the same programs. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_BAD_ARGUMENT` */
 export async function checkSteps(spec: JobSpec): Promise<void> {
@@ -37,23 +38,11 @@ function checkProgram(command: string, folder: string): void {
     })
   const name = argumentsOf(command)[0] ?? ''
   const folders = (process.env['PATH'] ?? '').split(':')
-  const places = name.includes('/') ? [resolve(folder, name)] : folders.map(each => join(each, name))
-  if (places.some(isProgram)) return
-  if (name.includes('/') && existsSync(places[0]!))
+  const here = resolve(folder, name)
+  if (isProgram(here) || (!name.includes('/') && folders.some(each => isProgram(join(each, name))))) return
+  if (statSync(here, { throwIfNoEntry: false })?.isFile() === true)
     throw new StackError('ERR_ACCESS', `${name} cannot be run`, { hint: `chmod +x ${name}` })
-  const isHere = !name.includes('/') && existsSync(resolve(folder, name))
   throw new StackError('ERR_NOT_FOUND', `there is no program ${name}`, {
-    hint: isHere
-      ? `write ./${name} for the one in this folder`
-      : 'give a module, as words.mjs, a program, or a reducer that is built in: sum, min, max',
+    hint: 'give a module, as words.mjs, a program, or a reducer that is built in: sum, min, max',
   })
-}
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -6,11 +6,13 @@ import { StackError } from '../base/errors.ts'
 import { isAway } from '../dist/store/away.ts'
 import type { StoreClient } from '../dist/store/client.ts'
 import { jobSpec } from '../service/mapreduce/given-job.ts'
+import type { LeftOut } from '../service/mapreduce/inputs.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../service/mapreduce/mapreduce-types.ts'
 import { isOver, removeJob, submitJob, watchJob } from '../service/mapreduce/submit.ts'
 import { findClusterStore } from './cluster-work.ts'
 import type { CommandRun, Invocation } from './command.ts'
 import { UsageError } from './exit-codes.ts'
+import { inputWarnings } from './mapreduce-inputs.ts'
 import { checkSteps, ownReduce } from './mapreduce-steps.ts'
 
 const MIB = 1_048_576
@@ -19,7 +21,8 @@ const STORE_AWAY_MS = 120_000
 const LOOK_MS = 500
 
 export const mapreduce: CommandRun = async invocation => {
-  const spec = await completed(specOf(invocation), invocation.args.flag('combine'))
+  const leftOut: LeftOut[] = []
+  const spec = await completed(specOf(invocation, leftOut), invocation.args.flag('combine'))
   const engine = invocation.args.string('engine') ?? 'nodes'
   if (engine === 'hadoop') {
     const { hadoopCommand } = await import('../service/mapreduce/hadoop.ts')
@@ -28,8 +31,14 @@ export const mapreduce: CommandRun = async invocation => {
     const command = hadoopCommand(spec, { inputs, output: args.string('output')! })
     return invocation.out.report({ command }, command)
   }
-  if (engine === 'slurm') return (await import('./mapreduce-slurm.ts')).runOnSlurm(invocation, spec)
-  return runOnNodes(invocation, spec)
+  const warnings = inputWarnings(spec.files, leftOut)
+  const run = engine === 'slurm' ? (await import('./mapreduce-slurm.ts')).runOnSlurm : runOnNodes
+  try {
+    await run(invocation, spec, leftOut)
+  } finally {
+    // At the end, where they are seen. They may also explain a failure.
+    for (const warning of warnings) invocation.out.warn(warning)
+  }
 }
 
 /** A module that has map and reduce need not be named twice. */
@@ -40,7 +49,7 @@ async function completed(spec: JobSpec, combines: boolean): Promise<JobSpec> {
   return { ...spec, reduce: own, combine: combines && combine.kind === StepKind.NOTHING ? own : combine }
 }
 
-async function runOnNodes(invocation: Invocation, spec: JobSpec): Promise<void> {
+async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readonly LeftOut[]): Promise<void> {
   const { out, signal } = invocation
   await checkSteps(spec)
   // Ctrl-C ends the job, too, and that needs calls after it.
@@ -56,7 +65,7 @@ async function runOnNodes(invocation: Invocation, spec: JobSpec): Promise<void> 
   if (end === null) return out.note('the job is cancelled')
   const seconds = Math.round(performance.now() - began) / 1_000
   if (end.phase === JobPhase.FAILED) throw failureOf(end)
-  out.report(documentOf(spec, end, seconds), () => summaryOf(spec, end, seconds))
+  out.report({ ...documentOf(spec, end, seconds), leftOut }, () => summaryOf(spec, end, seconds))
 }
 
 interface GivenJob {
@@ -163,7 +172,7 @@ function skewOf(
   return parts.join(', ')
 }
 
-function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState, seconds: number): unknown {
+function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState, seconds: number): object {
   const { total, backups, again, largest, largestBytes, shuffledBytes, hottest, problems } = progress
   return {
     ...{ output: spec.output, seconds, bytes: total, maps: maps.length, reduces: reduces.length },
@@ -191,7 +200,7 @@ function summaryOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState
 }
 
 /** @throws UsageError, StackError */
-function specOf({ args }: Invocation): JobSpec {
+function specOf({ args }: Invocation, leftOut: LeftOut[]): JobSpec {
   const map = args.string('map')
   const output = args.string('output')
   const inputs = [...args.strings('input'), ...args.list('FILE')]
@@ -200,6 +209,7 @@ function specOf({ args }: Invocation): JobSpec {
   if (output === undefined) throw new UsageError('say where the result will be', '--output DIR')
   return jobSpec({
     ...{ map, reduce: args.string('reduce'), inputs, output },
+    ...{ recursive: args.flag('recursive'), onLeftOut: (entry: LeftOut) => void leftOut.push(entry) },
     combine: args.string('combiner') ?? (args.flag('combine') ? args.string('reduce') : undefined),
     ...{ maps: args.number('maps'), reduces: args.number('reduces'), tries: args.number('tries') },
     ...{ skips: args.number('skip'), timeoutMs: args.number('timeout') },

@@ -1,7 +1,7 @@
 /** docs/examples/labs/wordcount.yaml: 64 MiB of words are counted while a worker is killed. The counts are right, to the byte. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -178,6 +178,31 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     expect(text('both')).toBe('apple\t7\t20\npear\t5\t30\n')
     for (const name of ['stock', 'count.mjs', 'counts', 'join.mjs', 'prices', 'both'])
       rmSync(at(name), { recursive: true })
+  })
+
+  it('a reduce that never returns names its key, and the end says what was left out', () => {
+    const at = (name: string): string => join(folder, 'stuck', name)
+    mkdirSync(at('in/old'), { recursive: true })
+    writeFileSync(at('in/names'), Buffer.from('a\nM\xfcller\nz\n', 'latin1'))
+    writeFileSync(
+      at('forever.mjs'),
+      `export const map = (line, emit) => emit(line)
+      export function reduce(key, values, emit) { while (key[0] === 'M'); emit(key) }`,
+    )
+    const words = ['--map', at('forever.mjs'), '--input', at('in'), '--output', at('out'), '--maps', '1']
+    const command = [
+      CLI,
+      'mapreduce',
+      'wordcount/n1',
+      ...words,
+      ...'--tries 1 --timeout 4s --skip 1'.split(' '),
+    ]
+    const env = { ...process.env, PUTNEXT_STATE_DIR: state.path }
+    const { stderr } = spawnSync(process.execPath, command, { env, encoding: 'utf8' })
+    expect(stderr).toContain(`reduce 0 fails at key ${JSON.stringify('M\\xFCller')}: no progress for 4 s`)
+    expect(stderr).toContain(`left out 1 subfolder: ${at('in/old')}`)
+    expect(readFileSync(at('out/part-00000'), 'utf8')).toBe('a\nz\n')
+    rmSync(at(''), { recursive: true })
   })
 
   it('a full disk: the job fails and says so, and nothing is left of it', async () => {

@@ -1,10 +1,12 @@
 /** Where a map task puts what is emitted, until it is written as sorted runs. */
-import { StackError } from '../../base/errors.ts'
+import { currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type ReduceFunction } from './functions.ts'
 import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from './limits.ts'
+import { type Fold, type FoldNumber, foldTwo, notNumber, numberOf } from './numbers.ts'
 import { RecordFailure } from './record-failure.ts'
 import { Records, type RunWriter } from './records.ts'
-import { type Fold, Table } from './table.ts'
+import { Table } from './table.ts'
+import { decode, encode } from './text.ts'
 import { checkKey, LineWriter, textOf, type Value } from './writer.ts'
 
 const TAB = 9
@@ -29,30 +31,8 @@ export function makeEmit(
   return Object.assign(emit, { bytes })
 }
 
-const notNumber = (fold: Fold, text: string): StackError =>
-  new StackError('ERR_BAD_ARGUMENT', `${fold} needs numbers, and got ${JSON.stringify(text.slice(0, 80))}`, {
-    hint: 'emit a number with each key, or write a reduce function',
-  })
-
-/** @throws StackError `ERR_BAD_ARGUMENT` */
-export function numberOf(fold: Fold, value: Value): number {
-  const number = typeof value === 'number' ? value : toNumber(value)
-  if (fold === 'sum' ? Number.isSafeInteger(number) : Number.isFinite(number)) return number
-  throw fold === 'sum' && Number.isFinite(number)
-    ? new StackError('ERR_BAD_ARGUMENT', `sum adds whole numbers up to 2^53, and got ${number}`, {
-        hint: 'the order of additions would change other sums: write a reduce function',
-      })
-    : notNumber(fold, value instanceof Uint8Array ? Buffer.from(value).toString() : String(value))
-}
-
-function toNumber(value: Value): number {
-  if (value === undefined || value === null) return Number.NaN
-  const text = value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : String(value)
-  return text.trim() === '' ? Number.NaN : Number(text)
-}
-
 interface Cell {
-  value: number
+  value: FoldNumber
   times: number
 }
 
@@ -60,7 +40,7 @@ interface Cell {
 export class FoldCollector implements Collector {
   readonly emit: Emit
   private readonly table: Table
-  /** Of keys that came as strings. */
+  /** Of keys that came as strings, or with a value that the table would round. */
   private readonly cells = new Map<string, Cell>()
   private readonly fold: Fold
   private readonly partitions: number
@@ -72,26 +52,11 @@ export class FoldCollector implements Collector {
     this.partitions = partitions
     this.table = new Table(fold)
     this.emit = makeEmit(
-      (key, value) => {
-        const number = numberOf(fold, value)
-        if (typeof key !== 'string') {
-          if (this.table.add(key, 0, key.length, number)) this.relieve()
-          return
-        }
-        const cell = this.cells.get(key)
-        if (cell === undefined) {
-          checkKey(key)
-          this.relieve()
-          this.cells.set(key, { value: number, times: 1 })
-        } else {
-          cell.times++
-          if (fold === 'sum') cell.value += number
-          else if (fold === 'min' ? number < cell.value : number > cell.value) cell.value = number
-        }
-      },
-      (bytes, from, to, value) => {
-        if (this.table.add(bytes, from, to, numberOf(fold, value))) this.relieve()
-      },
+      (key, value) =>
+        typeof key === 'string'
+          ? this.addText(key, numberOf(fold, value))
+          : this.addBytes(key, 0, key.length, value),
+      (bytes, from, to, value) => this.addBytes(bytes, from, to, value),
     )
   }
 
@@ -103,16 +68,38 @@ export class FoldCollector implements Collector {
   line(bytes: Buffer, from: number, to: number): void {
     const tab = bytes.subarray(from, to).indexOf(TAB)
     if (tab < 0) throw notNumber(this.fold, '')
-    if (this.table.add(bytes, from, from + tab, numberOf(this.fold, bytes.subarray(from + tab + 1, to))))
+    this.addBytes(bytes, from, from + tab, bytes.subarray(from + tab + 1, to))
+  }
+
+  private addBytes(bytes: Uint8Array, from: number, to: number, value: Value): void {
+    const number = numberOf(this.fold, value)
+    if (typeof number === 'string')
+      this.addText(decode(Buffer.from(bytes.subarray(from, to)), 0, to - from), number)
+    else if (this.table.add(bytes, from, to, number)) this.relieve()
+  }
+
+  private addText(key: string, value: FoldNumber): void {
+    const cell = this.cells.get(key)
+    if (cell === undefined) {
+      checkKey(key)
       this.relieve()
+      this.cells.set(key, { value, times: 1 })
+    } else {
+      cell.times++
+      cell.value = foldTwo(this.fold, cell.value, value)
+    }
   }
 
   flush(): void {
     const { table, cells, partitions, runs } = this
+    // Values that the table would round become runs of their own.
+    let long: Records | null = null
     for (const [key, { value, times }] of cells) {
-      const bytes = Buffer.from(key)
-      table.add(bytes, 0, bytes.length, value, times)
+      const bytes = encode(key)
+      if (typeof value === 'number') table.add(bytes, 0, bytes.length, value, times)
+      else (long ??= new Records(partitions)).add(bytes, value)
     }
+    if (long !== null) writeRecords(long, runs)
     cells.clear()
     const { keys } = table
     const part = new PartWriter(runs)
@@ -186,7 +173,7 @@ export class RecordCollector implements Collector {
     this.records = new Records(this.partitions)
     const combined = new Records(this.partitions)
     if (combine?.isProgram === false) void combine.run(records, combined)
-    this.write(combine?.isProgram === false ? combined : records)
+    writeRecords(combine?.isProgram === false ? combined : records, this.runs)
   }
 
   line(bytes: Buffer, from: number, to: number): void {
@@ -198,18 +185,18 @@ export class RecordCollector implements Collector {
     const { records, combine } = this
     this.records = new Records(this.partitions)
     heatOf(records, this.runs)
-    if (combine === null) return this.write(records)
+    if (combine === null) return writeRecords(records, this.runs)
     const combined = new Records(this.partitions)
     await combine.run(records, combined)
-    this.write(combined)
+    writeRecords(combined, this.runs)
   }
+}
 
-  private write(records: Records): void {
-    const part = new PartWriter(this.runs)
-    const { bytes } = records.lines
-    records.each((partition, from, _, to) => part.next(partition).copy(bytes, from, to))
-    part.end()
-  }
+function writeRecords(records: Records, runs: RunWriter): void {
+  const part = new PartWriter(runs)
+  const { bytes } = records.lines
+  records.each((partition, from, _, to) => part.next(partition).copy(bytes, from, to))
+  part.end()
 }
 
 function heatOf(records: Records, into: RunWriter): void {
@@ -238,11 +225,15 @@ export const combineBy = (reduce: ReduceFunction): Combine => ({
     let key: Buffer | null = null
     let values: string[] = []
     const end = (): void => {
+      if (key === null) return
+      const text = decode(key, 0, key.length)
+      currentRecord.begin(-1, key, 0, key.length)
       try {
-        if (key !== null) checkGiven(reduce(key.toString(), values, emit), 'combine')
+        checkGiven(reduce(text, values, emit), 'combine')
       } catch (error) {
-        throw new RecordFailure(-1, key!.toString(), error)
+        throw new RecordFailure(-1, text, error)
       }
+      currentRecord.end()
       values = []
     }
     records.each((_, from, keyTo, to) => {
@@ -250,7 +241,7 @@ export const combineBy = (reduce: ReduceFunction): Combine => ({
         end()
         key = bytes.subarray(from, keyTo)
       }
-      values.push(bytes.toString('utf8', keyTo + 1, to - 1))
+      values.push(decode(bytes, keyTo + 1, to - 1))
     })
     end()
   },

@@ -2,6 +2,7 @@
 import type { Source } from './bytes-source.ts'
 import { Merge, type Run } from './merge.ts'
 import { Key } from './reducer.ts'
+import { decode } from './text.ts'
 
 /** Some of the keys that runs have, by their numbers in order. */
 class SomeKeys extends Merge {
@@ -56,5 +57,5 @@ export async function findFailingKey(
   }
   const first = new SomeKeys(sources(), from, to).first
   if (first === null || !(await fails(new SomeKeys(sources(), from, to)))) return null
-  return first.bytes.toString('utf8', first.from, first.keyTo)
+  return decode(first.bytes, first.from, first.keyTo)
 }

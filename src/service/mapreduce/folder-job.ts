@@ -7,6 +7,7 @@ import { publishFolder } from './host-output.ts'
 import { partName } from './job-keys.ts'
 import { jobSpecXdr, mapIndexXdr } from './mapreduce-codecs.ts'
 import type { JobSpec } from './mapreduce-types.ts'
+import { RecordFailure } from './record-failure.ts'
 import { splitsOf } from './splits.ts'
 import type { MapResult } from './task.ts'
 import type { ThreadTask } from './thread.ts'
@@ -82,12 +83,22 @@ export class FolderJob {
   private async run<T>(task: ThreadTask): Promise<T> {
     const { timeoutMs } = this.spec
     const hung = new AbortController()
-    const giveUp = (): void =>
-      hung.abort(new StackError('ERR_TIMED_OUT', `no progress for ${timeoutMs / 1_000} s`))
+    let stuck: RecordFailure | null = null
+    const giveUp = (): void => {
+      const error = new StackError('ERR_TIMED_OUT', `no progress for ${timeoutMs / 1_000} s`)
+      hung.abort(stuck === null ? error : new RecordFailure(stuck.position, stuck.text, error))
+    }
+    const onStuck = (record: RecordFailure | null): void => {
+      stuck = record
+    }
     const timer = setTimeout(giveUp, timeoutMs)
     const threads = new Threads()
     try {
-      return await threads.run<T>(task, hung.signal, () => void timer.refresh())
+      return await threads.run<T>(task, {
+        signal: hung.signal,
+        onProgress: () => void timer.refresh(),
+        onStuck,
+      })
     } finally {
       clearTimeout(timer)
       await threads.close()

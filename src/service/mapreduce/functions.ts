@@ -1,6 +1,6 @@
 /** What users give: functions of a module, programs, and reducers that are built in. */
 import { StackError } from '../../base/errors.ts'
-import type { Fold } from './table.ts'
+import type { Fold } from './numbers.ts'
 import type { Value } from './writer.ts'
 
 /** Hands on a record. */

@@ -1,18 +1,19 @@
 /** A job as its user writes it, checked, and made into what workers on other machines understand. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, readdirSync, statSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { stepOf } from './functions.ts'
 import { existsAlready } from './host-output.ts'
+import { filesOf, type InputOptions } from './inputs.ts'
 import { REDUCES_MAX, TRIES } from './limits.ts'
-import { type InputFile, type JobSpec, type Step, StepKind } from './mapreduce-types.ts'
+import { type JobSpec, type Step, StepKind } from './mapreduce-types.ts'
 
 const MAP_BYTES = 32 * 1_048_576
 const MAPS_LEAST = 4
 const TIMEOUT_MS = 600_000
 
-export interface GivenJob {
+export interface GivenJob extends InputOptions {
   /** `FILE.mjs`, or a program with its arguments. */
   readonly map: string
   /** The same; or `sum`, `min`, `max`. Without it the output is all records, sorted by key. */
@@ -59,24 +60,13 @@ export function jobSpec(given: GivenJob): JobSpec {
     throw new StackError('ERR_BAD_ARGUMENT', `${given.map} is a reducer`, {
       hint: '--map words.mjs --reduce sum',
     })
-  const files = inputs.flatMap((path, input) => filesOf(resolve(path)).map(file => ({ ...file, input })))
+  const files = inputs.flatMap((path, input) =>
+    filesOf(resolve(path), given).map(file => ({ ...file, input })),
+  )
   const total = files.reduce((sum, { size }) => sum + size, 0)
   return {
     ...{ secret: randomBytes(16), map, reduce: stepWith(given.reduce), combine: stepWith(given.combine) },
     ...{ files, output, folder: process.cwd(), reduces, tries, skips, timeoutMs },
     maps: given.maps ?? Math.max(MAPS_LEAST, Math.ceil(total / MAP_BYTES)),
   }
-}
-
-/** As for Hadoop, names that begin with a dot or an underscore are no data. */
-function filesOf(path: string): Omit<InputFile, 'input'>[] {
-  const found = statSync(path, { throwIfNoEntry: false })
-  if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no file ${path}`)
-  if (!found.isDirectory()) return [{ path, size: found.size }]
-  return readdirSync(path)
-    .toSorted()
-    .filter(name => !/^[._]/.test(name))
-    .map(name => ({ path: join(path, name), stats: statSync(join(path, name)) }))
-    .filter(({ stats }) => stats.isFile())
-    .map(({ path: file, stats: { size } }) => ({ path: file, size }))
 }

@@ -26,23 +26,14 @@ export class HostPlace implements Workplace {
     return join(this.directory, name)
   }
 
-  map({ spec, file, start, end, skip, isLast, into, signal, onProgress }: MapWork): Promise<MapMade> {
+  map({ spec, file, start, end, skip, isLast, into, ...watch }: MapWork): Promise<MapMade> {
     const path = spec.reduces === 0 ? into : this.own(into)
-    const task = { kind: 'map', spec, file, start, end, skip, isLast, into: path } as const
-    return this.threads.run(task, signal, onProgress)
+    return this.threads.run({ kind: 'map', spec, file, start, end, skip, isLast, into: path }, watch)
   }
 
-  reduce({
-    spec,
-    runs,
-    skip,
-    isLast,
-    into,
-    signal,
-    onProgress,
-  }: ReduceWork): Promise<{ readonly size: number }> {
+  reduce({ spec, runs, skip, isLast, into, ...watch }: ReduceWork): Promise<{ readonly size: number }> {
     const own = runs.map(({ name, offset, size }) => ({ name: this.own(name), offset, size }))
-    return this.threads.run({ kind: 'reduce', spec, runs: own, skip, isLast, into }, signal, onProgress)
+    return this.threads.run({ kind: 'reduce', spec, runs: own, skip, isLast, into }, watch)
   }
 
   async read(name: string, offset: number, size: number): Promise<Uint8Array> {

@@ -1,6 +1,7 @@
 /// <reference types="node" preserve="true" />
 export type { Emit, Functions, Origin, ReduceFunction } from './functions.ts'
 export { type GivenJob, jobSpec } from './given-job.ts'
+export type { InputOptions, LeftOut } from './inputs.ts'
 export type {
   BadRecord,
   InputFile,

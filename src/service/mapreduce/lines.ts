@@ -58,16 +58,25 @@ export const boundsOf = (source: Source, start: number, end: number): [from: num
   lineFrom(source, end),
 ]
 
-/** @param position - where a line begins @throws StackError `ERR_MSG_TOO_LONG` for a line that is too long */
+/**
+ * Reads each byte once, in order, so the source may be a pipe.
+ * @param position - where a line begins
+ * @throws StackError `ERR_MSG_TOO_LONG` for a line that is too long, `ERR_BAD_ARGUMENT` for UTF-16 and UTF-32
+ */
 export function* linesOf(source: Source, position: number, stop: number): Generator<Lines> {
   let buffer = Buffer.allocUnsafe(CHUNK_BYTES)
+  /** Bytes at the start of the buffer that were read before: a line that has not ended yet. */
+  let kept = 0
   while (position < stop) {
     const wanted = Math.min(buffer.length, stop - position)
-    const size = fill(source, buffer.subarray(0, wanted), position)
+    const size = kept + fill(source, buffer.subarray(kept, wanted), position + kept)
     if (size === 0) return
+    if (position === 0) refuseWide(buffer.subarray(0, size))
     const to = size < wanted || position + size >= stop ? size : lastEnd(buffer, size)
+    kept = size - to
     if (to > 0) {
       yield { bytes: buffer, from: position === 0 ? markBytes(buffer, to) : 0, to, position }
+      buffer.copyWithin(0, to, size)
       position += to
       continue
     }
@@ -79,8 +88,26 @@ export function* linesOf(source: Source, position: number, stop: number): Genera
           hint: 'map gets whole lines: put line ends into the file',
         },
       )
-    buffer = Buffer.allocUnsafe(buffer.length * 2)
+    buffer = Buffer.concat([buffer], buffer.length * 2)
   }
+}
+
+/** The longer ones first: that of UTF-32LE begins like that of UTF-16LE. */
+const WIDE_MARKS = { fffe0000: 'UTF-32LE', '0000feff': 'UTF-32BE', fffe: 'UTF-16LE', feff: 'UTF-16BE' }
+
+/** The encoding that a byte-order mark at the start of a file names, if it has several bytes for each character. */
+export function wideEncodingOf(start: Buffer): string | null {
+  const hex = start.toString('hex', 0, 4)
+  return Object.entries(WIDE_MARKS).find(([mark]) => hex.startsWith(mark))?.[1] ?? null
+}
+
+function refuseWide(start: Buffer): void {
+  const encoding = wideEncodingOf(start)?.slice(0, -'LE'.length)
+  if (encoding !== undefined)
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `the input is ${encoding}: convert it with iconv -f ${encoding} -t UTF-8`,
+    )
 }
 
 /** As Hadoop does, which takes the mark of UTF-8 off that some programs put before the first line. */

@@ -1,8 +1,10 @@
 /** Runs what users give as map, over the lines of a part of a file. */
 import type { Source } from './bytes-source.ts'
+import { currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type Functions, type Origin } from './functions.ts'
 import { eachLine, type Lines, linesOf, nextLine } from './lines.ts'
 import { RecordFailure } from './record-failure.ts'
+import { decode } from './text.ts'
 
 /** Takes what a map or reduce step gives. */
 export interface Taker {
@@ -56,7 +58,7 @@ function failingLine(
     try {
       act({ from, to: next })
     } catch (error) {
-      found = new RecordFailure(batch.position + from, batch.bytes.toString('utf8', from, to), error)
+      found = new RecordFailure(batch.position + from, decode(batch.bytes, from, to), error)
     }
   })
   return found
@@ -73,7 +75,8 @@ function mapLines(
     const { bytes, position } = batch
     eachLine(batch, (from, to) => {
       if (skip.size > 0 && skip.has(position + from)) return
-      const line = bytes.toString('utf8', from, to)
+      const line = decode(bytes, from, to)
+      currentRecord.begin(position + from, bytes, from, to)
       try {
         const given = map(line, emit, origin)
         if (given !== undefined) checkGiven(given, 'map')
@@ -81,6 +84,7 @@ function mapLines(
         throw new RecordFailure(position + from, line, error)
       }
     })
+    currentRecord.end()
   }
 }
 
@@ -107,6 +111,6 @@ export async function findFailing(
   if (!(await fails(linesOf(source, start, stop)))) return null
   const [line] = linesOf(source, start, stop)
   let text = ''
-  if (line !== undefined) eachLine(line, (begin, end) => (text ||= line.bytes.toString('utf8', begin, end)))
+  if (line !== undefined) eachLine(line, (begin, end) => (text ||= decode(line.bytes, begin, end)))
   return { position: start, text }
 }

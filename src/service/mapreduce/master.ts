@@ -57,6 +57,8 @@ class JobMaster {
   private readonly workers: Workers
   private readonly isEnding: boolean
   private readonly stored: KeyValue
+  /** Of each running attempt, the latest report: it names the record at which the attempt is stuck. */
+  private readonly reports = new WeakMap<Attempt, Report>()
   private wake: () => void = () => {}
   private toldMs = Number.NEGATIVE_INFINITY
 
@@ -166,7 +168,8 @@ class JobMaster {
       for (const { made } of plan.maps)
         if (made !== null && workers.isKnown && !workers.has(made.worker)) plan.gone(made.worker)
       for (const attempt of plan.hung(this.nowMs)) {
-        this.fail(attempt, `no progress for ${this.spec.timeoutMs / 1_000} s at ${attempt.worker.name}`)
+        const reason = `no progress for ${this.spec.timeoutMs / 1_000} s at ${attempt.worker.name}`
+        this.fail(attempt, reason, this.reports.get(attempt))
         this.stop(attempt)
       }
       for (const attempt of plan.begin(this.nowMs, seats)) void this.follow(attempt)
@@ -197,6 +200,7 @@ class JobMaster {
         break
       }
       if (!task.running.has(attempt)) break
+      this.reports.set(attempt, report)
       plan.progress(attempt, report.progress, this.nowMs)
       if (report.state !== OrderState.RUNNING) {
         this.over(attempt, report)

@@ -6,6 +6,7 @@ import type { Mapper } from './mapper.ts'
 import type { Merge } from './merge.ts'
 import { runProgram } from './program.ts'
 import type { Reducer } from './reducer.ts'
+import { decode, printable } from './text.ts'
 import { LineWriter } from './writer.ts'
 
 const CR = 13
@@ -38,7 +39,7 @@ function* withFirst(first: Buffer, rest: Iterable<Buffer>): Generator<Buffer> {
 }
 
 /** Each line ends with LF. */
-function* chunksOf(batches: Iterable<Lines>, skip: ReadonlySet<number>): Generator<Buffer> {
+export function* chunksOf(batches: Iterable<Lines>, skip: ReadonlySet<number>): Generator<Buffer> {
   const writer = new LineWriter()
   for (const batch of batches) {
     const { bytes, from, to, position } = batch
@@ -71,7 +72,7 @@ function* mergedLines(merge: Merge, skip: ReadonlySet<string>): Generator<Buffer
   const writer = new LineWriter()
   for (let run = merge.first; run !== null; run = merge.first) {
     const { bytes, from, keyTo, to } = run
-    if (skip.size === 0 || !skip.has(bytes.toString('utf8', from, keyTo))) writer.copy(bytes, from, to + 1)
+    if (skip.size === 0 || !skip.has(printable(decode(bytes, from, keyTo)))) writer.copy(bytes, from, to + 1)
     merge.next()
     if (writer.size < CHUNK_BYTES) continue
     yield writer.bytes.subarray(0, writer.size)

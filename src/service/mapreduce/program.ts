@@ -1,7 +1,10 @@
 /** Runs a program that reads lines and writes `KEY<TAB>VALUE`, as Hadoop Streaming does. */
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { accessSync, constants, statSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import { spawnPiped, whenClosed } from '../../host/pipes.ts'
+import { sendSignal } from '../../host/processes.ts'
 import { argumentsOf } from './functions.ts'
 import { afterEnd, endOfLine } from './lines.ts'
 
@@ -35,10 +38,15 @@ export function endPrograms(): void {
 }
 
 export function endGroup(group: number): void {
+  sendSignal(-group, 'SIGKILL')
+}
+
+export function isProgram(path: string): boolean {
   try {
-    process.kill(-group, 'SIGKILL')
+    accessSync(path, constants.X_OK)
+    return statSync(path).isFile()
   } catch {
-    // It has ended this moment.
+    return false
   }
 }
 
@@ -53,7 +61,12 @@ export async function runProgram(
   if (isEnding) throw new StackError('ERR_HOST', `${command} is not needed any more`)
   const [file = '', ...args] = argumentsOf(command)
   const env = { ...process.env, ...environment }
-  const child = spawn(file, args, { cwd: folder, env, stdio: 'pipe', detached: true })
+  // As with Hadoop, the task's folder is searched before PATH.
+  const here = resolve(folder, file)
+  const options = { cwd: folder, env, detached: true, hasInput: true }
+  const program = spawnPiped(isProgram(here) ? here : file, args, options)
+  const { child, stdout, stderr } = program
+  const stdin = program.stdin!
   const group = child.pid
   if (group !== undefined) {
     groups.add(group)
@@ -65,10 +78,10 @@ export async function runProgram(
   }
   const lines = new LineReader(line)
   let [error, failure]: [string, unknown] = ['', null]
-  child.stderr.on('data', (text: Buffer) => {
+  stderr.on('data', (text: Buffer) => {
     error = (error + text.toString()).slice(-ERROR_BYTES)
   })
-  child.stdout.on('data', (bytes: Buffer) => {
+  stdout.on('data', (bytes: Buffer) => {
     try {
       if (failure === null) lines.read(bytes)
     } catch (thrown) {
@@ -77,16 +90,15 @@ export async function runProgram(
     }
   })
   // A program need not read all that it gets.
-  child.stdin.on('error', () => {})
-  const ended = once(child, 'close') as Promise<[code: number | null, signal: string | null]>
+  stdin.on('error', () => {})
+  const ended = whenClosed(program)
   ended.catch(() => {})
   try {
     for (const bytes of input) {
-      if (child.stdin.destroyed || child.exitCode !== null) break
-      if (!child.stdin.write(Buffer.from(bytes)))
-        await Promise.race([once(child.stdin, 'drain').catch(() => {}), ended])
+      if (stdin.destroyed || child.exitCode !== null) break
+      if (!stdin.write(Buffer.from(bytes))) await Promise.race([once(stdin, 'drain').catch(() => {}), ended])
     }
-    child.stdin.end()
+    stdin.end()
     const [code, signal] = await ended
     if (failure !== null) throw failure
     if (code === 0) return lines.end()

@@ -1,3 +1,5 @@
+import { printable } from './text.ts'
+
 /** A record at which a step fails. */
 export class RecordFailure extends Error {
   override readonly name = 'RecordFailure'
@@ -8,7 +10,7 @@ export class RecordFailure extends Error {
   constructor(position: number, text: string, reason: unknown) {
     super(reason instanceof Error ? reason.message : String(reason), { cause: reason })
     this.position = position
-    this.text = text.slice(0, TEXT_SHOWN)
+    this.text = printable(text).slice(0, TEXT_SHOWN)
   }
 }
 

@@ -3,6 +3,7 @@ import type { Sink } from './bytes-source.ts'
 import { KeyOrder } from './key-order.ts'
 import { compareKeys, partitionOf } from './keys.ts'
 import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from './limits.ts'
+import { decode, printable } from './text.ts'
 import { checkLine, LineWriter, type Value } from './writer.ts'
 
 const TAB = 9
@@ -127,6 +128,6 @@ export class RunWriter {
 
   heat(bytes: Buffer, from: number, to: number, records: number): void {
     if (records <= this.hottest.records) return
-    this.hottest = { key: bytes.toString('utf8', from, Math.min(to, from + SHOWN_BYTES)), records }
+    this.hottest = { key: printable(decode(bytes, from, Math.min(to, from + SHOWN_BYTES))), records }
   }
 }

@@ -1,12 +1,13 @@
 /** Runs what users give as reduce, over merged runs. */
 
-import { numberOf } from './collect.ts'
+import { currentRecord } from './current-record.ts'
 import { checkGiven, type ReduceFunction } from './functions.ts'
 import { compareKeys } from './keys.ts'
 import type { Merge, Run } from './merge.ts'
+import { type Fold, type FoldNumber, foldTwo, numberOf } from './numbers.ts'
 import type { Output } from './output.ts'
 import { RecordFailure } from './record-failure.ts'
-import type { Fold } from './table.ts'
+import { decode, printable } from './text.ts'
 
 /** @param skip - keys that are left out */
 export type Reducer = (merge: Merge, output: Output, skip: ReadonlySet<string>) => void | Promise<void>
@@ -39,7 +40,7 @@ export class Key {
   }
 
   toString(): string {
-    return this.bytes.toString('utf8', 0, this.size)
+    return decode(this.bytes, 0, this.size)
   }
 }
 
@@ -49,18 +50,12 @@ export const foldReducer =
     const key = new Key()
     for (let run = merge.first; run !== null; ) {
       key.set(run)
-      let result: number
+      let result: FoldNumber
       try {
         result = numberIn(fold, run)
         merge.next()
         for (run = merge.first; key.is(run); run = merge.first) {
-          const value = numberIn(fold, run)
-          result =
-            fold === 'sum'
-              ? result + value
-              : fold === 'min'
-                ? Math.min(result, value)
-                : Math.max(result, value)
+          result = foldTwo(fold, result, numberIn(fold, run))
           merge.next()
         }
         numberOf(fold, result)
@@ -75,7 +70,7 @@ export const foldReducer =
     }
   }
 
-const numberIn = (fold: Fold, { bytes, keyTo, to }: Run): number =>
+const numberIn = (fold: Fold, { bytes, keyTo, to }: Run): FoldNumber =>
   digitsOf(bytes, keyTo + 1, to) ?? numberOf(fold, bytes.toString('latin1', keyTo + 1, to))
 
 /** Of what nearly all values are: up to 15 digits. */
@@ -98,13 +93,15 @@ export const functionReducer =
       key.set(run)
       const text = key.toString()
       const values = valuesOf(merge, key)
-      if (!skip.has(text))
+      currentRecord.begin(-1, run.bytes, run.from, run.keyTo)
+      if (skip.size === 0 || !skip.has(printable(text)))
         try {
           checkGiven(reduce(text, values, output.emit), 'reduce')
         } catch (error) {
           throw new RecordFailure(-1, text, error)
         }
-      // What it left.
+      currentRecord.end()
+      // Values that it did not read.
       while (key.is(merge.first)) merge.next()
     }
   }
@@ -112,7 +109,7 @@ export const functionReducer =
 /** Read as they are asked for: those of one key may be more than the memory holds. */
 function* valuesOf(merge: Merge, key: Key): Generator<string> {
   for (let run = merge.first; key.is(run); run = merge.first) {
-    const value = run.bytes.toString('utf8', run.keyTo + 1, run.to)
+    const value = decode(run.bytes, run.keyTo + 1, run.to)
     merge.next()
     yield value
   }

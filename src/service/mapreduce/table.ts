@@ -3,6 +3,7 @@
  */
 import { KeyOrder } from './key-order.ts'
 import { compareKeys, partitionOf } from './keys.ts'
+import { add, type Fold } from './numbers.ts'
 import { checkLine } from './writer.ts'
 
 /** Words of a slot: twelve bytes of the key, its length and 1 (0: nobody is there), where all of it lies, how often it was emitted. */
@@ -25,8 +26,6 @@ const MASKS = new Int32Array(3 * (HELD_BYTES + 1)).map((_, at) => {
   const bytes = Math.min(4, Math.floor(at / 3) - 4 * (at % 3))
   return bytes <= 0 ? 0 : -1 << (32 - 8 * bytes)
 })
-
-export type Fold = 'sum' | 'min' | 'max'
 
 export class Table {
   count = 0
@@ -108,7 +107,7 @@ export class Table {
 
   private change(at: number, value: number): void {
     const { numbers, fold } = this
-    if (fold === 'sum') numbers[at]! += value
+    if (fold === 'sum') numbers[at] = add(numbers[at]!, value)
     else if (fold === 'min' ? value < numbers[at]! : value > numbers[at]!) numbers[at] = value
   }
 

@@ -1,9 +1,12 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MemorySource, type Sink } from './bytes-source.ts'
 import { type Functions, shellWordIn } from './functions.ts'
+import { eachLine, linesOf } from './lines.ts'
 import { programCombine, programMapper, programReducer } from './program-steps.ts'
 import { splitsOf } from './splits.ts'
 import { type MapResult, runMap, runReduce, type Steps, stepsOf } from './task.ts'
+import { decode, encode } from './text.ts'
 
 class Memory implements Sink {
   private readonly written: Buffer[] = []
@@ -320,3 +323,81 @@ describe('mapreduce/task', () => {
 function fail(): never {
   throw new Error('no')
 }
+
+describe('values and keys stay as they are', () => {
+  const pairs = (reduce: Functions['reduce'] & {}): Functions => ({
+    map: (line, emit) => emit(...(line.split(',') as [string, string])),
+    reduce,
+  })
+
+  it.each([
+    ['1700000000123456780', '1700000000123456789'],
+    ['9007199254740992', '9007199254740993'],
+    ['-9007199254740993', '-9007199254740992'],
+    ['1700000000.123456788', '1700000000.123456789'],
+    ['0.1', '0.10000000000000000001'],
+    ['0', '1e-400'],
+    ['99999999999999999999', '100000000000000000001'],
+    ['5', '18446744073709551615'],
+  ])('min is %s, and max %s', async (min, max) => {
+    for (const [fold, right] of [
+      ['min', min],
+      ['max', max],
+    ] as const)
+      for (const texts of [[`k,${min}\nk,${max}\n`], [`k,${max}\nk,${min}\n`], [`k,${max}\n`, `k,${min}\n`]])
+        expect(await run(stepsOf(pairs(fold)), texts)).toEqual([`k\t${right}\n`])
+  })
+
+  it('so with BigInt, and keys of bytes', async () => {
+    const mapBytes: Functions['mapBytes'] = (bytes, from, _, emit) => {
+      for (const value of [7, 2n ** 63n + 1n, 2n ** 63n]) emit.bytes(bytes, from, from + 1, value)
+    }
+    const got = await run(stepsOf({ mapBytes, reduce: 'max' }), [Buffer.of(0xfc)])
+    expect(got).toEqual(['\xfc\t9223372036854775809\n'])
+  })
+
+  it.each(['k,9007199254740991\nk,2\nk,-5\n', 'k,1.00000000000000000001\n'])(
+    'sum refuses to round %j',
+    async text => {
+      await expect(run(stepsOf(pairs('sum')), [text])).rejects.toThrow('sum adds whole numbers')
+    },
+  )
+
+  const joining: Functions['reduce'] = (key, values, emit) => emit(key, [...values].join('+'))
+
+  it.each([
+    ['sum', stepsOf(pairs('sum')), 'M\xf6ller\t20\nM\xfcller\t101\n'],
+    ['a function', stepsOf(pairs(joining), true), 'M\xf6ller\t20\nM\xfcller\t100+1\n'],
+  ])('names from Windows stay apart with %s', async (_, steps, expected) => {
+    const text = Buffer.from('M\xfcller,100\r\nM\xf6ller,20\r\nM\xfcller,1', 'latin1')
+    expect(await run(steps, [text], { maps: 2 })).toEqual([expected])
+  })
+
+  it('any bytes come back from a string', () => {
+    const hard = ['c3bc', 'efbfbd', 'f09f9280', 'eda080', 'edb280', 'c080', 'f09f', 'f4908080']
+    const piece = fc.oneof(
+      fc.uint8Array({ maxLength: 4 }),
+      fc.constantFrom(...hard.map(hex => Buffer.from(hex, 'hex'))),
+    )
+    fc.assert(
+      fc.property(fc.array(piece), pieces => {
+        const bytes = Buffer.concat(pieces)
+        expect(encode(decode(bytes, 0, bytes.length))).toEqual(bytes)
+      }),
+    )
+  })
+
+  it('lines come whole from a pipe, which cannot be read again', () => {
+    const whole = new MemorySource(Buffer.from(`${'x'.repeat(9_999)}\n`.repeat(300)))
+    let position = 0
+    const read = (into: Uint8Array): number => {
+      const count = whole.read(into.subarray(0, 4_096), position)
+      position += count
+      return count
+    }
+    const sizes: number[] = []
+    const pipe = { size: Number.POSITIVE_INFINITY, read, close: () => {} }
+    for (const batch of linesOf(pipe, 0, pipe.size)) eachLine(batch, (from, to) => sizes.push(to - from))
+    expect(sizes).toEqual(Array.from({ length: 300 }, () => 9_999))
+  })
+})

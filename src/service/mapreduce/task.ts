@@ -7,11 +7,11 @@ import { isFold } from './functions.ts'
 import { boundsOf, type Lines, linesOf } from './lines.ts'
 import { findFailing, functionMapper, type Mapper, type Taker } from './mapper.ts'
 import { Merge } from './merge.ts'
+import type { Fold } from './numbers.ts'
 import { Output } from './output.ts'
 import { RecordFailure } from './record-failure.ts'
 import { type RunPart, RunWriter } from './records.ts'
 import { foldReducer, functionReducer, keepAll, type Reducer } from './reducer.ts'
-import type { Fold } from './table.ts'
 
 /** What a job does, ready to run. */
 export interface Steps {

@@ -1,6 +1,7 @@
 /** A thread that does tasks, one at a time. User functions run here: they may take their time, and whoever waits too long ends the thread. */
 import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
+import { currentRecord } from './current-record.ts'
 import { FileSink, FileSource } from './host-files.ts'
 import { loadSteps } from './load-steps.ts'
 import type { JobSpec } from './mapreduce-types.ts'
@@ -9,6 +10,7 @@ import { RecordFailure } from './record-failure.ts'
 import { isPacked } from './splits.ts'
 import { runMap, runReduce } from './task.ts'
 import { warmUp } from './warm-up.ts'
+import { asUtf8, utf16Of } from './wide-input.ts'
 
 export type ThreadTask =
   | {
@@ -40,6 +42,8 @@ export type ThreadAnswer =
   | { readonly kind: 'progress'; readonly bytes: number }
   /** A program that runs for it in a process group of its own, until it is told again. */
   | { readonly kind: 'program'; readonly group: number; readonly isRunning: boolean }
+  /** The memory of its `currentRecord`. */
+  | { readonly kind: 'began'; readonly memory: SharedArrayBuffer }
   | { readonly kind: 'done'; readonly result: unknown }
   | {
       readonly kind: 'failed'
@@ -53,6 +57,8 @@ async function act(task: ThreadTask): Promise<unknown> {
   if (task.kind === 'warm') return warmUp().then(() => null)
   if (task.kind === 'end') return endPrograms() ?? null
   const { spec } = task
+  currentRecord.end()
+  tell({ kind: 'began', memory: currentRecord.memory })
   const steps = await loadSteps(spec)
   const isDurable = task.kind === 'reduce' || spec.reduces === 0 || task.isShared === true
   const sink = new FileSink(task.into)
@@ -79,6 +85,17 @@ async function act(task: ThreadTask): Promise<unknown> {
       const source = await unpacked(path, `${task.into}.unpacked`, onProgress)
       sources.set(path, source)
       ;[start, end] = [0, source.size]
+    }
+    const encoding = utf16Of(open(path))
+    if (encoding !== null) {
+      // The first task of the file does it all.
+      if (start > 0) start = end = open(path).size
+      else {
+        const source = asUtf8(open(path), encoding, `${task.into}.utf8`, onProgress)
+        open(path).close()
+        sources.set(path, source)
+        end = source.size
+      }
     }
     const order = { input: open(path), start, end, skip, isLast, reduces: spec.reduces, onProgress }
     return await runMap(steps, { ...order, origin: { file: path, input } }, sink)

@@ -2,15 +2,19 @@
 
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
+import { CurrentRecord } from './current-record.ts'
 import { endGroup } from './program.ts'
 import { RecordFailure } from './record-failure.ts'
 import type { ThreadAnswer, ThreadTask } from './thread.ts'
+import type { Work } from './workplace.ts'
 
 /** Under a test runner this file is TypeScript, and a thread needs JavaScript. */
 const FILE = import.meta.url.endsWith('.ts') ? '../../../dist/service/mapreduce/thread.js' : './thread.js'
 
 const END_MS = 1_000
 const LOOK_MS = 20
+/** Between two checks whether a task has moved on to another record. */
+const RECORD_MS = 200
 
 export class Threads {
   private readonly idle: Worker[] = []
@@ -43,7 +47,8 @@ export class Threads {
    * @param signal - ends the thread when it aborts, and the programs that run for it
    * @throws RecordFailure; StackError `ERR_HOST`
    */
-  async run<T>(task: ThreadTask, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<T> {
+  async run<T>(task: ThreadTask, watch: Omit<Work, 'spec'>): Promise<T> {
+    const { signal, onProgress } = watch
     signal.throwIfAborted()
     // The one that worked last has the most compiled code.
     const worker = this.idle.pop() ?? this.start()
@@ -54,6 +59,7 @@ export class Threads {
       const result = await new Promise<unknown>((resolve, reject) => {
         const told = (answer: ThreadAnswer): void => {
           if (answer.kind === 'progress') onProgress(answer.bytes)
+          else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
           else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.group)
           else if (answer.kind === 'failed') reject(failureOf(answer))
           // What it answers to "warm" has no result.
@@ -72,7 +78,8 @@ export class Threads {
       this.idle.push(worker)
       return result as T
     } catch (error) {
-      if (error instanceof RecordFailure || error instanceof TaskFailure) this.idle.push(worker)
+      const isWell = error instanceof RecordFailure || error instanceof TaskFailure
+      if (isWell && error !== signal.reason) this.idle.push(worker)
       else await end(worker, programs)
       throw error
     } finally {
@@ -85,6 +92,22 @@ export class Threads {
     const busy = [...this.busy].map(([worker, programs]) => end(worker, programs))
     await Promise.all([...this.idle.splice(0).map(worker => worker.terminate()), ...busy])
   }
+}
+
+/** Each new record counts as progress, so a task that has none is stuck at one record. */
+function watchRecords(
+  current: CurrentRecord,
+  { onProgress, onStuck }: Omit<Work, 'spec'>,
+  until: AbortSignal,
+): void {
+  let { count } = current
+  const timer = setInterval(() => {
+    const hasMoved = current.count !== count
+    count = current.count
+    if (hasMoved) onProgress(1)
+    onStuck?.(hasMoved ? null : current.read())
+  }, RECORD_MS)
+  until.addEventListener('abort', () => clearInterval(timer))
 }
 
 /** The thread ends its programs itself if it can: without it, the system would keep what is left of them. */

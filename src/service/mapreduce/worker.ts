@@ -65,6 +65,8 @@ interface Try {
   readonly ended: Promise<void>
   askedMs: number
   progress: number
+  /** The record from which a function has not returned lately. */
+  stuck: RecordFailure | null
   report: Report | null
   parts: readonly RunPart[]
 }
@@ -136,7 +138,8 @@ export class MapReduceWorker implements MapreduceV1Service {
     attempt.number = order.number
     if (attempt.report === null)
       await Promise.race([attempt.ended, pause(this.given.host.runtime, ANSWER_MS)])
-    const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress: attempt.progress })
+    const { progress, task, stuck } = attempt
+    const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress, bad: badRecords(task, stuck) })
     return { ...report, attempt: attempt.name }
   }
 
@@ -144,7 +147,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const controller = new AbortController()
     const attempt: Try = {
       ...{ name: order.attempt, isMap: order.isMap, task: order.task, number: order.number },
-      ...{ controller, askedMs: this.nowMs, progress: 0, report: null, parts: [] },
+      ...{ controller, askedMs: this.nowMs, progress: 0, stuck: null, report: null, parts: [] },
       ended: Promise.resolve().then(async () => {
         try {
           const act = order.isMap ? this.map(job, order, attempt) : this.reduce(job, order, attempt)
@@ -339,20 +342,28 @@ const workOf = (attempt: Try) => ({
   onProgress: (progress: number): void => {
     attempt.progress += progress
   },
+  onStuck: (record: RecordFailure | null): void => {
+    attempt.stuck = record
+  },
 })
 
 function failureOf({ task }: Order, error: unknown): Report {
   if (error instanceof Missing) return reportOf(OrderState.MISSING, { missing: [...error.tasks] })
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, TEXT_SHOWN)
   const hint = error instanceof StackError && error.hint !== undefined ? ` (${error.hint})` : ''
-  const bad: BadRecord[] = []
-  if (error instanceof RecordFailure)
-    bad.push({
+  return reportOf(OrderState.BROKEN, { problem: reason + hint, bad: badRecords(task, error) })
+}
+
+function badRecords(task: number, error: unknown): BadRecord[] {
+  if (!(error instanceof RecordFailure)) return []
+  const { position, text, message } = error
+  return [
+    {
       task,
-      isKey: error.position < 0,
-      position: Math.max(0, error.position),
-      what: error.text,
-      reason,
-    })
-  return reportOf(OrderState.BROKEN, { problem: reason + hint, bad })
+      isKey: position < 0,
+      position: Math.max(0, position),
+      what: text,
+      reason: message.slice(0, TEXT_SHOWN),
+    },
+  ]
 }

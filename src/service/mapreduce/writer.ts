@@ -1,5 +1,6 @@
 /** Lines `KEY<TAB>VALUE`, in memory until somebody takes them. */
 import { StackError } from '../../base/errors.ts'
+import { encode, hasEscapes } from './text.ts'
 
 const TAB = 9
 const LF = 10
@@ -29,7 +30,9 @@ export class LineWriter {
 
   text(text: string): void {
     this.reserve(text.length * UTF8_MOST)
-    this.size += this.bytes.write(text, this.size)
+    let size = this.bytes.write(text, this.size)
+    if (size !== text.length && hasEscapes(text)) size = encode(text).copy(this.bytes, this.size)
+    this.size += size
   }
 
   copy(bytes: Uint8Array, from: number, to: number): void {
@@ -45,8 +48,9 @@ export class LineWriter {
       this.text(typeof value === 'string' ? value : textOf(value))
   }
 
-  number(number: number): void {
-    if (number < 0 || number > DIGITS_MOST || !Number.isInteger(number)) return this.text(String(number))
+  number(number: number | string): void {
+    if (typeof number === 'string' || number < 0 || number > DIGITS_MOST || !Number.isInteger(number))
+      return this.text(String(number))
     this.reserve(DIGITS)
     let digits = 1
     for (let most = 10; number >= most; most *= 10) digits++
