@@ -1,12 +1,12 @@
 /** Commands that run a program in the foreground, as processes: signals, terminals, and what the program leaves behind. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { StoreNode } from '../../test/support/cli/store-node.ts'
 import { until } from '../../test/support/until.ts'
 import { findProgram } from '../host/privilege.ts'
 import { descendantsOf, sendSignal } from '../host/processes.ts'
@@ -20,18 +20,31 @@ const STUBBORN = `trap '' TERM; daemon=$(setsid sleep 60 >/dev/null 2>&1 & echo 
 const COUNT_LIVING = 'n=0; for pid in $(cat pids); do kill -0 $pid 2>/dev/null && n=$((n + 1)); done; exit $n'
 
 describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () => {
-  const node = new StoreNode()
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-foreground-'))
   const options = {
-    cwd: node.directory,
-    env: { ...process.env, PUTNEXT_STATE_DIR: node.directory },
+    cwd: directory,
+    env: { ...process.env, PUTNEXT_STATE_DIR: directory },
     detached: true,
   }
   const started: ChildProcess[] = []
-  const pids = join(node.directory, 'pids')
+  const pids = join(directory, 'pids')
   const isWritten = (): boolean => existsSync(pids) && readFileSync(pids, 'utf8').endsWith('\n')
 
-  beforeAll(() => node.start())
-  afterAll(() => node.end())
+  const ask = (line: string): string =>
+    spawnSync(process.execPath, [MAIN, ...line.split(' ')], options).stdout.toString()
+  let node: ChildProcess
+
+  beforeAll(async () => {
+    writeFileSync(join(directory, 'n1.yaml'), '{version: 1, name: n1, services: {store: {directory: data}}}')
+    const words = [MAIN, 'node', 'run', 'n1.yaml', '--ready-fd', '3']
+    node = spawn(process.execPath, words, { ...options, stdio: ['ignore', 'ignore', 'ignore', 'pipe'] })
+    await once(node.stdio[3]!, 'data')
+  })
+  afterAll(async () => {
+    node.kill()
+    await once(node, 'exit')
+    rmSync(directory, { recursive: true })
+  })
   afterEach(() => {
     for (const { pid, exitCode, signalCode } of started.splice(0))
       if (exitCode === null && signalCode === null)
@@ -51,11 +64,11 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
   const putnext = (line: string, script: string): ReturnType<typeof start> =>
     start(process.execPath, MAIN, ...line.split(' '), '-q', '--', 'sh', '-c', script)
 
-  async function revoke(): Promise<void> {
-    const { leases } = JSON.parse((await node.run('lease list n1 --json')).stdout).result
+  function revoke(): void {
+    const { leases } = JSON.parse(ask('lease list n1 --json')).result
     const ours = leases.filter(({ keys }: { keys: string[] }) => keys[0]!.includes('/revoked/'))
     expect(ours).toHaveLength(1)
-    expect(await node.run(`lease revoke n1 ${ours[0].id}`)).toMatchObject({ code: 0 })
+    expect(ask(`lease revoke n1 ${ours[0].id}`)).toContain('ended')
   }
 
   it.each<[string, (pid: number) => unknown]>([
@@ -65,7 +78,7 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
   ])('lease run is %s: nothing of its program is left when the next one starts', async (name, fault) => {
     const first = putnext(`lease run n1 ${name} --ttl 3s`, STUBBORN)
     await until(isWritten)
-    await fault(first.pid)
+    fault(first.pid)
     expect(await putnext(`lease run n1 ${name}`, COUNT_LIVING).code).toBe(0)
   })
 
