@@ -1,13 +1,12 @@
 /** The same job on a Slurm cluster: an array of map tasks, then one of reduce tasks, over a folder that all its machines see. */
 
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
+import { spawnPiped, whenClosed } from '../host/pipes.ts'
 import { FolderJob } from '../service/mapreduce/folder-job.ts'
 import type { LeftOut } from '../service/mapreduce/inputs.ts'
 import type { JobSpec } from '../service/mapreduce/mapreduce-types.ts'
@@ -89,12 +88,12 @@ function logsOf(folder: string): string {
 }
 
 async function run(command: string, args: readonly string[]): Promise<string> {
-  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawnPiped(command, args)
   let [output, error] = ['', '']
   child.stdout.on('data', text => (output += text))
   child.stderr.on('data', text => (error += text))
   try {
-    const [code] = (await once(child, 'close')) as [number]
+    const [code] = await whenClosed(child)
     if (code === 0) return output
   } catch {
     throw new StackError('ERR_NOT_FOUND', `there is no ${command} here`, {
