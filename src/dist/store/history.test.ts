@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { Prng } from '../../base/prng.ts'
+import type { Steps } from '../../base/steps.ts'
 import { History } from './history.ts'
 
 const KEYS = 60
@@ -19,6 +20,9 @@ it.each([1, 2, 3])(
   seed => {
     const random = new Prng(seed)
     const history = new History()
+    // Compactions are carried out while the history grows, and is read.
+    let compaction: Steps<void> | undefined
+    if (seed > 1) history.run = steps => (compaction = steps)
     /** What each key was at each revision that is not compacted. */
     const expected = new Map<bigint, Map<string, Uint8Array>>()
     let now = new Map<string, Uint8Array>()
@@ -42,6 +46,7 @@ it.each([1, 2, 3])(
           history.put(key, value, 0n)
         }
       expect(history.commit()).toBe(true)
+      if (step % 40 === 0) compaction?.next()
       expected.set(history.revision, now)
       if (step % 97 !== 0 || step === 0) continue
       const kept = history.revision - BigInt(random.below(50))
@@ -76,4 +81,27 @@ it('holds that overlap, with a jump between them: each reader has its revision, 
   expect([at(first), at(second)]).toEqual(['', 'c'])
   releaseSecond()
   expect([at(second), at(second + 1n), history.pastBytes]).toEqual(['', 'd', 0])
+})
+
+it('a large compaction takes several steps, between which keys come back', () => {
+  const history = new History()
+  const keys = Array.from({ length: 6_000 }, (_, i) => `k${i}`)
+  for (const key of keys) history.put(key, Buffer.from('old'), 0n)
+  history.commit()
+  history.removeRange('k', 'l', () => {})
+  history.commit()
+  const back: string[] = []
+  history.run = steps => {
+    for (const _ of steps) {
+      back.push(keys[back.length]!, keys.at(-1 - back.length)!)
+      for (const key of back.slice(-2)) history.put(key, Buffer.from('new'), 0n)
+      history.commit()
+    }
+  }
+  history.jump(100n)
+  expect(back.length).toBeGreaterThan(2)
+  expect([...history.values()].map(({ key, value }) => `${key} ${Buffer.from(value)}`)).toEqual(
+    back.sort().map(key => `${key} new`),
+  )
+  expect([history.pastBytes, history.isCompacting]).toEqual([0, false])
 })

@@ -1,5 +1,6 @@
 /** All values that keys had since the last compaction, by revision. */
 import { assert } from '../../base/assert.ts'
+import { atOnce, Budget, type Steps } from '../../base/steps.ts'
 import { RevisionLog } from './revision-log.ts'
 import { type Keyed, SortedKeys } from './sorted-keys.ts'
 import type { KeyValue, SavedOrder } from './store-types.ts'
@@ -54,8 +55,11 @@ export class History {
   private readonly log = new RevisionLog()
   /** For each reader that holds the history, the compacted revision when it began. Oldest first. */
   private readonly holds = new Set<{ readonly compacted: bigint }>()
-  /** The compaction that has been carried out: it lags behind `compacted` while the history is held. */
+  /** The compaction that has been carried out: it lags behind `compacted` while the history is held, or that takes several steps. */
   private forgotten = 0n
+  private isForgetting = false
+  /** Runs the work of a compaction. No reader can tell how far that is, so a store spreads it over turns. */
+  run: (steps: Steps<void>) => unknown = atOnce
   /** The key that was loaded last: its values come one after the other. */
   private loaded: Key | null = null
   /** Of the transaction that is under way. */
@@ -276,14 +280,36 @@ export class History {
     }
   }
 
+  /** Whether {@link pastBytes} still counts versions that are compacted. */
+  get isCompacting(): boolean {
+    return this.forgotten < this.compacted
+  }
+
+  private get forgettable(): bigint {
+    return this.holds.values().next().value?.compacted ?? this.compacted
+  }
+
   private forgetAll(): void {
-    const revision = this.holds.values().next().value?.compacted ?? this.compacted
-    if (revision <= this.forgotten) return
-    this.forgotten = revision
-    // Only keys that changed since the last compaction have anything to forget.
-    this.log.removeBefore(Number(revision), place => this.forget(place, true))
-    for (const place of this.placesAt(revision)) this.forget(place, false)
-    this.versions.tidy((from, to) => this.moved(from, to))
+    if (!this.isForgetting && this.forgettable > this.forgotten) this.run(this.forgetInSteps())
+  }
+
+  private *forgetInSteps(): Steps<void> {
+    const budget = new Budget()
+    this.isForgetting = true
+    for (let revision = this.forgettable; revision > this.forgotten; revision = this.forgettable) {
+      // Only keys that changed since the last compaction have anything to forget.
+      for (const place of this.log.removeBefore(Number(revision))) {
+        this.forget(place, true)
+        if (budget.spend()) yield
+      }
+      for (const place of this.placesAt(revision)) {
+        this.forget(place, false)
+        if (budget.spend()) yield
+      }
+      yield* this.versions.tidy(budget, (from, to) => this.moved(from, to))
+      this.forgotten = revision
+    }
+    this.isForgetting = false
   }
 
   /** Forgets what a key was before a version; and a deletion, if it was done before the compacted revision. */

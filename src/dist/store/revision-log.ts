@@ -64,15 +64,17 @@ export class RevisionLog {
     else if (places !== undefined) places[places.indexOf(from)] = to
   }
 
-  /** Removes the revisions before one, and visits their versions, the oldest first. */
-  removeBefore(revision: number, visit: (place: Place) => void): void {
-    for (const run of this.runs) {
-      const removed = run.revisions.splice(0, Math.max(0, revision - run.first))
-      run.first += removed.length
-      for (const places of removed)
-        if (typeof places === 'number') visit(places)
-        else for (const place of places) visit(place)
-    }
+  /** Removes the revisions before one. @returns their versions, the oldest first */
+  *removeBefore(revision: number): Generator<Place> {
+    const removed = this.runs.map(run => {
+      const revisions = run.revisions.splice(0, Math.max(0, revision - run.first))
+      run.first += revisions.length
+      return revisions
+    })
     while (this.runs.length > 1 && this.runs[0]!.revisions.length === 0) this.runs.shift()
+    for (const revisions of removed)
+      for (const places of revisions)
+        if (typeof places === 'number') yield places
+        else yield* places
   }
 }

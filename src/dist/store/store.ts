@@ -4,6 +4,7 @@
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
+import { Pacer } from '../../base/steps.ts'
 import type { Clock } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
 import type { Disk } from '../../machine/disk.ts'
@@ -109,6 +110,7 @@ export class Store {
     this.leads = log instanceof OwnLog
     this.findings = journal.findings
     this.state = state
+    state.history.run = steps => Pacer.of(options).run(steps)
     this.commands = new Commands({
       ...{ log, state, applied, time: options },
       onApplied: this.after.bind(this),

@@ -33,7 +33,7 @@ interface Kept {
 }
 
 const HISTORY_REVISIONS = 100_000
-/** Compaction begins at so many times that: the program stands still meanwhile, so it forgets a little at a time. */
+/** Compaction begins at so many times that. */
 const HISTORY_SPARE = 1.1
 /** Of values that keys had before: with more, half of the revisions go. */
 const HISTORY_BYTES = 256 * 1024 * 1024
@@ -71,12 +71,12 @@ export class Upkeep {
 
   /** Called when commands were applied. */
   look(): void {
-    const { revision, compacted, pastBytes } = this.kept.state.history
+    const { revision, compacted, pastBytes, isCompacting } = this.kept.state.history
     if (!this.kept.leads()) {
       // The leader's log says what goes.
     } else if (Number(revision - compacted) > this.historyRevisions * HISTORY_SPARE)
       this.begin('compact', () => this.compact(revision - BigInt(this.historyRevisions)))
-    else if (pastBytes > HISTORY_BYTES)
+    else if (pastBytes > HISTORY_BYTES && !isCompacting)
       this.begin('compact', () => this.compact(revision - (revision - compacted) / 2n))
     if (this.loggedBytes >= Math.max(this.snapshotBytes, this.savedBytes))
       this.begin('save', () => this.save())

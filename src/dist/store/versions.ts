@@ -4,6 +4,7 @@
  */
 
 import { assert } from '../../base/assert.ts'
+import type { Budget, Steps } from '../../base/steps.ts'
 import { unfilled } from '../../base/unfilled.ts'
 
 /** Where a version is: a number that can be compared, and that another version has later. */
@@ -197,7 +198,7 @@ export class Versions {
   }
 
   /** Moves what is still needed out of pages that are mostly empty. @param moved - told where each version was, and is */
-  tidy(moved: (from: Place, to: Place) => void): void {
+  *tidy(budget: Budget, moved: (from: Place, to: Place) => void): Steps<void> {
     for (const number of [...this.sparse]) {
       // It goes with its last version.
       const { used, halves } = this.pages[number]!
@@ -205,7 +206,9 @@ export class Versions {
         const sizes = 2 * (word + SIZES)
         const from = number * PAGE_WORDS + word
         word += wordsOf(halves[sizes + 1]!)
-        if (halves[sizes] !== DROPPED) moved(from, this.move(from))
+        if (halves[sizes] === DROPPED) continue
+        moved(from, this.move(from))
+        if (budget.spend(halves[sizes + 1]!)) yield
       }
     }
   }
