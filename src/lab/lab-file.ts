@@ -1,9 +1,13 @@
 /** Reads a lab file: YAML, shape, meaning; what is wrong is told with line and column. */
+
+import { isIP } from 'node:net'
 import { dirname } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { readTextFile } from '../host/text-file.ts'
+import { suggestion } from '../node/did-you-mean.ts'
 import { ConfigError, ConfigFile, problemText } from '../node/yaml-reader.ts'
 import { hostOf } from './addressing.ts'
+import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
@@ -49,6 +53,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     nodes: topology.nodes.map(node => withAddresses(withPlaces(node, mode, options.directory), topology)),
   }
   // Only a lab that fits together makes node files to be checked.
+  if (complaints.length === 0) complaints.push(...misspelledNodes(placed))
   const all = complaints.length > 0 ? complaints : checkNodes(placed)
   if (all.length > 0) {
     const problems = all.map(({ path, message }) => file.problem(path, message))
@@ -85,6 +90,22 @@ function withAddresses(node: LabNode, { nodes }: Topology): LabNode {
   const named = NAMING_NODES.filter(name => node.services[name] !== undefined)
   const services = Object.fromEntries(named.map(name => [name, placed(node.services[name])]))
   return { ...node, services: { ...node.services, ...services } as LabNode['services'] }
+}
+
+/** Stores that {@link withAddresses} did not resolve, and whose names are close to that of a node. */
+function misspelledNodes({ nodes }: Topology): Complaint[] {
+  const names = nodes.map(({ name }) => name)
+  return nodes.flatMap(({ name, services }) =>
+    // A balancer also takes the names of hosts outside the lab.
+    NAMING_NODES.filter(service => service !== 'balancer').flatMap(service => {
+      const settings: unknown = services[service]
+      return (isRecord(settings) ? [settings['store']].flat() : []).flatMap(store => {
+        const hint = typeof store === 'string' && isIP(store) === 0 ? suggestion(store, names) : ''
+        const path = ['nodes', name, 'services', service, 'store']
+        return hint === '' ? [] : [{ path, message: `there is no node ${store}${hint}` }]
+      })
+    }),
+  )
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>

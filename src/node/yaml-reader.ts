@@ -145,7 +145,9 @@ export class ConfigFile {
 }
 
 function notAListText([first]: readonly unknown[]): string {
-  const [key = 'KEY'] = typeof first === 'string' ? [first] : Object.keys(first ?? {})
+  // "- a", "- name: a" and "- a: ..." all mean the key a.
+  const named = typeof first === 'string' ? first : (first as { name?: unknown } | null | undefined)?.name
+  const [key = 'KEY'] = typeof named === 'string' ? [named] : Object.keys(first ?? {})
   return `must be a mapping, not a list: write each entry as "${key}:" on a line of its own, without a dash`
 }
 
