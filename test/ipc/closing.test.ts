@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
 import type { PortListenOptions } from '../../src/ipc/protocol.ts'
 import { netOn, type Socket, TcpListener } from '../../src/socket/net.ts'
+import type { TcpInfo } from '../../src/transport/tcp-info.ts'
 import { until } from '../support/until.ts'
 import { FAR, NEAR, Pair } from './programs.ts'
 
@@ -56,6 +57,30 @@ describe.skipIf(tryShim() === null).each([false, true])('an attached program (ma
     const inNode = (): boolean =>
       [...pair.near.runtime.streams].some(({ name }) => name.includes(`${FAR}:7000`))
     await until(() => !inNode(), 'the end of the connection in the node')
+    server.close()
+  })
+
+  it('that is killed while both directions are full leaves its peer a reset at once', async () => {
+    await start()
+    const server = netOn(pair.far).createServer({ pauseOnConnect: true }).listen(7000, FAR)
+    const client = await pair.attach({ mapped })
+    const socket = netOn(client).connect(7000, FAR).pause()
+    const [peer] = (await once(server, 'connection')) as [Socket]
+    for (const each of [socket.on('error', () => {}), peer]) each.write(Buffer.alloc(30_000_000))
+    const inNode = [...pair.near.runtime.streams].find(({ name }) => name.includes(`${FAR}:7000`))!
+    const [agent] = (pair.near.ipc as unknown as { clients: Map<{ held: number }, unknown> }).clients.keys()
+    const isFull = async (): Promise<boolean> =>
+      ((await inNode.ioctl('tcp.info')) as TcpInfo).sndWnd === 0 &&
+      agent!.held > 0 &&
+      inNode.top.count > 60_000
+    await until(isFull, 'both directions are full')
+    const failed = errorOf(peer)
+    // As if the process had died: the port closes without a word about the connection.
+    for (const { bottom } of client.runtime.streams)
+      if (bottom.info.name === 'tcp')
+        Object.assign(bottom.state as object, { reason: 'aborted', isOver: true })
+    await client.close()
+    expect(await failed).toBe('ECONNRESET')
     server.close()
   })
 

@@ -287,6 +287,8 @@ export class IpcConnection implements IpcStream {
   abandon(): void {
     if (this.over) return
     const { departure } = this.agent
+    // Both directions are full: the peer may wait to write and never read, so a reset behind the data would not reach it.
+    if (!this.ended && !this.left && this.waiting.length > 0 && this.credit <= 0) return this.abort()
     if (!this.ended && !(departure === 'died' && this.giver.leavesSome(this.underWay))) this.losesData()
     if (this.ended || departure !== 'ended') this.inPlace(CLOSE)
     if (this.over) return

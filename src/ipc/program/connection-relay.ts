@@ -98,6 +98,8 @@ export class ConnectionRelay {
     })
     // The program has closed its end, and the peer still sends. As from the kernel, it gets what was written for it.
     own.on('error', () => {
+      // Both directions are full: the peer may wait to write and never read.
+      if (socket.writableNeedDrain && socket.readableLength > 0) return void socket.resetAndDestroy()
       for (const part of own.rest) socket.write(part)
       socket.destroySoon()
     })

@@ -17,8 +17,6 @@ const TRIES = 2
 /** Of libuv, for `getaddrinfo`. */
 const EAI_AGAIN = -3_001
 const EAI_NONAME = -3_008
-/** Node's status for `setServers` while questions are open. */
-const ESETSRVPENDING = -1_000
 const AI_ADDRCONFIG = 0x20
 const ORDER_4_FIRST = 1
 const ORDER_6_FIRST = 2
@@ -38,8 +36,6 @@ export function leadNames(link: RelayLink): void {
   /** Servers that the program chose itself. */
   const chosen = new WeakMap<Resolver, readonly ServerWords[]>()
   const applied = new WeakMap<Resolver, string>()
-  /** Questions that the tables answer in the next tick. */
-  const answering = new WeakMap<Resolver, number>()
   const ports = new Map<string, number>()
 
   const portTo = (server: Name): number => {
@@ -70,7 +66,6 @@ export function leadNames(link: RelayLink): void {
 
   Object.assign(own, {
     setServers(this: Resolver, servers: readonly ServerWords[]) {
-      if (answering.get(this)) return ESETSRVPENDING
       const before = chosen.get(this)
       chosen.set(this, servers)
       const status = servers.length === 0 ? base.setServers.call(this, servers) : apply(this)
@@ -103,12 +98,8 @@ export function leadNames(link: RelayLink): void {
         if (wrong !== 0 && !applied.has(this)) return wrong
         return query.call(this, request, name)
       }
-      answering.set(this, (answering.get(this) ?? 0) + 1)
-      process.nextTick(() => {
-        answering.set(this, answering.get(this)! - 1)
-        const ttls = found.map(() => 0)
-        request.oncomplete(null, [...found], ttls)
-      })
+      const ttls = found.map(() => 0)
+      process.nextTick(() => request.oncomplete(null, [...found], ttls))
       return 0
     }
     Object.assign(own, { [method]: ask })
