@@ -1,6 +1,17 @@
 /** The guard of a node that has died: it takes the node's devices from the mailbox, and answers on them until the node is back. */
-import { existsSync, readSync, writevSync } from 'node:fs'
-import { DESC_WORDS, loadShim, POLL_READABLE } from '../../host/shim.ts'
+import { existsSync, writevSync } from 'node:fs'
+import {
+  DESC_HEAD_CAPACITY,
+  DESC_RX_BASE,
+  DESC_RX_ERRNO,
+  DESC_SOCKET,
+  DESC_SPILL_BASE,
+  DESC_TAG_BASE,
+  DESC_TX_BASE,
+  DESC_WORDS,
+  loadShim,
+  POLL_READABLE,
+} from '../../host/shim.ts'
 import { MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, type Plan, readConnections, readPlan } from './plan.ts'
 import { Responder } from './responder.ts'
 
@@ -13,12 +24,25 @@ const READS = 256
 const GRACE_MS = 1_000
 const TICK_MS = 1_000
 
+/** By this a TUN device says that it was removed; Node has no name for it. */
+const EBADFD = 77
+const VLAN_ID = 0xfff
+
 const shim = loadShim()
-const arena = shim.bindArena(new Uint8Array(1))
+/** Room for the largest super-packet and its headers. */
+const buffer = Buffer.alloc(66 * 1024)
+const arena = shim.bindArena(buffer)
+
+// All ports share the descriptor array: each exchange reads one packet, to the start of the buffer.
+const [SIZE, TAG] = [DESC_WORDS, DESC_WORDS + 1]
+const desc = new Int32Array(DESC_WORDS + 2)
+for (const base of [DESC_TX_BASE, DESC_RX_BASE, DESC_SPILL_BASE]) desc[base] = SIZE
+desc[DESC_TAG_BASE] = TAG
+desc[DESC_HEAD_CAPACITY] = buffer.length
 
 /** Calls back while `fd` is readable, and once when it fails. @returns the port, which owns `fd` */
 function poll(fd: number, ready: () => void): number {
-  const port = shim.attach(fd, arena, new Int32Array(DESC_WORDS), new Float64Array(1), ready)
+  const port = shim.attach(fd, arena, desc, new Float64Array(1), ready)
   shim.pollStart(port, POLL_READABLE)
   return port
 }
@@ -29,8 +53,6 @@ class Guard {
   /** By the index of the link, as long as its device is there. */
   private readonly ports = new Map<number, number>()
   private readonly responder: Responder
-  /** Room for the largest super-packet and its headers. */
-  private readonly buffer = Buffer.alloc(66 * 1024)
   private isLeaving = false
   private isGraceOver = false
   private isScheduled = false
@@ -73,17 +95,16 @@ class Guard {
   }
 
   private read(link: number): void {
-    const { buffer } = this
+    const { headerBytes, isSocket } = this.plan.links[link]!
+    desc[DESC_SOCKET] = Number(isSocket)
     for (let i = 0; i < READS; i++) {
-      let size: number
-      try {
-        size = readSync(this.devices[link]!, buffer)
-      } catch (error) {
-        // Node has no name for EBADFD, by which a TUN device says that it was removed.
-        if ((error as NodeJS.ErrnoException).errno === -77) this.close(link)
+      desc.fill(0, SIZE)
+      if (shim.exchange(this.ports.get(link)!, 0, 1, 0) !== 1) {
+        if (desc[DESC_RX_ERRNO] === EBADFD) this.close(link)
         return
       }
-      this.responder.input(link, buffer.subarray(this.plan.links[link]!.headerBytes, size))
+      // A host of another VLAN may have the same address.
+      if ((desc[TAG]! & VLAN_ID) === 0) this.responder.input(link, buffer.subarray(headerBytes, desc[SIZE]))
     }
   }
 

@@ -181,6 +181,7 @@ function planOf(links: readonly NodeLink[], { addresses, routes, macs }: StackVi
   const planned = (link: NodeLink): PlannedLink => ({
     mac: macs.get(link.config.name)?.replaceAll(':', '') ?? null,
     headerBytes: deviceOf(link).device.vnetHeaderBytes,
+    isSocket: link.config.driver === 'ethernet',
     namespace: absolute(deviceOf(link).options.namespace ?? ''),
     zone: zoneNumber(link.config.name),
   })

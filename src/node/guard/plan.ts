@@ -11,6 +11,8 @@ export interface PlannedLink {
   readonly mac: string | null
   /** Size of the virtio header before each packet. */
   readonly headerBytes: number
+  /** A packet socket, not a TUN or TAP device. */
+  readonly isSocket: boolean
   /** Path of the device's network namespace; '' for the node's own. */
   readonly namespace: string
   /** Stands in the second word of link-local addresses in the table of connections. */
