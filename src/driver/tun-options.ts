@@ -28,6 +28,8 @@ export interface TunOpenOptions {
   mtu: number
   /** "ethernet" only: the hardware address to receive for; all by default. */
   readonly mac?: string
+  /** "tun" and "tap", for a node alone: the open device that a guard has handed back. */
+  readonly descriptor?: number
 }
 
 const KEYS = ['name', 'namespace', 'offload', 'mtu']
@@ -37,7 +39,7 @@ export function parseTunOptions(options: unknown, kind: DeviceKind = 'tun'): Tun
   const bad = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `${kind} ${text}`)
   if (typeof options !== 'object' || options === null)
     throw bad('needs options: { name, namespace?, offload?, mtu? }')
-  const given = options as Record<string, unknown>
+  const { descriptor, ...given } = options as Record<string, unknown>
   const keys = kind === 'ethernet' ? [...KEYS, 'mac'] : KEYS
   const unknown = Object.keys(given).find(key => !keys.includes(key))
   if (unknown !== undefined) throw bad(`knows no option "${unknown}" (${keys.join(', ')})`)
@@ -48,7 +50,8 @@ export function parseTunOptions(options: unknown, kind: DeviceKind = 'tun'): Tun
   if (!Number.isInteger(mtu) || (mtu as number) < 68 || (mtu as number) > 65_535)
     throw bad('"mtu" must be 68 to 65535')
   const place = namespace === undefined ? {} : { namespace }
-  if (kind !== 'ethernet') return { name, offload, mtu: mtu as number, ...place }
+  const open = typeof descriptor === 'number' ? { descriptor } : {}
+  if (kind !== 'ethernet') return { name, offload, mtu: mtu as number, ...place, ...open }
   const { mac } = given
   if (mac === undefined) return { name, offload, mtu: mtu as number, ...place }
   if (typeof mac !== 'string' || parseMac(mac) === null)

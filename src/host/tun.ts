@@ -46,6 +46,8 @@ export interface TunOptions {
   readonly multiQueue?: boolean
   /** Refuse a device that exists already, as a persistent one; default false. */
   readonly exclusive?: boolean
+  /** The device is open already, with a virtio header: it takes this descriptor over. */
+  readonly descriptor?: number
 }
 
 export interface TunDevice {
@@ -131,6 +133,7 @@ function openFd(
   options: TunOptions,
   inspect: () => TunNode,
 ): { fd: number; vnetHeader: boolean } {
+  if (options.descriptor !== undefined) return { fd: options.descriptor, vnetHeader: true }
   // Without a name the kernel finds one.
   if (options.name !== '' && !isDeviceName(options.name)) {
     const name = JSON.stringify(options.name)

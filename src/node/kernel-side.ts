@@ -25,7 +25,20 @@ export function refuseOtherDevice(
   )
 }
 
-export function setUpKernelSide(control: LinkControl, device: string, config: DeviceLinkConfig): void {
+/** @param again - the device was set up like this before, so its addresses and routes may be there */
+export function setUpKernelSide(
+  control: LinkControl,
+  device: string,
+  config: DeviceLinkConfig,
+  again = false,
+): void {
+  const add = (act: () => void): void => {
+    try {
+      act()
+    } catch (error) {
+      if (!(again && error instanceof StackError && error.code === 'ERR_ALREADY')) throw error
+    }
+  }
   const { txqueuelen } = config
   control.set(device, {
     mtu: config.mtu,
@@ -34,11 +47,9 @@ export function setUpKernelSide(control: LinkControl, device: string, config: De
   })
   if ('bridge' in config.kernel && config.kernel.bridge !== undefined)
     joinBridge(control, device, config.kernel.bridge)
-  for (const address of config.kernel.addresses) control.addAddress(device, address)
+  for (const address of config.kernel.addresses) add(() => control.addAddress(device, address))
   for (const { to, via } of config.kernel.routes)
-    control.addRoute(
-      via === undefined ? { to: prefixOf(to, via), device } : { to: prefixOf(to, via), via, device },
-    )
+    add(() => control.addRoute({ to: prefixOf(to, via), device, ...(via === undefined ? {} : { via }) }))
 }
 
 /**

@@ -39,6 +39,8 @@ interface LinkSurroundings {
   readonly shim: Shim | null
   readonly wires: Wires
   readonly node: Pick<NodeConfig, 'kind' | 'name'>
+  /** The link's TUN or TAP device, if the guard of a dead node has handed it back. The link takes it over. */
+  readonly descriptor?: number | undefined
 }
 
 /**
@@ -134,16 +136,28 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
   return { namespace, names: [`device/${place}`, ...names] }
 }
 
-function openDeviceLink(config: DeviceLinkConfig, { runtime, shim, node }: LinkSurroundings): NodeLink {
+/** Equal for links that set up their device in the same way; null for links without a device of their own. */
+export function deviceSetup(config: LinkConfig): string | null {
+  if (config.driver !== 'tun' && config.driver !== 'tap') return null
+  return JSON.stringify([config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen])
+}
+
+function openDeviceLink(
+  config: DeviceLinkConfig,
+  { runtime, shim, node, descriptor }: LinkSurroundings,
+): NodeLink {
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)
   using control = new LinkControl(shim, namespace)
   refuseOtherDevice(control, device, config.driver)
-  const stream = Stream.open(runtime, config.driver, { name: config.name, options })
+  const stream = Stream.open(runtime, config.driver, {
+    name: config.name,
+    options: { ...options, descriptor },
+  })
   try {
     if (config.driver === 'tap' && node.kind === 'host')
       pushEther(stream, config, config.mac ?? stableMac(namespace, device, node.name), node.name)
-    setUpKernelSide(control, device, config)
+    setUpKernelSide(control, device, config, descriptor !== undefined)
     for (const text of takenAddresses(control, device, config))
       runtime.event('warn', 'tun.subnet-shared', `${config.name}: ${text}`)
   } catch (error) {

@@ -310,9 +310,9 @@ export class Node {
     const { runtime, wires } = this
     const { name, addresses, silent } = config
     let link: NodeLink | null = null
-    this.guard?.claim(config)
+    const descriptor = this.guard?.claim(config)
     try {
-      link = openLink(config, { runtime, wires, shim: this.loop.shim, node: this.config })
+      link = openLink(config, { runtime, wires, shim: this.loop.shim, node: this.config, descriptor })
       this.network.attach(link.stream, { name, addresses, silent })
     } catch (error) {
       this.guard?.release(name)

@@ -131,9 +131,13 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
       await ip('neighbour flush dev k0')
       expect(await knock(places)).toBe('ECONNREFUSED')
       const [guard] = guards()
+      const index = async (): Promise<number> => Number.parseInt((await ip('link show k0')).stdout, 10)
+      const before = await index()
 
       const second = await startNode(LINKS[driver])
       expect(await knock(places)).toBe('ok')
+      // The device was never gone, so clients that reconnect always had a route.
+      expect(await index()).toBe(before)
       await until(() => !isAlive(guard!), 'the end of the first guard')
       const last = await idle(places)
       await end(second, 'SIGTERM')

@@ -2,13 +2,20 @@
  * How a node that starts gets a device or an address back from the guard of a dead one. Each has two abstract Unix sockets
  * in the device's network namespace: the node alone holds the first, so it shows whether the node lives; its guard also
  * holds the second, and ends when a node connects to it. No file is left behind, whichever way they end.
+ *
+ * The guard hands its devices over. If they went and were made anew, a client that is trying to reconnect would find no
+ * route in between, and many give up then.
  */
 import { constants } from 'node:os'
 import type { Shim } from '../../host/shim.ts'
+import { MEMORY_BYTES, type PlannedLink, readPlan } from './plan.ts'
 
 /** Longest wait for a guard to end, in ms. It needs a second at most, unless the machine is busy. */
 const WAIT_MS = 10_000
 const PAUSE_MS = 2
+
+/** Takes over the descriptor of a dead node's device. */
+type DeviceHeir = (link: PlannedLink, fd: number) => void
 
 export interface Claim {
   /** The socket for the guard. */
@@ -20,10 +27,10 @@ export interface Claim {
  * Ends the guard that has `name`, and blocks until it is gone.
  * @returns null if a living node has the name, or it cannot be had for another reason; opening the device reports those
  */
-export function claim(shim: Shim, namespace: string, name: string): Claim | null {
+export function claim(shim: Shim, namespace: string, name: string, heir: DeviceHeir): Claim | null {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
   if (living < 0) return null
-  const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`)
+  const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`, heir)
   if (listener < 0) {
     shim.fdClose(living)
     return null
@@ -36,16 +43,33 @@ export function claim(shim: Shim, namespace: string, name: string): Claim | null
 }
 
 /** @returns the socket, or -errno */
-function takeFromGuard(shim: Shim, namespace: string, name: string): number {
+function takeFromGuard(shim: Shim, namespace: string, name: string, heir: DeviceHeir): number {
   const taken = -constants.errno.EADDRINUSE
   let fd = shim.abstractListen(namespace, name)
   if (fd !== taken) return fd
   const request = shim.abstractConnect(namespace, name)
-  if (request >= 0) shim.fdClose(request)
   const never = new Int32Array(new SharedArrayBuffer(4))
   for (const end = shim.now() + WAIT_MS * 1_000; fd === taken && shim.now() < end; ) {
     Atomics.wait(never, 0, 0, PAUSE_MS)
     fd = shim.abstractListen(namespace, name)
   }
+  if (request < 0) return fd
+  receiveDevices(shim, request, heir)
+  shim.fdClose(request)
   return fd
+}
+
+function receiveDevices(shim: Shim, request: number, heir: DeviceHeir): void {
+  // Any user can listen on an abstract name.
+  const peer = new Int32Array(2)
+  if (shim.unixPeer(request, peer) < 0 || peer[1] !== process.geteuid!()) return
+  const memory = shim.receiveDescriptor(request)
+  if (memory < 0) return
+  const mapped = shim.memoryMap(memory, MEMORY_BYTES)
+  shim.fdClose(memory)
+  if (typeof mapped === 'number') return
+  for (const link of readPlan(new Uint8Array(mapped))?.links ?? []) {
+    const fd = shim.receiveDescriptor(request)
+    if (fd >= 0) heir(link, fd)
+  }
 }

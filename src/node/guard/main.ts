@@ -113,12 +113,17 @@ class Guard {
     this.advance()
   }
 
-  /** A node that starts wants a device or an address. Other users' processes are not obeyed. */
+  /** A node that starts wants a device or an address: it gets the plan and all devices. Other users' processes are not obeyed. */
   private asked(listener: number): void {
     const fd = shim.unixAccept(listener)
     if (fd < 0) return
     const peer = new Int32Array(2)
     const obeys = shim.unixPeer(fd, peer) === 0 && (peer[1] === 0 || peer[1] === process.geteuid!())
+    if (obeys) {
+      shim.sendDescriptor(fd, MEMORY_FD)
+      for (const [link, device] of this.devices.entries())
+        shim.sendDescriptor(fd, this.ports.has(link) ? device : -1)
+    }
     shim.fdClose(fd)
     if (obeys) this.leave()
   }

@@ -15,7 +15,7 @@ import type { StackView } from '../../inet/stack.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { LinkConfig, NodeConfig } from '../config.ts'
 import type { EventLog } from '../event-log.ts'
-import { claimedNames, type NodeLink } from '../links.ts'
+import { claimedNames, deviceSetup, type NodeLink } from '../links.ts'
 import type { Network } from '../network.ts'
 import { type Claim, claim } from './claims.ts'
 import { addressOf, MEMORY_BYTES, type Plan, type PlannedLink, writePlan } from './plan.ts'
@@ -57,6 +57,8 @@ export class NodeGuard {
   private readonly shim: Shim
   /** By the name of the link. */
   private readonly claims = new Map<string, Claim[]>()
+  /** Devices that a guard has handed back for links that open later, by their `deviceSetup`. */
+  private readonly inherited = new Map<string, number>()
   private readonly stopListening: () => void
   private post: Post | null = null
   /** Descriptors in the mailbox. */
@@ -72,13 +74,26 @@ export class NodeGuard {
     })
   }
 
-  /** Before a link opens: ends the guard of a dead node that has its device or its address. */
-  claim(link: LinkConfig): void {
-    const { namespace, names } = claimedNames(link, this.node.config.name)
+  /**
+   * Before a link opens: ends the guard of a dead node that has its device or its address.
+   * @returns the descriptor of the link's device, if a guard had it; the caller owns it
+   */
+  claim(link: LinkConfig): number | undefined {
+    const { shim, node, inherited } = this
+    const { namespace, names } = claimedNames(link, node.config.name)
+    const heir = ({ setup }: PlannedLink, fd: number): void => {
+      const isWanted = setup !== null && [link, ...node.config.links].some(one => deviceSetup(one) === setup)
+      if (isWanted && !inherited.has(setup)) inherited.set(setup, fd)
+      else shim.fdClose(fd)
+    }
     this.claims.set(
       link.name,
-      names.flatMap(name => claim(this.shim, namespace, name) ?? []),
+      names.flatMap(name => claim(shim, namespace, name, heir) ?? []),
     )
+    const setup = deviceSetup(link) ?? ''
+    const descriptor = inherited.get(setup)
+    inherited.delete(setup)
+    return descriptor
   }
 
   /** Before a link closes, when the node no longer lists it. */
@@ -172,6 +187,8 @@ export class NodeGuard {
     const gone = this.dismiss()
     this.stopListening()
     for (const link of [...this.claims.keys()]) this.release(link)
+    for (const fd of this.inherited.values()) this.shim.fdClose(fd)
+    this.inherited.clear()
     return gone
   }
 }
@@ -182,6 +199,7 @@ function planOf(links: readonly NodeLink[], { addresses, routes, macs }: StackVi
     mac: macs.get(link.config.name)?.replaceAll(':', '') ?? null,
     headerBytes: deviceOf(link).device.vnetHeaderBytes,
     isSocket: link.config.driver === 'ethernet',
+    setup: deviceOf(link).device.vnetHeaderBytes === 0 ? null : deviceSetup(link.config),
     namespace: absolute(deviceOf(link).options.namespace ?? ''),
     zone: zoneNumber(link.config.name),
   })

@@ -13,6 +13,8 @@ export interface PlannedLink {
   readonly headerBytes: number
   /** A packet socket, not a TUN or TAP device. */
   readonly isSocket: boolean
+  /** A next node whose link has the same `deviceSetup` takes the device over; null if none can. */
+  readonly setup: string | null
   /** Path of the device's network namespace; '' for the node's own. */
   readonly namespace: string
   /** Stands in the second word of link-local addresses in the table of connections. */

@@ -15,7 +15,7 @@ const OWN6 = { ...OWN, address: ip('fd00::2') }
 const PEER = { mac: '020000000001', address: ip('10.0.0.1') }
 const VIRTUAL = ip('10.0.0.100')
 const PLAN: Plan = {
-  links: [{ mac: OWN.mac, headerBytes: 10, isSocket: false, namespace: '', zone: 1 }],
+  links: [{ mac: OWN.mac, headerBytes: 10, isSocket: false, setup: null, namespace: '', zone: 1 }],
   addresses: [OWN.address, OWN6.address, VIRTUAL].map(address => ({
     address,
     link: 0,
