@@ -41,7 +41,7 @@ export const ALLOWED = {
   rpc: ['base', 'streams', 'transport', 'socket'],
   dist: ['base', 'machine', 'rpc'],
   trust: ['base', 'rpc', 'dist'],
-  service: ['base', 'host', 'streams', 'transport', 'socket', 'rpc', 'dist'],
+  service: ['base', 'host', 'machine', 'streams', 'transport', 'socket', 'rpc', 'dist'],
   node: FLOORS,
   lab: [...FLOORS, 'node'],
   sim: [...FLOORS, 'node', 'lab'],

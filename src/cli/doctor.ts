@@ -1,4 +1,5 @@
 /** `putnext doctor`: each thing that a node needs, whether it is there, and the remedy. */
+
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -16,6 +17,7 @@ import { loadShim, shimHint } from '../host/shim.ts'
 import { makeStateDirectory } from '../host/socket-file.ts'
 import { OFFLOAD_CSUM, OFFLOAD_TSO4, OFFLOAD_TSO6, OFFLOAD_USO4, OFFLOAD_USO6, openTun } from '../host/tun.ts'
 import { stateDirectory } from '../node/state-dir.ts'
+import { SERVICES } from '../service/services.ts'
 import type { CommandRun } from './command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from './exit-codes.ts'
 
@@ -56,6 +58,7 @@ export const doctor: CommandRun = async ({ out }) => {
     deviceCheck(probe),
     offloadCheck(probe),
     stateCheck(),
+    ok('services', Object.keys(SERVICES).join(', ')),
     ...toolChecks(),
   ]
   const code = verdict(checks)

@@ -9,6 +9,7 @@ import { parseJson } from '../base/json.ts'
 import { assertFree } from '../host/socket-file.ts'
 import { readTextFile } from '../host/text-file.ts'
 import { Uncaught } from '../host/uncaught.ts'
+import { checkOwnServices } from '../node/check-own-services.ts'
 import type { NodeConfig } from '../node/config.ts'
 import { validNodeConfig } from '../node/config-meaning.ts'
 import { ControlPort } from '../node/control.ts'
@@ -27,6 +28,7 @@ export const nodeRun: CommandRun = async invocation => {
   const file = args.required('FILE')
   const config = withPort(await readConfig(file), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   if (args.flag('dry-run')) {
+    await checkOwnServices(config.services, dirname(file))
     out.report(
       { file, config },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,

@@ -1,6 +1,7 @@
 /** `putnext service`: services that one of several nodes runs. */
-import { labelOf } from '../node/node-names.ts'
+
 import { listServices, moveService, type ServiceView } from '../service/moving/move.ts'
+import { labelOf } from '../service/naming/start.ts'
 import type { CommandRun } from './command.ts'
 import { namesStore } from './name-store.ts'
 import { nodeClient } from './node-target.ts'

@@ -1,5 +1,9 @@
 /** Files of a user's own that nodes of a lab load: whether they do load is known before anything stops for them. */
+
 import { isAbsolute } from 'node:path'
+import * as v from 'valibot'
+import { checkOwnServices } from '../node/check-own-services.ts'
+import { servicesSchema } from '../node/config-services.ts'
 import { importFile, loadModuleFile } from '../node/module-loader.ts'
 import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
@@ -22,6 +26,8 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
   // A lab file that was read has whole paths; all else are names.
   for (const file of new Set(pushed.filter(isAbsolute))) await loadModuleFile(file)
   for (const file of new Set(nodes.flatMap(programsOf).filter(isAbsolute))) await importFile(file, '/')
+  for (const { services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
+    await checkOwnServices(v.parse(servicesSchema, services), '/')
 }
 
 function programsOf({ services: { programs } }: LabNode): string[] {

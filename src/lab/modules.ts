@@ -1,4 +1,5 @@
 /** Modules of a user's own in a lab file: their files are found once, so that each node finds them again whenever it starts. */
+
 import { StackError } from '../base/errors.ts'
 import { registerBuiltinModules } from '../node/builtin-modules.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
@@ -8,6 +9,7 @@ import { Registry } from '../streams/registry.ts'
 import type { Complaint } from './complaints.ts'
 import { ETHER } from './ethernet.ts'
 import type { LabInput } from './schema.ts'
+import { WITH_FILES } from './service-places.ts'
 import type { LabModule, LabNode } from './topology.ts'
 
 const BUILTIN = new Registry()
@@ -77,8 +79,12 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
     return {
       ...node,
       modules: place([...path, 'modules'], node.modules),
-      services: placePrograms(node.services, (name, file) =>
-        attempt([...path, 'services', 'programs', name], () => fileOf(file, directory), file),
+      services: WITH_FILES.reduce(
+        (services, key) =>
+          placeFiles(services, key, (name, file) =>
+            attempt([...path, 'services', key, name], () => fileOf(file, directory), file),
+          ),
+        node.services,
       ),
       ...(load.length === 0 ? {} : { load }),
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
@@ -88,11 +94,12 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
 }
 
 /** Services of a user's own, with their files. @param find - the file of one */
-function placePrograms(
+function placeFiles(
   services: LabNode['services'],
+  key: string,
   find: (name: string, file: string) => string,
 ): LabNode['services'] {
-  const { programs } = services
+  const programs = services[key]
   if (typeof programs !== 'object') return services
   const placedAll = Object.entries(programs).map(([name, program]) => {
     if (typeof program === 'string') return [name, find(name, program)]
@@ -102,7 +109,7 @@ function placePrograms(
       typeof module === 'string' ? { ...(program as object), module: find(name, module) } : program,
     ]
   })
-  return { ...services, programs: Object.fromEntries(placedAll) }
+  return { ...services, [key]: Object.fromEntries(placedAll) }
 }
 
 function fileOf(name: string, directory: string): string {

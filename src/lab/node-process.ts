@@ -1,4 +1,5 @@
 /** The processes of a lab in mode netns: nodes, commands in namespaces, the holder of a user namespace. */
+
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,6 +18,7 @@ import { withNodeView } from './namespace-view.ts'
 import type { NamespaceSite } from './namespaces.ts'
 import { nodeConfigOf } from './node-file.ts'
 import { nodeProgram } from './node-program.ts'
+import { WITH_FILES } from './service-places.ts'
 import { type LabNode, namespaceName, type Topology } from './topology.ts'
 
 const EXEC_TIMEOUT_MS = 30_000
@@ -99,7 +101,9 @@ export function startNode(
   for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
   writeNodeFile(place, node)
   // Services of a user's own import the package: they and the node have to have the same one.
-  const main = Object.hasOwn(node.services, 'programs') ? compiledFile('cli/main.js') : nodeProgram()
+  const main = WITH_FILES.some(key => Object.hasOwn(node.services, key))
+    ? compiledFile('cli/main.js')
+    : nodeProgram()
   journal.write({ kind: 'process', node: node.name })
   withholdDescriptors()
   const log = openSync(directory.log(node.name), 'a', 0o600)

@@ -1,9 +1,14 @@
 /** Where the services of a lab's nodes keep their files: the file of a node is written elsewhere than the lab's, so paths are made whole. */
+
 import { resolve } from 'node:path'
+import { DECLARED } from '../node/config-services.ts'
 import type { LabMode, LabNode } from './topology.ts'
 
 /** Each node has a folder of its own in these directories, named as the node. */
-const OWN_FOLDERS = ['store', 'witness', 'jobs', 'mapreduce', 'election']
+const OWN_FOLDERS = DECLARED.filter(([, service]) => service.hasOwnDirectory).map(([name]) => name)
+
+/** Services whose entries name files of a user's. */
+export const WITH_FILES = ['programs', 'own']
 
 type Options = Readonly<Record<string, unknown>>
 

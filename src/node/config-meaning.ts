@@ -1,9 +1,9 @@
 /** What a node's configuration means as a whole, beyond the shape of each value. Knows nothing of files. */
 import * as v from 'valibot'
-import { KERNEL_SERVICES, kernelPlaceOf } from './config-kernel.ts'
+import { KERNEL_SERVICES, kernelPlaceOf } from '../service/kernel-options.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
-import { servicePlaces } from './config-services.ts'
+import { configured, type ServiceName, servicePlaces } from './config-services.ts'
 
 interface Contradiction {
   readonly path: ConfigPath
@@ -42,12 +42,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     switchLinks(config),
     servicePorts(config),
     kernelPlaces(config),
-    electionMember(config),
-    etcdStore(config),
-    balancerRoutes(config),
-    jobsMember(config),
-    programsNames(config),
-    workers(config),
+    declaredProblems(config),
   )
 }
 
@@ -69,48 +64,19 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   return found
 }
 
-function balancerRoutes({ forwarding, kind, services: { balancer } }: NodeConfig): Contradiction[] {
-  if (balancer === null) return []
-  const passes = balancer.farms.some(({ mode }) => mode !== 'requests')
-  if (kind === 'host' && (forwarding || !passes)) return []
-  return [
-    { path: ['services', 'balancer'], message: 'it passes on packets for others: add {forwarding: true}' },
-  ]
-}
-
-function electionMember({ name, services: { election } }: NodeConfig): Contradiction[] {
-  const self = election?.name ?? name
-  if (election === null || Object.hasOwn(election.members, self)) return []
-  return [{ path: ['services', 'election', 'members'], message: `${self} is not among them` }]
-}
-
-function jobsMember({ services: { jobs, member } }: NodeConfig): Contradiction[] {
-  if (jobs === null || member !== null) return []
-  const message = 'the jobs are those of a cluster: add {member: {cluster: NAME, store: ADDRESS}}'
-  return [{ path: ['services', 'jobs'], message }]
-}
-
-function programsNames({ services: { programs, names } }: NodeConfig): Contradiction[] {
-  if (programs === null || names !== null) return []
-  const message = 'clients find them by name: add {names: {store: ADDRESS}}'
-  return [{ path: ['services', 'programs'], message }]
-}
-
-function workers({ services: { mapreduce, member } }: NodeConfig): Contradiction[] {
-  if (mapreduce === null || member !== null) return []
-  const message = 'it works for a cluster: add {member: {cluster: NAME, store: ADDRESS}}'
-  return [{ path: ['services', 'mapreduce'], message }]
-}
-
-function etcdStore({ services: { etcd, store } }: NodeConfig): Contradiction[] {
-  if (etcd === null || (store !== null && !('url' in store))) return []
-  if (store !== null)
+function declaredProblems(config: NodeConfig): Contradiction[] {
+  return configured(config.services).flatMap(({ name, info, options }) => {
+    const [, lacking] =
+      Object.entries(info.needs ?? {}).find(([other]) => config.services[other as ServiceName] === null) ?? []
+    const problem = lacking === undefined ? (info.check?.(options, config) ?? null) : { message: lacking }
+    if (problem === null) return []
     return [
-      { path: ['services', 'etcd'], message: 'the store is kept in etcd, which clients can ask themselves' },
+      {
+        path: ['services', name, ...(problem.key === undefined ? [] : [problem.key])],
+        message: problem.message,
+      },
     ]
-  return [
-    { path: ['services', 'etcd'], message: 'it is the interface of a store: add {store: {directory: PATH}}' },
-  ]
+  })
 }
 
 /** Services that can listen on a single address of the node. */
@@ -123,10 +89,6 @@ function kernelPlaces({ services }: NodeConfig): Contradiction[] {
     if (kernel || address === undefined || WITH_ADDRESS.includes(service)) continue
     const message = 'on the node it listens on all addresses: add {kernel: true}, or leave this out'
     found.push({ path: ['services', service, 'address'], message })
-  }
-  if (services.nfs?.kernel === true && services.nfs.virtualAddress !== undefined) {
-    const message = 'a virtual address is one of the node: leave out {kernel: true}'
-    found.push({ path: ['services', 'nfs', 'virtualAddress'], message })
   }
   return found
 }

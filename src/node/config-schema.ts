@@ -7,8 +7,8 @@ import { isHostMac, parseMac } from '../base/mac.ts'
 import { FILES_MAX } from '../driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
+import { size } from '../service/options.ts'
 import { servicesSchema } from './config-services.ts'
-import { size } from './config-size.ts'
 import { tcpSchema } from './config-tcp.ts'
 
 /** RFC 791 and RFC 8200 §5: what every link must carry; 65,535 is what a TUN device takes. */

@@ -181,7 +181,7 @@ describe('node/config', () => {
       'n.yaml',
     )
     expect(config.arena.size).toBe(64 * 1024 * 1024)
-    expect(config.services).toEqual({
+    expect(config.services).toMatchObject({
       echo: { udp: 7, tcp: 7 },
       discard: { udp: 99, tcp: 99 },
       chargen: { udp: null, tcp: null },
@@ -198,6 +198,7 @@ describe('node/config', () => {
       dns: null,
       jobs: null,
       programs: null,
+      own: null,
       mapreduce: null,
       election: null,
     })
@@ -217,14 +218,13 @@ describe('node/config', () => {
       `${HEAD}services: {echo: {udp: true}, discard: {tcp: 9009, udp: 9}, chargen: true, files: {directory: ./www}, iperf: true, rpcbind: true, store: {directory: ./data}, etcd: {port: 2380}, witness: {directory: ./votes}, member: {cluster: shop, store: 10.0.0.2}, names: {store: 10.0.0.2}, dns: true}\n`,
       'n.yaml',
     )
-    expect(services).toEqual({
+    expect(services).toMatchObject({
       echo: { udp: 7, tcp: null },
       discard: { udp: 9, tcp: 9_009 },
       chargen: { udp: 19, tcp: 19 },
       files: {
         directory: './www',
         port: 80,
-        address: undefined,
         listings: true,
         hidden: false,
         symlinks: 'inside',
@@ -232,20 +232,21 @@ describe('node/config', () => {
       nfs: null,
       iperf: 5_201,
       rpcbind: { port: 111, changes: 'local' },
-      store: { directory: './data', port: 7_379, name: undefined },
+      store: { directory: './data', port: 7_379 },
       etcd: { port: 2_380, maxRequestBytes: 1_572_864, maxTxnOps: 128 },
       witness: { directory: './votes', port: 7_382 },
       election: null,
-      member: { cluster: 'shop', store: ['10.0.0.2'], port: 7_379, name: undefined, heartbeatMs: 500 },
+      member: { cluster: 'shop', store: ['10.0.0.2'], port: 7_379, heartbeatMs: 500 },
       jobs: null,
       programs: null,
+      own: null,
       names: { store: ['10.0.0.2'], port: 7_379, ttlMs: 10_000, announce: {} },
       balancer: null,
       dns: { domain: 'lan', port: 53, ttl: 5, forward: [] },
       mapreduce: null,
     })
     expect(servicesText(services)).toBe(
-      'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, store 7379/tcp, etcd 2380/tcp, witness 7382/tcp, iperf 5201/tcp, dns 53/tcp+udp, rpcbind 111/tcp+udp, member of shop, names',
+      'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, iperf 5201/tcp, rpcbind 111/tcp+udp, witness 7382/tcp, store 7379/tcp, etcd 2380/tcp, dns 53/tcp+udp, names, member of shop',
     )
   })
 

@@ -1,7 +1,7 @@
 /** What people ask of a node that is the front of others. */
 import { StackError } from '../base/errors.ts'
+import { readPlace } from '../service/balancer/declaration.ts'
 import type { BalancerService, BalancerStatus } from '../service/balancer/service.ts'
-import { readPlace } from './config-balancer.ts'
 import type { FarmRequest } from './control-requests.ts'
 import type { Node } from './node.ts'
 

@@ -1,9 +1,9 @@
 /** What may be asked of a control port: the bodies of its requests, checked before anything is done. */
 import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
+import { readPlace } from '../service/balancer/declaration.ts'
+import { IPERF_PORT } from '../service/iperf/declaration.ts'
 import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../service/iperf/parameters.ts'
-import { readPlace } from './config-balancer.ts'
-import { IPERF_PORT } from './config-services.ts'
 
 const NAME_MAX = 200
 

@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
 export { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../host/socket-file.ts'
+export type { RunningService, ServiceContext } from '../service/declaration.ts'
+export type { OwnService } from '../service/own/start.ts'
 export * from './config.ts'
 export * from './control.ts'
 export * from './control-client.ts'

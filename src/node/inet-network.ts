@@ -24,7 +24,6 @@ import type {
   StreamOptions,
 } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
-import { Services } from './services.ts'
 
 /** Share of the memory for fragments that is left when the oldest datagrams had to go, and that one sender may have. */
 const REASSEMBLY_SHARE = 0.75
@@ -35,7 +34,6 @@ class InetNetwork implements Network {
   readonly stack: InetStack
   private readonly runtime: Runtime
   private echo: EchoClient | null = null
-  private services: Services | null = null
   /** Has the links, if this node is a switch. */
   private readonly ports: FrameSwitch | null
   private readonly endpoints = new Set<DatagramEndpoint>()
@@ -83,13 +81,11 @@ class InetNetwork implements Network {
 
   counters(): PartCounters {
     const { reassembly } = this.stack.describe() as { reassembly: Record<string, number> }
-    const services = this.services?.counters
     const ports = this.ports?.counters
     return {
       ...(ports === undefined ? {} : { switch: ports }),
       ...this.stack.counters(),
       reassembly,
-      ...(services === undefined ? {} : { services }),
     }
   }
 
@@ -132,10 +128,6 @@ class InetNetwork implements Network {
     return listener
   }
 
-  async startServices(services: NodeConfig['services'], directory: string): Promise<void> {
-    this.services = await Services.start(this.runtime, this, services, directory)
-  }
-
   isDelivering(): boolean {
     return (this.stack.describe()['tcp'] as { delivering: number }).delivering > 0
   }
@@ -150,7 +142,6 @@ class InetNetwork implements Network {
 
   close(): void {
     this.echo?.close()
-    this.services?.close()
     for (const endpoint of this.endpoints) endpoint.close()
     for (const listener of this.listeners) listener.close()
     this.ports?.close()

@@ -10,10 +10,10 @@ import { tcpDriver } from '../kernel/tcp-driver.ts'
 import { udpDriver } from '../kernel/udp-driver.ts'
 import { HostMachine } from '../machine/host.ts'
 import { type Machine, turnOf } from '../machine/machine.ts'
+import { kernelAddressOf } from '../service/kernel-options.ts'
 import { setListenDriver } from '../socket/listen-driver.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { kernelAddressOf } from './config-kernel.ts'
 import { type ServicesConfig, servicePlaces } from './config-services.ts'
 
 /** A node's loop wakes by itself when a callback has queued something. */

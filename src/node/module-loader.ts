@@ -1,9 +1,11 @@
 /** Loads protocol modules of a user's own: ES modules that export one ModuleInfo or several. */
+
 import { spawnSync } from 'node:child_process'
 import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
+import type { ImportedFile } from '../service/declaration.ts'
 import type { AnyModule } from '../streams/module.ts'
 import { findModuleFile, isModulePath, isTypeScript } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
@@ -47,12 +49,7 @@ interface ModuleFile {
 export async function importFile(
   file: string,
   directory: string,
-): Promise<{
-  readonly path: string
-  /** How stacks name it. */
-  readonly names: readonly string[]
-  readonly exported: Readonly<Record<string, unknown>>
-}> {
+): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
   const path = findModuleFile(file, directory)
   if (path === null) throw noModuleFile(file, directory)
   if (isTypeScript(path)) (await import('./typescript.ts')).teachTypeScript(realpathSync(path))
@@ -62,7 +59,12 @@ export async function importFile(
     const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
     const exported = (await import(`${pathToFileURL(path).href}${changed}`)) as Record<string, unknown>
     const real = realpathSync(path)
-    return { path, names: [`${pathToFileURL(real).href}${changed}`, real], exported }
+    return {
+      path,
+      names: [`${pathToFileURL(real).href}${changed}`, real],
+      exported,
+      whereThrown: error => whereThrown(error, path),
+    }
   } catch (cause) {
     const text = cause instanceof Error ? cause.message : String(cause)
     const line = cause instanceof Error ? lineOf(cause, path) : null

@@ -103,10 +103,10 @@ export interface Network extends StreamNetwork {
   /** Makes it the front of others, once. */
   balance?(): Promise<PacketBalancer>
   /**
-   * Starts the services of the configuration.
+   * Starts echo, discard, chargen, files, iperf and rpcbind in place of the node, which does so otherwise.
    * @param directory - what paths in it are relative to
    */
-  startServices(services: NodeConfig['services'], directory: string): Promise<void> | void
+  startServices?(services: NodeConfig['services'], directory: string): Promise<void> | void
   /** Whether connections that were closed in order have something that the peer has not got yet. */
   isDelivering?(): boolean
   /** Bytes that programs have written and peers do not have yet, on open connections too. */

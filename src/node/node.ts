@@ -11,6 +11,7 @@ import { Prng } from '../base/prng.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { ElectionServer } from '../dist/election/server.ts'
 import type { Member } from '../dist/member/member.ts'
+import type { StoreServer } from '../dist/store/server.ts'
 import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
 import { loadShim, type Shim } from '../host/shim.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
@@ -20,16 +21,16 @@ import type { Disk } from '../machine/disk.ts'
 import { HostMachine } from '../machine/host.ts'
 import { type Machine, turnOf } from '../machine/machine.ts'
 import type { BalancerService } from '../service/balancer/service.ts'
+import { kernelAddressOf } from '../service/kernel-options.ts'
 import { Resolver } from '../service/naming/dns/resolver.ts'
 import type { Names } from '../service/naming/names.ts'
+import { SERVICES } from '../service/services.ts'
 import type { Hosts } from '../socket/host.ts'
 import { deliverBeforeExit } from '../socket/program-hold.ts'
 import { Arena, type ArenaState } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
-import { kernelAddressOf } from './config-kernel.ts'
-import { DurableServices } from './durable-services.ts'
 import { EventLog } from './event-log.ts'
 import { givenAddresses, isGiven } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
@@ -44,6 +45,7 @@ import { nodeMetrics, type PartCounters } from './node-metrics.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
+import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
 
 export interface NodeOptions {
@@ -118,7 +120,7 @@ export class Node {
   private readonly startedAt: Instant
   /** What the arena is made of, if clients may map it. */
   private readonly memory: SharedMemory | null
-  private readonly durable: DurableServices
+  private readonly services: RunningServices
   /** Asks who knows names: as the configuration says, or as links were told. */
   private readonly resolver = new Resolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
@@ -156,7 +158,7 @@ export class Node {
     registerBuiltinModules(this.loop.runtime.registry)
     this.own = new OwnModules(this.loop.runtime)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)
-    this.durable = new DurableServices(this)
+    this.services = new RunningServices(this)
     this.delivered = machine.keepsProgram ? deliverBeforeExit(() => this.isDelivering()) : () => {}
   }
 
@@ -191,9 +193,11 @@ export class Node {
       const { KernelServices } = await import('./kernel-services.ts')
       this.kernel = new KernelServices(runtime, this.machine, config.services)
     }
-    await this.network.startServices(config.services, resolve(directory ?? '.'))
-    await this.durable.start(resolve(directory ?? '.'))
-    if (this.kernel !== null) await this.kernel.opened(() => this.durable.listenAgain())
+    await this.services.start(config.services, resolve(directory ?? '.'))
+    const store = this.services.find(SERVICES.store)
+    await this.kernel?.opened(
+      async () => void (await (store!.running.server as StoreServer).listen(store!.options.port)),
+    )
     // The far end of a wire hears in the next turn of its loop that this one is there: then the way to it is up.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
@@ -263,17 +267,17 @@ export class Node {
 
   /** This node as a member of its cluster; null if the configuration names none. */
   get member(): Member | null {
-    return this.durable.member
+    return this.services.find(SERVICES.member)?.running.member ?? null
   }
 
   /** Services by name; null if the configuration has no `services.names`. */
   get names(): Names | null {
-    return this.durable.names
+    return this.services.find(SERVICES.names)?.running.names ?? null
   }
 
   /** What it does as the front of others; null if its configuration does not make it one. */
   get balancer(): BalancerService | null {
-    return this.durable.balancer
+    return this.services.find(SERVICES.balancer)?.running.service ?? null
   }
 
   /** Names that its sockets know. */
@@ -374,7 +378,7 @@ export class Node {
 
   /** Counters of IP, ICMP, UDP and services by part; those of modules are in the plumbing. */
   counters(): PartCounters {
-    return { ...this.network.counters(), ...this.durable.counters }
+    return { ...this.network.counters(), ...this.services.counters }
   }
 
   /** The text of `GET /metrics`. */
@@ -385,12 +389,12 @@ export class Node {
 
   /** What it does as a member of elections; null if its configuration does not make it one. */
   get election(): ElectionServer | null {
-    return this.durable.election
+    return this.services.find(SERVICES.election)?.running.server ?? null
   }
 
   /** When others find the services that the configuration announces: their store may come later than this node. */
-  announced(): Promise<void> {
-    return this.durable.announced()
+  async announced(): Promise<void> {
+    await this.services.find(SERVICES.names)?.running.announced
   }
 
   /** Ends everything in order. Calling it twice gives the same report. */
@@ -436,11 +440,12 @@ export class Node {
     const { runtime } = this
     this.delivered()
     this.loop.hold()
-    if (delivers) await this.durable.close()
-    else this.durable.abandon()
+    if (delivers) await this.services.close()
+    else this.services.abandon()
     this.port?.shut()
     for (const patience = this.newPatience(); delivers && patience.waits(this.owes()); ) await this.pause()
     this.port?.close()
+    this.services.release()
     this.network.close()
     // The resets of open connections still wait in the queues of the devices.
     if (this.loop.shim !== null) this.loop.run()

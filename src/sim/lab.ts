@@ -2,6 +2,7 @@
  * A lab in virtual time: its nodes run as in one process, what its file lets happen happens, and pings and calls tell how it went. It
  * runs to its end at once, or at a pace at which other commands can take part.
  */
+
 import { StackError } from '../base/errors.ts'
 import { Prng, type Random } from '../base/prng.ts'
 import { after, milliseconds } from '../base/time.ts'
@@ -12,6 +13,7 @@ import type { LiveLab } from '../lab/lab-port.ts'
 import type { LabEvent, LabNode, Topology } from '../lab/topology.ts'
 import type { WireStatus } from '../lab/wire-faults.ts'
 import { HostMachine } from '../machine/host.ts'
+import { DECLARED } from '../node/config-services.ts'
 import type { Node } from '../node/node.ts'
 import { type CommitProtocol, type CommitReport, LabCommits } from './lab-commits.ts'
 import { type ElectionStep, LabElections } from './lab-elections.ts'
@@ -69,7 +71,7 @@ const LOOK_MS = 5
 /** Of our time, that is made up for at once: a machine that is too slow lets the virtual clock fall behind. */
 const CATCH_UP_MS = 50
 /** They need files of the host's, and Node's streams, whose order is not the same in each version. */
-const NOT_SIMULATED = ['files', 'mapreduce'] as const
+const NOT_SIMULATED = DECLARED.filter(([, service]) => service.needsRealTime).map(([name]) => name)
 
 /**
  * Runs a lab from its start to its end.

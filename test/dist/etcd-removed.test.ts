@@ -1,7 +1,7 @@
 /** A member that was removed from its store sends clients of etcd away; one that is only cut off does not. */
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/dist/store/group.ts'
-import { ETCD_DEFAULTS } from '../../src/node/config-etcd.ts'
+import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { ETCD_PORT } from '../../src/service/etcd/settings.ts'
 import { GrpcClient } from '../../src/service/grpc/client.ts'

@@ -1,7 +1,7 @@
 /** Requests to the interface of etcd wait for messages and disks, never for a timer. All times are virtual. */
 import { expect, it } from 'vitest'
 import { foundGroup } from '../../src/dist/store/group.ts'
-import { ETCD_DEFAULTS } from '../../src/node/config-etcd.ts'
+import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { leaseMethods } from '../../src/service/etcd/messages/lease.ts'
 import { watchCreateRequest, watchMethods } from '../../src/service/etcd/messages/watch.ts'

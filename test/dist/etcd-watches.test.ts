@@ -1,6 +1,6 @@
 /** Thousands of watches in one call of the interface of etcd. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/node/config-etcd.ts'
+import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { watchCreateRequest, watchMethods } from '../../src/service/etcd/messages/watch.ts'
 import { ETCD_PORT } from '../../src/service/etcd/settings.ts'

@@ -10,7 +10,7 @@ import { titled } from '../../src/host/testing/requirements.ts'
 import { servicesSchema } from '../../src/node/config-services.ts'
 import { ControlPort } from '../../src/node/control.ts'
 import type { Node } from '../../src/node/node.ts'
-import { Services } from '../../src/node/services.ts'
+import { RunningServices } from '../../src/node/running-services.ts'
 import { type RunOptions, runLine, type Said } from '../support/cli/run-line.ts'
 import type { Program } from './tcp/program.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from './tcp/site.ts'
@@ -24,7 +24,7 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 let site: TcpSite
 let directory: string
 let node: Node
-let services: Services
+let services: RunningServices
 let control: ControlPort
 
 /** A command about the node; the first word behind its name is the node. */
@@ -48,12 +48,13 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
         iperf: true,
         files: { directory: 'www' },
       })
-      services = await Services.start(node.runtime, node.network, config, directory)
+      services = new RunningServices(node)
+      await services.start(config, directory)
       control = await ControlPort.open(node, { path: join(directory, 'n.sock') })
     })
     afterEach(async () => {
       await control?.close()
-      services?.close()
+      services?.release()
       await site?.close()
       rmSync(directory, { recursive: true, force: true })
     })

@@ -2,18 +2,16 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parse } from 'valibot'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../../src/cli/commands.ts'
 import { titled } from '../../../src/host/testing/requirements.ts'
-import { servicesSchema } from '../../../src/node/config-services.ts'
 import { ControlPort } from '../../../src/node/control.ts'
 import type { Node } from '../../../src/node/node.ts'
-import { Services } from '../../../src/node/services.ts'
 import { sysAuth } from '../../../src/rpc/auth.ts'
 import { RpcClient } from '../../../src/rpc/client.ts'
 import { RpcbindClient, rpcbindLookup } from '../../../src/rpc/rpcbind/client.ts'
 import { RpcRegistration } from '../../../src/rpc/rpcbind/registration.ts'
+import { RpcbindServer } from '../../../src/rpc/rpcbind/server.ts'
 import { formatUniversal } from '../../../src/rpc/rpcbind/universal-address.ts'
 import { RpcServer } from '../../../src/rpc/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../../../src/rpc/stub-types.ts'
@@ -85,14 +83,15 @@ withPrograms('rpcinfo of Debian asks our rpcbind', ['rpcinfo', 'python3'], () =>
   let ports: { tcp: number; udp: number }
 
   beforeEach(async () => {
-    const config = parse(servicesSchema, { rpcbind: true })
-    const services = later(await Services.start(node.runtime, node.network, config, '.'))
+    const rpcbind = later(
+      await RpcbindServer.start({ runtime: node.runtime }, { port: 111, changes: 'local' }),
+    )
     const host = { runtime: node.runtime }
     server = later(new RpcServer(host)).add(doubler)
     const places = await server.listen({ port: 0 })
     const portOf = (transport: string) => places.find(one => one.transport === transport)!.port
     ports = { tcp: portOf('tcp'), udp: portOf('udp') }
-    later(await RpcRegistration.start(node.runtime, services.rpcbind!.here, server, places))
+    later(await RpcRegistration.start(node.runtime, rpcbind.here, server, places))
   })
 
   const rpcinfo = async (...args: string[]): Promise<string> => {

@@ -1,0 +1,11 @@
+/** The check of a user's services, for dry runs: their options are known only after their files have loaded. */
+import type { ServicesConfig } from './config-services.ts'
+import { importFile } from './module-loader.ts'
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as the start of the node would */
+export async function checkOwnServices({ own }: ServicesConfig, directory: string): Promise<void> {
+  if (own === null) return
+  const { loadOwn } = await import('../service/own/start.ts')
+  for (const [name, given] of Object.entries(own))
+    await loadOwn(name, given, file => importFile(file, directory))
+}

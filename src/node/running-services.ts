@@ -1,0 +1,116 @@
+/** Starts the services that a node's configuration names, in the order of their list, and ends them in the reverse. */
+import { resolve } from 'node:path'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
+import type { Disk } from '../machine/disk.ts'
+import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
+import type { SocketHost } from '../socket/host.ts'
+import type { NodeConfig } from './config.ts'
+import { configured, type ServicesConfig } from './config-services.ts'
+import { ownAddress, ownAddresses } from './live-addresses.ts'
+import { importFile } from './module-loader.ts'
+import type { Network } from './network.ts'
+import type { PartCounters } from './node-metrics.ts'
+
+interface ServicesHost extends SocketHost {
+  readonly name: string
+  readonly config: NodeConfig
+  readonly disk: Disk
+  readonly network: Network
+  openPrograms(path: string): Promise<{ readonly path: string }>
+}
+
+interface Started {
+  readonly name: string
+  readonly options: unknown
+  readonly running: RunningService
+}
+
+/** A network of a program's own that has `startServices` starts these itself. */
+const OF_THE_NETWORK = ['echo', 'discard', 'chargen', 'files', 'iperf', 'rpcbind']
+
+export class RunningServices {
+  private readonly node: ServicesHost
+  private readonly started = new Map<object, Started & { readonly part: string }>()
+
+  constructor(node: ServicesHost) {
+    this.node = node
+  }
+
+  /**
+   * @param directory - what paths of the configuration are relative to
+   * @throws StackError; {@link close} and {@link release} end those that run already
+   */
+  async start(services: ServicesConfig, directory: string): Promise<void> {
+    const { network } = this.node
+    const context = this.contextIn(directory)
+    await network.startServices?.(services, directory)
+    for (const { name, info, options } of configured(services)) {
+      if (network.startServices !== undefined && OF_THE_NETWORK.includes(name)) continue
+      const part = info.sharesCounters === true ? 'services' : name
+      this.started.set(info, { name, part, options, running: await info.start(options, context) })
+    }
+  }
+
+  private contextIn(directory: string): ServiceContext {
+    const { node } = this
+    const { name, disk, network } = node
+    return {
+      ...{ host: node, name, disk, network, find: this.find },
+      warn: (event, text) => node.runtime.event('warn', event, text),
+      path: relative => resolve(directory, relative),
+      address: () => ownAddress(node),
+      addresses: () => ownAddresses(node),
+      importFile: file => importFile(file, directory),
+      programEnvironment: () => programEnvironment(node),
+    }
+  }
+
+  readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
+    service: ServiceInfo<Options, Running>,
+  ) => (this.started.get(service) as { options: Options; running: Running } | undefined) ?? null
+
+  get counters(): PartCounters {
+    const parts: Record<string, Record<string, number>> = {}
+    for (const {
+      part,
+      running: { counters },
+    } of this.started.values())
+      if (counters !== undefined) parts[part] = { ...parts[part], ...counters }
+    return parts
+  }
+
+  /** A service that fails as it ends, as a store on a broken disk does, keeps no other one open. */
+  async close(): Promise<void> {
+    for (const { name, running } of this.lastFirst())
+      try {
+        await running.close?.()
+      } catch (error) {
+        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+      }
+  }
+
+  abandon(): void {
+    for (const { running } of this.lastFirst()) running.abandon?.()
+  }
+
+  release(): void {
+    for (const { running } of this.lastFirst()) running.release?.()
+  }
+
+  private lastFirst(): Started[] {
+    return [...this.started.values()].reverse()
+  }
+}
+
+async function programEnvironment(node: ServicesHost): Promise<Record<string, string>> {
+  const { controlSocketPath, defaultPortPath, portPathBeside } = await import('./state-dir.ts')
+  const control = node.config.control ?? controlSocketPath(node.name)
+  const port = control === false ? defaultPortPath(node.name) : portPathBeside(control)
+  const { path } = await node.openPrograms(port)
+  const preload = `${PACKAGE_ROOT}dist/ipc/program/preload.js`.replace(/["\\]/g, '\\$&')
+  return {
+    NODE_OPTIONS: `--require="${preload}"`,
+    PUTNEXT_PORT: path,
+    ...(control === false ? {} : { PUTNEXT_CONTROL: control }),
+  }
+}

@@ -1,0 +1,270 @@
+/** Declares the service `balancer`: a node as the front of several servers. */
+
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { formatAddress, isMulticast, isUnspecified, parseAddress } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import { STORE_PORT } from '../../dist/store/port.ts'
+import { declareService } from '../declaration.ts'
+import { names } from '../naming/declaration.ts'
+import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
+import type { Check } from './checks.ts'
+import type { BackendConfig } from './farm.ts'
+import { IDLE_MS } from './packets.ts'
+import type { BalancerConfig } from './service.ts'
+
+const FARMS_MAX = 64
+const PORTS_MAX = 64
+const BACKENDS_MAX = 512
+const WEIGHT_MAX = 1_000
+const CHECK_MS = 500
+const SLOW_START_MS = 10_000
+const TAKE_OVER_MS = 2_000
+const ANSWER_MS = 60_000
+/** A week. */
+const IDLE_MS_MAX = 604_800_000
+const IDEMPOTENT_MAX = 256
+
+const whole = (min: number, max: number) => {
+  const text = `must be a whole number, ${min} to ${max}`
+  return v.pipe(v.number(text), v.integer(text), v.minValue(min, text), v.maxValue(max, text))
+}
+const port = whole(1, 65_535)
+
+/** An address as the stack writes it, so that it has one name however people do; null if it is none that a server can have. */
+function readHost(text: string): string | null {
+  const found = parseAddress(text)
+  return found === null || isMulticast(found) || isUnspecified(found) ? null : formatAddress(found)
+}
+
+const host = (description: string) =>
+  v.pipe(
+    v.string('must be an address'),
+    v.check(text => readHost(text) !== null, 'must be an address, as 10.77.1.9'),
+    v.description(description),
+    v.transform(text => readHost(text)!),
+  )
+const storeHost = host('Where a store is')
+
+/** `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; null if it is neither. */
+export function readPlace(text: string): { readonly address: string; readonly port: number } | null {
+  const alone = readHost(text)
+  if (alone !== null) return { address: alone, port: 0 }
+  const match = /^(?:\[(.+:.+)\]|([^:]+)):([0-9]{1,5})$/.exec(text)
+  const host = readHost(match?.[1] ?? match?.[2] ?? '')
+  const number = Number(match?.[3])
+  return host !== null && number >= 1 && number <= 65_535 ? { address: host, port: number } : null
+}
+
+const PLACE = 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'
+const backend = v.pipe(
+  v.union(
+    [
+      v.pipe(
+        v.string(),
+        v.check(text => readPlace(text) !== null, PLACE),
+        v.transform(text => readPlace(text)!),
+      ),
+      v.strictObject({
+        address: host('Of the server'),
+        port: v.pipe(v.optional(port), v.description('The port that the client asked for by default')),
+        weight: v.pipe(
+          v.optional(whole(1, WEIGHT_MAX)),
+          v.description('How much it gets, against others (1)'),
+        ),
+        spare: v.pipe(v.optional(v.boolean()), v.description('Serves when no other one is well')),
+      }),
+    ],
+    PLACE,
+  ),
+  v.transform((given): BackendConfig => {
+    const { address, port = 0 } = given
+    const { spare = false, weight = 1 } = given as { readonly spare?: boolean; readonly weight?: number }
+    return { address, port, weight: spare ? 0 : weight, priority: 0, isLeaving: false }
+  }),
+)
+
+const check = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.picklist(['tcp', 'none']),
+        v.strictObject({ http: v.pipe(v.string(), v.regex(/^\/[!-~]*$/, 'must be a path, as /health')) }),
+        v.strictObject({ rpc: whole(0, 0xffff_ffff), version: v.optional(whole(0, 0xffff_ffff), 1) }),
+      ],
+      'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
+    ),
+  ),
+  v.description(
+    'How it is known that a backend is well: tcp, none, {http: /health}, or {rpc: PROGRAM, version: 1}',
+  ),
+)
+
+const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
+  protocol === 'http' || protocol === 'rpc'
+
+const farm = v.pipe(
+  v.strictObject({
+    address: host('The virtual address, which clients ask'),
+    port: v.pipe(
+      v.union(
+        [port, v.pipe(v.array(port), v.minLength(1), v.maxLength(PORTS_MAX))],
+        'must be a port, or a list',
+      ),
+      v.description('One port, or several'),
+    ),
+    protocol: v.pipe(
+      v.optional(v.picklist(['tcp', 'udp', 'http', 'rpc'], 'must be tcp, udp, http or rpc')),
+      v.description('tcp and udp: a connection has one backend. http and rpc: each request may have another'),
+    ),
+    mode: v.pipe(
+      v.optional(v.picklist(['direct', 'nat', 'requests'], 'must be direct, nat or requests')),
+      v.description(
+        'nat: translates addresses. direct: backends on the same link answer clients by themselves. requests: with http and rpc',
+      ),
+    ),
+    answerMs: v.pipe(
+      v.optional(whole(10, 3_600_000), ANSWER_MS),
+      v.description(`With http: milliseconds that a backend may take until its answer begins (${ANSWER_MS})`),
+    ),
+    idleMs: v.pipe(
+      v.optional(whole(1_000, IDLE_MS_MAX), IDLE_MS),
+      v.description(
+        `Milliseconds that a body, an upgraded connection or a half-closed connection may be idle (${IDLE_MS})`,
+      ),
+    ),
+    idempotent: v.pipe(
+      v.optional(v.pipe(v.array(whole(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
+      v.description('With rpc: numbers of procedures that may run twice, so that another backend gets them'),
+    ),
+    backends: v.pipe(
+      v.optional(v.pipe(v.array(backend), v.maxLength(BACKENDS_MAX))),
+      v.description('Who serves: [10.0.0.1, {address: 10.0.0.2, port: 8080, weight: 2, spare: true}]'),
+    ),
+    service: v.pipe(
+      v.optional(v.pipe(v.string(), v.nonEmpty('must be a name'))),
+      v.description('The name under which backends register, instead of a list'),
+    ),
+    check,
+    checkMs: v.pipe(
+      v.optional(whole(10, 60_000), CHECK_MS),
+      v.description(`Milliseconds between two checks, and for an answer (${CHECK_MS}); two in a row count`),
+    ),
+    slowStartMs: v.pipe(
+      v.optional(whole(0, 3_600_000), SLOW_START_MS),
+      v.description(`Milliseconds until a backend that is well again has its whole share (${SLOW_START_MS})`),
+    ),
+    store: v.pipe(
+      v.optional(v.union([storeHost, v.pipe(v.array(storeHost), v.minLength(1), v.maxLength(16))])),
+      v.description('Address of a store, or several, by which balancers with the same farms take turns'),
+    ),
+    takeOverMs: v.pipe(
+      v.optional(whole(200, 600_000), TAKE_OVER_MS),
+      v.description(
+        `Milliseconds without a sign of life after which another balancer takes over (${TAKE_OVER_MS})`,
+      ),
+    ),
+  }),
+  v.check(
+    ({ backends, service }) => (backends === undefined) !== (service === undefined),
+    'needs backends: [ADDRESS], or service: NAME',
+  ),
+  v.check(
+    ({ mode, protocol }) =>
+      mode === undefined || protocol === undefined || (mode === 'requests') === isByRequests(protocol),
+    'http and rpc go with {mode: requests}, tcp and udp with nat or direct',
+  ),
+  v.check(
+    ({ backends = [], mode }) => mode !== 'direct' || backends.every(each => each.port === 0),
+    'with {mode: direct}, backends have the port that clients ask for',
+  ),
+  v.check(
+    ({ address, backends = [], mode, protocol }) =>
+      mode === 'requests' ||
+      isByRequests(protocol) ||
+      backends.every(each => isIP(each.address) === isIP(address)),
+    'with tcp and udp, backends are IPv4 if the address is, else IPv6',
+  ),
+  v.check(({ backends = [], port }) => {
+    const places = backends.map(each => `${each.address} ${each.port || port}`)
+    return new Set(places).size === places.length
+  }, 'a backend is there twice: to give it more than others, write {address: ADDRESS, weight: 2}'),
+  v.check(
+    ({ address, backends = [] }) => backends.every(each => each.address !== address),
+    'the address of the farm is none of its backends',
+  ),
+)
+
+type FarmInput = v.InferOutput<typeof farm>
+
+function farmConfig(given: FarmInput): FarmConfig {
+  const { address, answerMs, backends = null, idempotent, service = null } = given
+  const protocol = given.protocol ?? (given.mode === 'requests' ? 'http' : 'tcp')
+  const mode = given.mode ?? (isByRequests(protocol) ? 'requests' : 'nat')
+  const ports = typeof given.port === 'number' ? [given.port] : given.port
+  const { checkMs, idleMs, slowStartMs } = given
+  return {
+    ...{ address, ports, protocol, mode, backends, service, answerMs, idempotent },
+    ...{ check: checkOf(given), checkMs, idleMs, slowStartMs },
+  }
+}
+
+/** Nobody can know whether an unknown service of UDP is well. */
+function checkOf({ check, protocol }: FarmInput): Check {
+  if (check === undefined) return { kind: protocol === 'udp' ? 'none' : 'tcp' }
+  if (typeof check === 'string') return { kind: check }
+  if ('http' in check) return { kind: 'http', path: check.http }
+  return {
+    kind: 'rpc',
+    program: check.rpc,
+    version: check.version,
+    transport: protocol === 'udp' ? 'udp' : 'tcp',
+  }
+}
+
+const storeOf = ({ store }: FarmInput): readonly string[] =>
+  store === undefined ? [] : typeof store === 'string' ? [store] : store
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [v.literal(false), farm, v.pipe(v.array(farm), v.minLength(1), v.maxLength(FARMS_MAX))],
+      'must be {address: ADDRESS, port: N, backends: [ADDRESS]}, a list of these, or false',
+    ),
+    false,
+  ),
+  v.check(given => {
+    if (!Array.isArray(given)) return true
+    return new Set(given.map(each => JSON.stringify([storeOf(each), each.takeOverMs]))).size === 1
+  }, 'all farms of a node fall to the same balancer: they need the same store and takeOverMs'),
+  v.transform((given): BalancerConfig | null => {
+    if (given === false) return null
+    const farms = Array.isArray(given) ? given : [given]
+    const [first] = farms
+    const addresses = storeOf(first!)
+    const store = addresses.length === 0 ? null : { addresses, port: STORE_PORT, ttlMs: first!.takeOverMs }
+    return { farms: farms.map(farmConfig), store }
+  }),
+  v.description(
+    'Front of several servers: {address: ADDRESS, port: 80, backends: [ADDRESS, ADDRESS]}, or a list of these',
+  ),
+)
+
+export const balancer = declareService({
+  options,
+  required: ['an address', 'address: ADDRESS, port: 80, backends: [ADDRESS]'],
+  describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
+  check({ farms }, { kind, forwarding }) {
+    const forwards = farms.some(({ mode }) => mode !== 'requests')
+    if (kind === 'host' && (forwarding || !forwards)) return null
+    return { message: 'it passes on packets for others: add {forwarding: true}' }
+  },
+  async start(given, { host, network, find }) {
+    const { BalancerService } = await import('./service.ts')
+    const packets = await network.balance?.()
+    if (packets === undefined)
+      throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node cannot balance load')
+    const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null)
+    return { service, close: () => service.close() }
+  },
+})

@@ -1,0 +1,120 @@
+/**
+ * A service of a node is one declaration. The node reads its options, checks its ports and needs, starts it, collects its counters
+ * and closes it, all from here. Every node loads every declaration, so a declaration imports its server only in `start`.
+ */
+import type * as v from 'valibot'
+import type { Disk } from '../machine/disk.ts'
+import type { SocketHost } from '../socket/host.ts'
+import type { StreamNetwork } from '../socket/stream-listener.ts'
+import type { PacketBalancer } from './balancer/packets.ts'
+import type { TellLimit } from './service-limit.ts'
+
+export interface ServicePort {
+  readonly protocol: 'udp' | 'tcp'
+  readonly port: number
+}
+
+export const onTcp = ({ port }: { readonly port: number }): ServicePort[] => [{ protocol: 'tcp', port }]
+
+export const onUdpAndTcp = ({ port }: { readonly port: number }): ServicePort[] => [
+  { protocol: 'udp', port },
+  { protocol: 'tcp', port },
+]
+
+/** A service between its start and its end. Services end in the reverse order of their starts. */
+export interface RunningService {
+  readonly counters?: Readonly<Record<string, number>>
+  /** Ends it in order. The node then waits until peers have what it wrote. */
+  close?(): unknown
+  /** Ends it as a killed process would, in place of `close`. */
+  abandon?(): unknown
+  /** Called last in both cases, when the node closes its network. */
+  release?(): unknown
+}
+
+/** The part of a node's network that services use beside sockets. */
+export interface ServiceNetwork extends StreamNetwork {
+  describe(): unknown
+  holdAddress?(address: string): void
+  releaseAddress?(address: string): void
+  balance?(): Promise<PacketBalancer>
+}
+
+/** A file or package of a user's, loaded. */
+export interface ImportedFile {
+  readonly path: string
+  readonly exported: Readonly<Record<string, unknown>>
+  /** File and line of an error that its code threw. */
+  whereThrown(error: unknown): string
+}
+
+/** What a node gives to a service that starts. */
+export interface ServiceContext {
+  /** Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. */
+  readonly host: SocketHost
+  /** Name of the node. */
+  readonly name: string
+  readonly disk: Disk
+  readonly network: ServiceNetwork
+  /** Writes a warning to the node's log. */
+  readonly warn: TellLimit
+  /** Resolves a path of the node file. */
+  path(relative: string): string
+  /** The first address at which others reach the node, or null. */
+  address(): string | null
+  /** All addresses at which others reach the node now. */
+  addresses(): readonly string[]
+  /** A service that started before this one, or null if the node does not have it. */
+  find<Options, Running extends RunningService>(
+    service: ServiceInfo<Options, Running>,
+  ): { readonly options: Options; readonly running: Running } | null
+  /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+  importFile(file: string): Promise<ImportedFile>
+  /** Environment that gives a program of Node's the sockets of this node, as `putnext run` does. */
+  programEnvironment(): Promise<Record<string, string>>
+}
+
+/** A mistake in a node file that the schema of the options cannot see. */
+export interface OptionProblem {
+  /** The option that is wrong; without it, the service as a whole. */
+  readonly key?: string
+  readonly message: string
+}
+
+/** The parts of a node file that {@link ServiceInfo.check} sees. */
+export interface NodeOutline {
+  readonly name: string
+  readonly kind: string
+  readonly forwarding: boolean
+  readonly services: Readonly<Record<string, unknown>>
+}
+
+export interface ServiceInfo<
+  Options = unknown,
+  Running extends RunningService = RunningService,
+  Input = unknown,
+> {
+  /** Reads its entry under `services`, and gives null if the service is off. The manual and the schema for editors come from it. */
+  readonly options: v.GenericSchema<Input, Options | null>
+  /** The option that it cannot do without, in words and as an example. Without this, a list of services may name it. */
+  readonly required?: readonly [what: string, example: string]
+  /** Services that the node must have too, each with the message for a file that lacks it. They stand before it in the list. */
+  readonly needs?: Readonly<Record<string, string>>
+  /** Its counters go into the part `services` of a node's counters, not into a part of its own name. */
+  readonly sharesCounters?: boolean
+  /** In a lab, each node gets a folder of its own in the option `directory`. */
+  readonly hasOwnDirectory?: boolean
+  /** It needs files or streams of the host, so labs in virtual time leave it out. */
+  readonly needsRealTime?: boolean
+  ports?(options: NoInfer<Options>): readonly ServicePort[]
+  /** What `putnext node status` shows of it beside its ports. */
+  describe?(options: NoInfer<Options>): readonly string[]
+  check?(options: Options, node: NodeOutline): OptionProblem | null
+  /** @throws StackError; the node then closes the services that run already */
+  start(options: Options, context: ServiceContext): Running | Promise<Running>
+}
+
+/** Gives a declaration its types: those of the options come from the schema. */
+export const declareService = <Options, Running extends RunningService, Input>(
+  service: ServiceInfo<Options, Running, Input>,
+): ServiceInfo<Options, Running, Input> => service

@@ -1,0 +1,91 @@
+/** Declares the service `election`: a member of elections by nomination. */
+
+import * as v from 'valibot'
+import { MEMBERS } from '../../dist/election/election-types.ts'
+import { RULES } from '../../dist/election/rules.ts'
+import { ELECTION_PORT, PATIENCE_MS } from '../../dist/election/settings.ts'
+import { declareService, onUdpAndTcp } from '../declaration.ts'
+import { ipAddress, portNumber } from '../options.ts'
+
+const PATIENCE = 'must be 100 to 60000 milliseconds'
+const NAME_MAX = 63
+
+const settings = v.pipe(
+  v.strictObject({
+    directory: v.pipe(
+      v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+      v.description('Where its promises are kept; relative to this file; NAME.election by default'),
+    ),
+    members: v.pipe(
+      v.record(v.pipe(v.string(), v.nonEmpty('a member has a name'), v.maxLength(NAME_MAX)), ipAddress),
+      v.check(
+        members => Object.keys(members).length <= MEMBERS && Object.keys(members).length > 0,
+        `must be 1 to ${MEMBERS} members`,
+      ),
+      v.description('All members by name, with their addresses, in the same order on each node'),
+    ),
+    name: v.pipe(v.optional(v.string()), v.description("Which member this is; the node's name by default")),
+    nominates: v.pipe(
+      v.optional(v.union([v.string(), v.literal(false)], 'must be a member, or false')),
+      v.description('Whom it nominates, or false for nobody; itself by default'),
+    ),
+    rule: v.pipe(
+      v.optional(v.picklist(RULES), RULES[0]),
+      v.description('Who wins: the largest number in the list of members, the smallest, or each in turn'),
+    ),
+    patienceMs: v.pipe(
+      v.optional(
+        v.pipe(
+          v.number(PATIENCE),
+          v.integer(PATIENCE),
+          v.minValue(100, PATIENCE),
+          v.maxValue(60_000, PATIENCE),
+        ),
+        PATIENCE_MS,
+      ),
+      v.description(
+        `Until nominations are judged: eight times what a message takes, or more (${PATIENCE_MS})`,
+      ),
+    ),
+    port: v.pipe(
+      v.optional(portNumber, ELECTION_PORT),
+      v.description(`Port on UDP and TCP, the same on each node (${ELECTION_PORT})`),
+    ),
+  }),
+  v.check(
+    ({ members, nominates }) => typeof nominates !== 'string' || Object.hasOwn(members, nominates),
+    'nominates somebody who is no member',
+  ),
+)
+
+export type ElectionConfig = v.InferOutput<typeof settings>
+
+const options = v.pipe(
+  v.optional(v.union([v.literal(false), settings], 'must be {members: {NAME: ADDRESS}}, or false'), false),
+  v.transform((value): ElectionConfig | null => (value === false ? null : value)),
+  v.description('Member of elections by nomination: {members: {n1: ADDRESS, n2: ADDRESS}}'),
+)
+
+export const election = declareService({
+  options,
+  required: ['members', 'members: {n1: ADDRESS, n2: ADDRESS}'],
+  hasOwnDirectory: true,
+  ports: onUdpAndTcp,
+  check({ members, name }, node) {
+    const self = name ?? node.name
+    return Object.hasOwn(members, self) ? null : { key: 'members', message: `${self} is not among them` }
+  },
+  async start(given, { host, disk, path, name: nodeName }) {
+    const { ElectionServer } = await import('../../dist/election/server.ts')
+    const { name = nodeName, nominates = name, directory = `${name}.election`, ...more } = given
+    const nominee = nominates === false ? null : nominates
+    const server = await ElectionServer.start(host, {
+      ...more,
+      name,
+      nominee,
+      directory: path(directory),
+      disk,
+    })
+    return { server, close: () => server.close(), abandon: () => server.abandon() }
+  },
+})

@@ -1,0 +1,70 @@
+/** Declares the service `etcd`: the interface of etcd for a node's store. */
+
+import * as v from 'valibot'
+import type { StoreServer } from '../../dist/store/server.ts'
+import { declareService, onTcp } from '../declaration.ts'
+import { kernel } from '../kernel-options.ts'
+import { ipAddress, portNumber, size } from '../options.ts'
+import { type StoreConfig, store } from '../store/declaration.ts'
+import { ETCD_PORT, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './settings.ts'
+import type { EtcdConfig } from './start.ts'
+
+const COUNT = 'must be a whole number, 1 or more'
+export const ETCD_DEFAULTS = {
+  port: ETCD_PORT,
+  maxRequestBytes: REQUEST_BYTES_MAX,
+  maxTxnOps: TXN_OPERATIONS_MAX,
+} as const satisfies EtcdConfig
+
+const settings = v.strictObject({
+  port: v.pipe(v.optional(portNumber, ETCD_PORT), v.description(`TCP port (${ETCD_PORT})`)),
+  address: v.pipe(
+    v.optional(ipAddress),
+    v.description('One of the addresses of the node; all of them by default'),
+  ),
+  kernel,
+  clientUrls: v.pipe(
+    v.optional(
+      v.array(v.pipe(v.string(), v.regex(/^https?:\/\/[^/]+$/, 'must be as http://10.77.1.2:2379'))),
+    ),
+    v.description('Where it says that clients reach it; at its first address by default'),
+  ),
+  maxRequestBytes: v.pipe(
+    v.optional(size(1_024, 2 ** 24), REQUEST_BYTES_MAX),
+    v.description('Of a change (1536KiB)'),
+  ),
+  maxTxnOps: v.pipe(
+    v.optional(v.pipe(v.number(COUNT), v.integer(COUNT), v.minValue(1, COUNT)), TXN_OPERATIONS_MAX),
+    v.description(`Comparisons or operations in a transaction (${TXN_OPERATIONS_MAX})`),
+  ),
+})
+
+const options = v.pipe(
+  v.optional(v.union([v.boolean(), settings], 'must be true, false, or {port: N}'), false),
+  v.transform((value): EtcdConfig | null => {
+    if (value === false) return null
+    return value === true ? ETCD_DEFAULTS : (value as EtcdConfig)
+  }),
+  v.description(
+    `The interface of etcd, for the store of this node: true for port ${ETCD_PORT}, or {port: N}`,
+  ),
+)
+
+export const etcd = declareService({
+  options,
+  needs: { store: 'it is the interface of a store: add {store: {directory: PATH}}' },
+  ports: onTcp,
+  check: (_, { services }) =>
+    Object.hasOwn(services['store'] ?? {}, 'url')
+      ? { message: 'the store is kept in etcd, which clients can ask themselves' }
+      : null,
+  async start(config, { host, name, address, find }) {
+    const { startEtcd } = await import('./start.ts')
+    const kept = find(store)!
+    const { name: own = name, electionMs } = kept.options as StoreConfig
+    const place = { name: own, address: address() ?? '127.0.0.1', config, electionMs }
+    const server = await startEtcd(host, kept.running.server as StoreServer, place)
+    const close = (): void => server.close()
+    return { close, abandon: close }
+  },
+})

@@ -1,0 +1,49 @@
+/** Gives the store of a node the interface of etcd. */
+import type { StoreServer } from '../../dist/store/server.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import { kernelAddressOf } from '../kernel-options.ts'
+import { SingleStore, urlOf } from './etcd-store.ts'
+import { GroupStore } from './group-store.ts'
+import { EtcdServer } from './server.ts'
+
+export interface EtcdConfig {
+  readonly port: number
+  readonly address?: string | undefined
+  readonly kernel?: boolean | undefined
+  readonly clientUrls?: readonly string[] | undefined
+  readonly maxRequestBytes: number
+  readonly maxTxnOps: number
+}
+
+interface EtcdPlace {
+  readonly name: string
+  /** Where clients reach the node, if its configuration does not say. */
+  readonly address: string
+  readonly config: EtcdConfig
+  /** Of the store, if several nodes have it. */
+  readonly electionMs?: number | undefined
+}
+
+/**
+ * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`
+ */
+export async function startEtcd(
+  host: SocketHost,
+  store: StoreServer,
+  { name, address, config, electionMs }: EtcdPlace,
+): Promise<EtcdServer> {
+  const place = kernelAddressOf(config) ?? config.address ?? address
+  const { port } = config
+  const clientUrls = config.clientUrls ?? [urlOf(place, port)]
+  const tellLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)
+  if (!store.isReplicated) {
+    const seen = new SingleStore(
+      () => store.current(),
+      name,
+      () => clientUrls,
+    )
+    return EtcdServer.start(host, seen, { ...config, tellLimit })
+  }
+  const seen = new GroupStore({ host, server: store, name, clientUrls, port })
+  return EtcdServer.start(host, seen, { ...config, electionMs, tellLimit })
+}

@@ -1,0 +1,75 @@
+/** Declares the service `files`: an HTTP server for the files of a directory. */
+
+import * as v from 'valibot'
+import { declareService, onTcp } from '../declaration.ts'
+import { type KernelPlace, kernel } from '../kernel-options.ts'
+import { ipAddress, portOption } from '../options.ts'
+
+/** Where an HTTP file server of a node listens, and for what. */
+export interface FilesConfig extends KernelPlace {
+  readonly directory: string
+  readonly port: number
+  readonly listings: boolean
+  readonly hidden: boolean
+  readonly symlinks: 'none' | 'inside' | 'all'
+}
+
+const HTTP_PORT = 80
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        v.strictObject({
+          directory: v.pipe(
+            v.string(),
+            v.nonEmpty('must be a directory'),
+            v.description('What to serve; relative to this file'),
+          ),
+          port: portOption(HTTP_PORT, 'TCP port (80)'),
+          address: v.pipe(
+            v.optional(ipAddress),
+            v.description('One of the addresses of the node; all of them by default'),
+          ),
+          kernel,
+          listings: v.pipe(
+            v.optional(v.boolean(), true),
+            v.description('Show directories without an index page'),
+          ),
+          hidden: v.pipe(v.optional(v.boolean(), false), v.description('Serve names that begin with a dot')),
+          symlinks: v.pipe(
+            v.optional(v.picklist(['none', 'inside', 'all']), 'inside'),
+            v.description('Which symbolic links are followed: those that stay inside the directory'),
+          ),
+        }),
+      ],
+      'must be {directory: PATH}, or false',
+    ),
+    false,
+  ),
+  v.transform((value): FilesConfig | null => (value === false ? null : value)),
+  v.description('HTTP server for the files of a directory: {directory: PATH, port: 80}'),
+)
+
+export const files = declareService({
+  options,
+  required: ['a directory', 'directory: PATH'],
+  sharesCounters: true,
+  needsRealTime: true,
+  ports: onTcp,
+  async start(given, { network, path, warn }) {
+    const { startFileService } = await import('./file-service.ts')
+    const service = await startFileService(network, {
+      ...given,
+      directory: path(given.directory),
+      tellLimit: warn,
+    })
+    return {
+      get counters() {
+        return service.counters
+      },
+      release: () => service.close(),
+    }
+  },
+})

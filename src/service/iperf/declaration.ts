@@ -1,0 +1,57 @@
+/** Declares the service `iperf`: a server that iperf3 measures against. */
+
+import * as v from 'valibot'
+import { declareService, onTcp } from '../declaration.ts'
+import { type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { portOption } from '../options.ts'
+
+export const IPERF_PORT = 5_201
+
+/** The port alone, unless more is given. */
+type IperfConfig = number | (KernelPlace & { readonly port: number })
+
+export const iperfPort = (config: IperfConfig): number => (typeof config === 'number' ? config : config.port)
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [v.boolean(), v.strictObject({ port: portOption(IPERF_PORT, 'TCP port'), ...kernelKeys })],
+      'must be true, false, or {port: N}',
+    ),
+    false,
+  ),
+  v.transform((value): IperfConfig | null => {
+    if (typeof value === 'boolean') return value ? IPERF_PORT : null
+    return Object.keys(kernelPlaceOf(value)).length === 0 ? value.port : value
+  }),
+  v.description(`Server that iperf3 measures against: true for port ${IPERF_PORT}, or {port: N}`),
+)
+
+export const iperf = declareService({
+  options,
+  sharesCounters: true,
+  ports: given => onTcp({ port: iperfPort(given) }),
+  async start(given, { host, warn }) {
+    const { IperfServer } = await import('./server.ts')
+    const { TcpNetwork } = await import('./tcp-network.ts')
+    const network = new TcpNetwork(host.runtime)
+    const server = await IperfServer.start({
+      ...{ network, port: iperfPort(given), intervalSeconds: 1, tellLimit: warn },
+      tell: line => {
+        if (line.kind === 'failed') warn('iperf.failed', line.reason)
+      },
+    }).catch(error => {
+      network.close()
+      throw error
+    })
+    return {
+      get counters() {
+        return server.counters
+      },
+      release() {
+        server.close()
+        network.close()
+      },
+    }
+  },
+})

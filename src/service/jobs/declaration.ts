@@ -1,0 +1,75 @@
+/** Declares the service `jobs`: a node runs programs for the members of its cluster. */
+
+import * as v from 'valibot'
+import { parseAddress, parsePrefix } from '../../base/address.ts'
+import { declareService, onTcp } from '../declaration.ts'
+import { portNumber, size } from '../options.ts'
+import { SUBMITTERS } from './jobs-types.ts'
+import { JOBS_PORT } from './limits.ts'
+import type { JobsConfig } from './start.ts'
+
+const CPUS = 'must be a whole number, 1 to 4096'
+
+const submitter = v.pipe(
+  v.string(),
+  v.check(
+    text => parseAddress(text) !== null || parsePrefix(text) !== null,
+    'must be an address, or a prefix as 10.0.0.0/8',
+  ),
+)
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        v.strictObject({
+          directory: v.pipe(
+            v.string(),
+            v.nonEmpty('must be a directory'),
+            v.description('For their files and output; relative to this file, made if it is not there'),
+          ),
+          cpus: v.pipe(
+            v.optional(
+              v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(4_096, CPUS)),
+              1,
+            ),
+            v.description('Processors for programs of others (1)'),
+          ),
+          memory: v.pipe(
+            v.optional(size(0, 2 ** 50), 0),
+            v.description(
+              'Memory for them, as 4GiB: counted, not enforced; jobs that ask for memory need it',
+            ),
+          ),
+          filesBytes: v.pipe(
+            v.optional(size(1_048_576, 2 ** 50), '4GiB'),
+            v.description('Of all files that came with jobs (4GiB)'),
+          ),
+          submitters: v.pipe(
+            v.optional(v.pipe(v.array(submitter), v.maxLength(SUBMITTERS, `at most ${SUBMITTERS}`)), []),
+            v.description(
+              'Who may run programs here beside the members of the cluster: addresses, or prefixes as 10.0.0.0/8; nobody by default',
+            ),
+          ),
+          port: v.pipe(v.optional(portNumber, JOBS_PORT), v.description(`TCP port (${JOBS_PORT})`)),
+        }),
+      ],
+      'must be {directory: PATH, cpus: N}, or false',
+    ),
+    false,
+  ),
+  v.transform((value): JobsConfig | null => (value === false ? null : value)),
+  v.description(
+    'Runs programs for the members of its cluster, as the user that the node runs as: {directory: PATH, cpus: N}',
+  ),
+)
+
+export const jobs = declareService({
+  options,
+  required: ['a directory', 'directory: PATH'],
+  needs: { member: 'the jobs are those of a cluster: add {member: {cluster: NAME, store: ADDRESS}}' },
+  hasOwnDirectory: true,
+  ports: onTcp,
+  start: async (given, context) => (await import('./start.ts')).startJobs(given, context),
+})

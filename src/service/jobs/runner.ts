@@ -1,0 +1,109 @@
+/** Runs the programs of jobs as processes of this host, each in a folder of its own with the files that came with it. */
+import { chmod, copyFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { GuardedPrograms, type ProgramEnd } from '../../host/guarded-programs.ts'
+import type { TaskEnd } from './job.ts'
+import type { Launch, Leash, TaskRunner } from './job-node.ts'
+import type { File } from './jobs-types.ts'
+import { GRACE_MS, READER_MS, SEGMENT_BYTES, SEGMENTS_MAX } from './limits.ts'
+import type { Outputs } from './outputs.ts'
+
+export interface JobPlace {
+  /** @returns the path of a file that a job has */
+  readonly need: (file: File) => Promise<string>
+  readonly outputs: Outputs
+  /** Programs end so long before their node's time is over. */
+  readonly earlyMs: number
+  readonly node: string
+  /** What gives a program the sockets of the node. */
+  readonly stackEnvironment: () => Promise<Readonly<Record<string, string>>>
+}
+
+/** What programs get of the node's own environment: it may have secrets. */
+const HANDED_ON = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LAB'] as const
+/** As shells and timeout(1) have them. */
+const NOT_FOUND = 127
+const NOT_RUNNABLE = 126
+const TOOK_TOO_LONG = 124
+const LIMITS = { segmentBytes: SEGMENT_BYTES, segments: SEGMENTS_MAX, readerMs: READER_MS }
+
+export class JobRunner implements TaskRunner {
+  private readonly place: JobPlace
+  private readonly programs: GuardedPrograms
+
+  constructor(place: JobPlace) {
+    this.place = place
+    this.programs = new GuardedPrograms(place.earlyMs)
+    place.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
+  }
+
+  async run(launch: Launch, leash: Leash): Promise<TaskEnd> {
+    const { outputs, need } = this.place
+    const { order } = launch
+    const { output, work } = await outputs.begin(launch)
+    try {
+      for (const file of order.files) {
+        const path = join(work, file.name)
+        await copyFile(await need(file), path)
+        await chmod(path, file.isProgram ? 0o700 : 0o600)
+      }
+      const end = await this.programs.run(
+        {
+          ...{ command: order.command, cwd: work, env: await this.environment(launch, work) },
+          output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
+          ...{ timeoutMs: order.timeoutMs, graceMs: GRACE_MS, warningMs: 0 },
+        },
+        leash,
+      )
+      return taskEnd(end, launch)
+    } finally {
+      await outputs.end(launch)
+    }
+  }
+
+  private async environment({ id, task, number, order, nodes, addresses }: Launch, work: string) {
+    const own = Object.fromEntries(
+      HANDED_ON.map(name => [name, process.env[name]]).filter(([, value]) => value),
+    )
+    const given = Object.fromEntries(order.environment.map(({ name, value }) => [name, value]))
+    return {
+      ...own,
+      HOME: work,
+      ...(order.onStack ? await this.place.stackEnvironment() : {}),
+      ...given,
+      PUTNEXT_JOB: `${id}`,
+      PUTNEXT_TASK: `${task}`,
+      PUTNEXT_NUMBER: `${number}`,
+      PUTNEXT_NODE: this.place.node,
+      PUTNEXT_ADDRESS: addresses[task]!,
+      PUTNEXT_NODES: nodes.join(' '),
+      PUTNEXT_ADDRESSES: addresses.join(' '),
+    } as Record<string, string>
+  }
+
+  close(): void {
+    this.programs.close()
+  }
+}
+
+function noProgram(name: string, files: Launch['order']['files']): string {
+  if (files.some(file => file.name === name))
+    return `there is no program ${name} in PATH: write ./${name} for the file that came with the job`
+  const isLine = name.includes(' ')
+  return `there is no program ${name}${isLine ? ': leave out the quotes, or write sh -c "..."' : ''}`
+}
+
+function taskEnd(end: ProgramEnd, { order }: Launch): TaskEnd {
+  if (end.kind === 'failed') {
+    const [program] = order.command
+    if (end.errno === 'ENOENT')
+      return { exitCode: NOT_FOUND, trouble: noProgram(program!, order.files), isFinal: true }
+    return { exitCode: NOT_RUNNABLE, trouble: `${program} cannot be run: ${end.errno}`, isFinal: true }
+  }
+  const { exitCode, by, outputTrouble } = end
+  if (by === 'timeout')
+    return { exitCode: TOOK_TOO_LONG, trouble: `it took longer than ${order.timeoutMs / 1_000} s` }
+  if (by === 'kill' || by === 'late') return { exitCode: -1, trouble: 'its node had to stop it' }
+  const trouble = outputTrouble === null ? '' : `the rest of its output is lost: ${outputTrouble}`
+  return { exitCode, trouble }
+}

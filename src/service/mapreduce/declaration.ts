@@ -1,0 +1,57 @@
+/** Declares the service `mapreduce`: a node does tasks of MapReduce jobs. */
+
+import * as v from 'valibot'
+import { declareService, onTcp } from '../declaration.ts'
+import { portNumber } from '../options.ts'
+import { MAPREDUCE_PORT } from './limits.ts'
+import type { MapReduceConfig } from './start.ts'
+
+const TASKS_MAX = 256
+const TASKS = `must be a whole number, 1 to ${TASKS_MAX}`
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.boolean(),
+        v.strictObject({
+          port: v.pipe(
+            v.optional(portNumber, MAPREDUCE_PORT),
+            v.description(`TCP port, the same on all nodes of the cluster (${MAPREDUCE_PORT})`),
+          ),
+          tasks: v.pipe(
+            v.optional(
+              v.pipe(v.number(TASKS), v.integer(TASKS), v.minValue(1, TASKS), v.maxValue(TASKS_MAX, TASKS)),
+            ),
+            v.description('Tasks at a time; as many as there are processors by default'),
+          ),
+          directory: v.pipe(
+            v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+            v.description(
+              "For what lies between map and reduce; relative to this file. One in the system's temporary directory by default",
+            ),
+          ),
+        }),
+      ],
+      'must be true, false, or {tasks: N}',
+    ),
+    false,
+  ),
+  v.transform((value): MapReduceConfig | null => {
+    if (value === false) return null
+    if (value === true) return { port: MAPREDUCE_PORT, tasks: null }
+    return { ...value, tasks: value.tasks ?? null }
+  }),
+  v.description(
+    'Does tasks of MapReduce jobs, which run programs of whoever can write to the store of its cluster: true, or {tasks: N}. Needs member',
+  ),
+)
+
+export const mapreduce = declareService({
+  options,
+  needs: { member: 'it works for a cluster: add {member: {cluster: NAME, store: ADDRESS}}' },
+  hasOwnDirectory: true,
+  needsRealTime: true,
+  ports: onTcp,
+  start: async (given, context) => (await import('./start.ts')).startMapReduce(given, context),
+})

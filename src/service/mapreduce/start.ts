@@ -1,0 +1,81 @@
+/** A node that does tasks of MapReduce jobs for its cluster. */
+
+import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Disk } from '../../machine/disk.ts'
+import type { RunningService, ServiceContext } from '../declaration.ts'
+import { member as membership } from '../member/declaration.ts'
+import { HostPlace } from './host-place.ts'
+import { MapReduceService } from './service.ts'
+
+export interface MapReduceConfig {
+  readonly port: number
+  /** At a time; null for one on each processor. */
+  readonly tasks: number | null
+  readonly directory?: string | undefined
+}
+
+const PREFIX = 'putnext-mapreduce-'
+
+export async function startMapReduce(
+  config: MapReduceConfig,
+  context: ServiceContext,
+): Promise<RunningService> {
+  const { host, disk } = context
+  const { options, running } = context.find(membership)!
+  const { cluster, name = context.name } = options
+  const { member, store } = running
+  const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
+  mkdirSync(parent, { recursive: true })
+  await removeDead(disk, parent)
+  const own = mkdtempSync(join(parent, PREFIX))
+  // Null without the native part.
+  const lock = await disk.lock(join(own, 'lock')).catch(() => null)
+  const place = new HostPlace(own, config.tasks ?? undefined)
+  const leavePlace = async (): Promise<void> => {
+    await lock?.release()
+    await place.close()
+  }
+  try {
+    const service = await MapReduceService.start({
+      host,
+      member,
+      store,
+      cluster,
+      name,
+      place,
+      port: config.port,
+    })
+    place.warm()
+    return {
+      async close() {
+        // Its tasks are work of the member, which ends them as it leaves.
+        await running.close()
+        await service.close()
+        await leavePlace()
+      },
+    }
+  } catch (error) {
+    await leavePlace()
+    throw error
+  }
+}
+
+/** What killed nodes have left: nobody holds its lock. */
+async function removeDead(disk: Disk, parent: string): Promise<void> {
+  for (const name of readdirSync(parent)) {
+    if (!name.startsWith(PREFIX)) continue
+    const folder = join(parent, name)
+    try {
+      // Without this file it has just been made.
+      if (!readdirSync(folder).includes('lock')) continue
+      const lock = await disk.lock(join(folder, 'lock'))
+      await lock.release()
+      await rm(folder, { recursive: true, force: true })
+    } catch {
+      // It is in use, or somebody else's.
+    }
+  }
+}

@@ -1,0 +1,45 @@
+/** A node as a member of a cluster: it joins as soon as the cluster's store can be reached, and leaves before the node ends. */
+
+import { lateStore } from '../../dist/member/late-store.ts'
+import { Member } from '../../dist/member/member.ts'
+import type { StoreClient } from '../../dist/store/client.ts'
+import type { ServiceContext } from '../declaration.ts'
+
+/** Which cluster a node belongs to, and where the store of that is. */
+export interface MemberConfig {
+  readonly cluster: string
+  readonly store: readonly string[]
+  readonly port: number
+  readonly name?: string | undefined
+  readonly heartbeatMs: number
+}
+
+export class NodeMember {
+  readonly member: Member
+  readonly store: StoreClient
+  private closed: Promise<void> | null = null
+
+  constructor(config: MemberConfig, context: ServiceContext) {
+    const { cluster, store, port, name = context.name, heartbeatMs } = config
+    const { runtime } = context.host
+    const [address = '', ...others] = store
+    this.store = lateStore(context.host, { address, others, port }, error =>
+      runtime.event(
+        'warn',
+        'member.no-store',
+        `the store of ${cluster} cannot be reached: ${(error as Error).message}`,
+      ),
+    )
+    this.member = new Member(this.store, runtime, {
+      ...{ cluster, name, heartbeatMs },
+      address: context.address() ?? '',
+      onEvent: (level, event, text) => runtime.event(level, event, text),
+    })
+  }
+
+  /** May be called twice. */
+  close(): Promise<void> {
+    this.closed ??= this.member.leave().then(() => this.store.close())
+    return this.closed
+  }
+}

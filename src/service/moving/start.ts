@@ -1,0 +1,44 @@
+/** Starts the services of a user's own that a node can run. */
+import type { RunningService, ServiceContext } from '../declaration.ts'
+import { names as naming } from '../naming/declaration.ts'
+import { HostedService } from './hosted-service.ts'
+import { ProgramFile } from './program-file.ts'
+
+export interface ProgramConfig {
+  readonly module: string
+  /** One is chosen without it. */
+  readonly port?: number | undefined
+}
+
+export type ProgramsConfig = Readonly<Record<string, ProgramConfig>>
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+export async function startPrograms(
+  programs: ProgramsConfig,
+  { host, find, importFile }: ServiceContext,
+): Promise<RunningService> {
+  const { options, running } = find(naming)!
+  const place = {
+    host,
+    store: running.store,
+    names: running.names,
+    node: running.label,
+    ttlMs: options.ttlMs,
+  }
+  const loaded: [name: string, port: number, file: ProgramFile][] = []
+  for (const [name, { module, port }] of Object.entries(programs))
+    loaded.push([name, port ?? 0, await ProgramFile.load(() => importFile(module))])
+  const services = loaded.map(
+    ([name, port, file]) =>
+      new HostedService({
+        ...{ ...place, name, port, module: file.module, latest: () => file.latest() },
+        onEvent: (...event) => host.runtime.event(...event),
+      }),
+  )
+  return {
+    close: () => Promise.all(services.map(service => service.close())),
+    abandon() {
+      for (const service of services) service.abandon()
+    },
+  }
+}

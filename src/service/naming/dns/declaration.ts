@@ -1,0 +1,72 @@
+/** Declares the service `dns`: a DNS server for services and hosts. */
+
+import * as v from 'valibot'
+import { declareService, onUdpAndTcp } from '../../declaration.ts'
+import { kernelKeys } from '../../kernel-options.ts'
+import { ipAddress, portNumber } from '../../options.ts'
+import { DNS_PORT } from './constants.ts'
+import { isDnsName } from './names-text.ts'
+import type { DnsConfig } from './start.ts'
+
+const DOMAIN = 'lan'
+/** Changes are told to nobody, so answers are not kept for long. */
+const TTL_SECONDS = 5
+const TTL_SECONDS_MAX = 86_400
+const FORWARD_MAX = 8
+const TTL = `must be a whole number of seconds, 0 to ${TTL_SECONDS_MAX}`
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.boolean(),
+        v.strictObject({
+          domain: v.pipe(
+            v.optional(
+              v.pipe(
+                v.string(),
+                v.check(isDnsName, 'must be a domain, as in lan'),
+                v.transform(text => text.toLowerCase().replace(/\.$/, '')),
+              ),
+              DOMAIN,
+            ),
+            v.description(`Under which services are found: SERVICE.DOMAIN (${DOMAIN})`),
+          ),
+          port: v.pipe(v.optional(portNumber, DNS_PORT), v.description(`Port on UDP and TCP (${DNS_PORT})`)),
+          ttl: v.pipe(
+            v.optional(
+              v.pipe(v.number(TTL), v.integer(TTL), v.minValue(0, TTL), v.maxValue(TTL_SECONDS_MAX, TTL)),
+              TTL_SECONDS,
+            ),
+            v.description(`Seconds for which others may keep an answer (${TTL_SECONDS})`),
+          ),
+          ...kernelKeys,
+          forward: v.pipe(
+            v.optional(
+              v.pipe(v.array(ipAddress), v.maxLength(FORWARD_MAX, `has at most ${FORWARD_MAX} addresses`)),
+              [],
+            ),
+            v.description(
+              'DNS servers that are asked for all other names; without any, such questions are refused',
+            ),
+          ),
+        }),
+      ],
+      'must be true, false, or {domain: NAME}',
+    ),
+    false,
+  ),
+  v.transform((value): DnsConfig | null => {
+    if (value === false) return null
+    return value === true ? { domain: DOMAIN, port: DNS_PORT, ttl: TTL_SECONDS, forward: [] } : value
+  }),
+  v.description(
+    `DNS server for services and hosts: true for the domain ${DOMAIN}, or {domain: NAME, forward: [ADDRESS]}`,
+  ),
+)
+
+export const dns = declareService({
+  options,
+  ports: onUdpAndTcp,
+  start: async (given, context) => (await import('./start.ts')).startDns(given, context),
+})

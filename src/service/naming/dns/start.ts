@@ -1,0 +1,42 @@
+/** The DNS server of a node: for the services that it knows, and its own hosts. */
+
+import type { RunningService, ServiceContext } from '../../declaration.ts'
+import type { KernelPlace } from '../../kernel-options.ts'
+import { names as naming } from '../declaration.ts'
+import { DNS_PORT } from './constants.ts'
+import { DnsServer } from './server.ts'
+import { Zone } from './zone.ts'
+
+export interface DnsConfig extends KernelPlace {
+  readonly domain: string
+  readonly port: number
+  readonly ttl: number
+  readonly forward: readonly string[]
+}
+
+/** @throws StackError `ERR_ADDR_IN_USE` */
+export function startDns(config: DnsConfig, { host, addresses, find, warn }: ServiceContext): RunningService {
+  const names = find(naming)?.running.names ?? null
+  const { domain, ttl, port } = config
+  const zone = new Zone({ domain, ttl, names, addresses, hosts: () => host.hosts ?? {} })
+  const forward = config.forward.map(address => ({ address, port: DNS_PORT }))
+  const server = new DnsServer(host, { zone, port, forward })
+  const hidden = new Set<string>()
+  names?.watchAll(changed => {
+    server.forget()
+    for (const service of changed) {
+      if (hidden.has(service) || !zone.hides(service) || !names.services.has(service)) continue
+      hidden.add(service)
+      const text = `${service}.${domain} is a host, which hides the service of this name: give the service another one`
+      warn('dns.hidden', text)
+    }
+  })
+  const close = (): void => server.close()
+  return {
+    get counters() {
+      return server.counters
+    },
+    close,
+    abandon: close,
+  }
+}

@@ -1,0 +1,127 @@
+/** Declares the service `nfs`: a file server. */
+
+import * as v from 'valibot'
+import { parsePrefix } from '../../base/address.ts'
+import { STORE_PORT } from '../../dist/store/port.ts'
+import { declareService, onUdpAndTcp } from '../declaration.ts'
+import { kernel } from '../kernel-options.ts'
+import { ipAddress, portNumber } from '../options.ts'
+import { NFS_PORT } from './port.ts'
+import type { NfsConfig } from './start.ts'
+
+const NAME = 'must be letters, digits, ".", "_" and "-", 63 at most'
+const name = v.pipe(v.string(NAME), v.regex(/^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$/, NAME))
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const INTERVAL = 'must be a time from 1s to 20d, as 30m or 1h'
+/** What a timer takes is more. */
+const INTERVAL_MS_MAX = 20 * UNIT_MS['d']!
+const SNAPSHOTS_MAX = 10_000
+const KEEP = `must be a whole number, 1 to ${SNAPSHOTS_MAX}`
+
+const interval = v.pipe(
+  v.string(INTERVAL),
+  v.regex(/^[0-9]{1,7}[smhd]$/, INTERVAL),
+  v.transform(text => Number(text.slice(0, -1)) * UNIT_MS[text.at(-1)!]!),
+  v.check(ms => ms >= 1_000 && ms <= INTERVAL_MS_MAX, INTERVAL),
+)
+
+const snapshots = v.strictObject({
+  every: v.pipe(v.optional(interval, '1h'), v.description('Time between two, as 30m or 1h (1h)')),
+  keep: v.pipe(
+    v.optional(
+      v.pipe(v.number(KEEP), v.integer(KEEP), v.minValue(1, KEEP), v.maxValue(SNAPSHOTS_MAX, KEEP)),
+      24,
+    ),
+    v.description('How many; of more, the oldest go (24)'),
+  ),
+})
+
+const exported = v.strictObject({
+  directory: v.pipe(
+    v.string(),
+    v.nonEmpty('must be a directory'),
+    v.description('What to serve; relative to this file'),
+  ),
+  readOnly: v.pipe(v.optional(v.boolean(), false), v.description('Whether clients may only read')),
+  squash: v.pipe(
+    v.optional(v.picklist(['root', 'all', 'none']), 'root'),
+    v.description('Whom the server takes for nobody (user 65534): root, everybody, or no one'),
+  ),
+  hosts: v.pipe(
+    v.optional(
+      v.array(
+        v.pipe(
+          v.string(),
+          v.check(text => parsePrefix(text) !== null, 'must be an address or a prefix, as 10.0.0.0/8'),
+        ),
+      ),
+    ),
+    v.description('Addresses and prefixes of clients that may use it; everybody by default'),
+  ),
+  snapshots: v.pipe(
+    v.optional(snapshots),
+    v.description('Copies of the directory at regular times, in .snapshots: {every: 1h, keep: 24}'),
+  ),
+})
+
+const fields = v.strictObject({
+  exports: v.pipe(
+    v.record(name, exported),
+    v.check(given => Object.keys(given).length > 0, 'must have an export: {NAME: {directory: PATH}}'),
+    v.description('Directories by name; clients mount /NAME'),
+  ),
+  port: v.pipe(v.optional(portNumber, NFS_PORT), v.description(`Port on UDP and TCP (${NFS_PORT})`)),
+  address: v.pipe(
+    v.optional(ipAddress),
+    v.description('One of the addresses of the node; all of them by default'),
+  ),
+  kernel,
+  store: v.pipe(
+    v.optional(v.union([ipAddress, v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(16))])),
+    v.transform(given => (typeof given === 'string' ? [given] : given)),
+    v.description(
+      'Address of a store, or of several nodes that have it: then files can be locked, and another node can take over',
+    ),
+  ),
+  storePort: v.pipe(
+    v.optional(portNumber, STORE_PORT),
+    v.description(`TCP port of the store (${STORE_PORT})`),
+  ),
+  name: v.pipe(
+    v.optional(name, 'files'),
+    v.description('Of nodes with the same name and store, one serves and the others wait (files)'),
+  ),
+  virtualAddress: v.pipe(
+    v.optional(ipAddress),
+    v.description('Where clients find the node that serves, whichever that is; needs a store'),
+  ),
+})
+
+const settings = v.pipe(
+  fields,
+  v.check(
+    ({ virtualAddress, store }) => virtualAddress === undefined || store !== undefined,
+    'virtualAddress is for nodes that take turns: add their store, as in {store: ADDRESS}',
+  ),
+)
+
+const options = v.pipe(
+  v.optional(
+    v.union([v.literal(false), settings], 'must be {exports: {NAME: {directory: PATH}}}, or false'),
+    false,
+  ),
+  v.transform((value): NfsConfig | null => (value === false ? null : (value as NfsConfig))),
+  v.description(`File server (NFS version 3): {exports: {NAME: {directory: PATH}}, port: ${NFS_PORT}}`),
+)
+
+export const nfs = declareService({
+  options,
+  required: ['an export', 'exports: {NAME: {directory: PATH}}'],
+  ports: onUdpAndTcp,
+  check: ({ kernel, virtualAddress }) =>
+    kernel === true && virtualAddress !== undefined
+      ? { key: 'virtualAddress', message: 'a virtual address is one of the node: leave out {kernel: true}' }
+      : null,
+  start: async (given, context) => (await import('./start.ts')).startNfs(given, context),
+})

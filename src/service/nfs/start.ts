@@ -1,0 +1,114 @@
+/** The file server of a node: started with it, or when its turn comes, and entered in the node's rpcbind. */
+
+import { StackError } from '../../base/errors.ts'
+import { lateStore } from '../../dist/member/late-store.ts'
+import type { StoreClient } from '../../dist/store/client.ts'
+import { RpcbindClient, RpcRegistration, type SocketHost } from '../../rpc/index.ts'
+import type { RunningService, ServiceContext } from '../declaration.ts'
+import { rpcbind } from '../rpcbind/declaration.ts'
+import type { ExportOptions } from './exported.ts'
+import { NfsServer } from './server.ts'
+import { SharedNfsServer } from './shared-server.ts'
+
+export interface NfsConfig {
+  readonly exports: Readonly<Record<string, ExportOptions>>
+  readonly port: number
+  readonly address?: string | undefined
+  readonly kernel?: boolean | undefined
+  /** Where leases are: of those who lock files, and of the node that serves. */
+  readonly store?: readonly string[] | undefined
+  readonly storePort: number
+  /** Of several nodes that are one service, one serves. */
+  readonly name: string
+  /** The node that serves answers for it. */
+  readonly virtualAddress?: string | undefined
+}
+
+export async function startNfs(config: NfsConfig, context: ServiceContext): Promise<RunningService> {
+  const close = await serve(config, context)
+  return { close, abandon: close }
+}
+
+type Close = () => Promise<void>
+
+async function serve(config: NfsConfig, context: ServiceContext): Promise<Close> {
+  const exports = Object.fromEntries(
+    Object.entries(config.exports).map(([name, each]) => [
+      name,
+      { ...each, directory: context.path(each.directory) },
+    ]),
+  )
+  const options = { ...config, exports }
+  if (config.store !== undefined) return takeTurns(options, context, storeOf(context.host, config))
+  const server = await NfsServer.start(context.host, options)
+  try {
+    const forget = await register(config, context, server)
+    return async () => {
+      await forget()
+      await server.close()
+    }
+  } catch (error) {
+    await server.close()
+    throw error
+  }
+}
+
+function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClient): Close {
+  const { host, network } = context
+  const { runtime } = host
+  const { virtualAddress } = options
+  if (virtualAddress !== undefined && network.holdAddress === undefined)
+    throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node can have no virtual address')
+  const server = new SharedNfsServer(host, store, {
+    ...options,
+    onTurn: isMine => {
+      if (virtualAddress === undefined) return
+      if (isMine) network.holdAddress?.(virtualAddress)
+      else network.releaseAddress?.(virtualAddress)
+    },
+    onServing: async begun => {
+      const forget = await register(options, context, begun)
+      runtime.event('info', 'nfs.serving', `this node serves ${options.name}`)
+      return forget
+    },
+    onWaiting: () =>
+      runtime.event(
+        'info',
+        'nfs.waits',
+        `another node serves ${options.name}, or did until it died: its lease ends after ten seconds`,
+      ),
+    onLost: why => {
+      const text = `this node does not serve ${options.name} any more: ${(why as Error).message}`
+      runtime.event('warn', 'nfs.turn-lost', text)
+    },
+    onTrouble: error =>
+      runtime.event('warn', 'nfs.not-serving', `${options.name}: ${(error as Error).message}`),
+  })
+  return async () => {
+    await server.close()
+    await store.close()
+  }
+}
+
+function storeOf(host: SocketHost, { store, storePort }: NfsConfig): StoreClient {
+  const [address = '127.0.0.1', ...others] = store ?? []
+  return lateStore(host, { address, others, port: storePort }, error =>
+    host.runtime.event('warn', 'nfs.no-store', `its store cannot be reached: ${(error as Error).message}`),
+  )
+}
+
+/** @returns takes the entries away */
+async function register(
+  { kernel }: NfsConfig,
+  { host, find }: ServiceContext,
+  { rpc, places }: NfsServer,
+): Promise<Close> {
+  const port = find(rpcbind)?.options.port
+  if (port === undefined || kernel === true) return async () => {}
+  const target = new RpcbindClient(host, { address: '127.0.0.1', port })
+  const entries = await RpcRegistration.start(host.runtime, target, rpc, places)
+  return async () => {
+    await entries.close()
+    await target.close()
+  }
+}

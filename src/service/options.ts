@@ -1,0 +1,73 @@
+/** Schemas that the options of many services share. */
+
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { bytesOf } from '../base/size.ts'
+import { STORE_PORT } from '../dist/store/port.ts'
+
+/** Bytes, written `64MiB`. */
+export const size = (min: number, max: number) =>
+  v.pipe(
+    v.union([v.number(), v.string()], 'must be a size as 64MiB, or a number of bytes'),
+    v.rawTransform(({ dataset, addIssue, NEVER }) => {
+      const bytes = bytesOf(String(dataset.value))
+      if (bytes >= min && bytes <= max) return bytes
+      addIssue({
+        message: Number.isNaN(bytes)
+          ? 'must be a size as 64MiB, or a number of bytes'
+          : `must be ${min} to ${max} bytes`,
+      })
+      return NEVER
+    }),
+    v.description('A size as 64MiB, or a number of bytes'),
+  )
+
+const PORT = 'must be 1 to 65535'
+export const portNumber = v.pipe(
+  v.number(PORT),
+  v.integer(PORT),
+  v.minValue(1, PORT),
+  v.maxValue(65_535, PORT),
+)
+
+/** A port with a default. @param text - for the manual */
+export const portOption = (standard: number, text: string) =>
+  v.pipe(v.optional(portNumber, standard), v.description(text))
+
+export const ipAddress = v.pipe(
+  v.string('must be an address'),
+  v.check(text => isIP(text) !== 0, 'must be an address'),
+)
+
+/** Options that all have defaults: the service is off unless the file has `true` or a map for it. @param text - for the manual */
+export function serviceOptions<Entries extends v.ObjectEntries>(text: string, entries: Entries) {
+  const map = v.strictObject(entries)
+  return v.pipe(
+    v.optional(v.union([v.boolean(), map], 'must be true, false, or a map of options'), false),
+    v.transform(
+      given =>
+        (given === false ? null : given === true ? v.parse(map, {}) : given) as v.InferOutput<
+          typeof map
+        > | null,
+    ),
+    v.description(text),
+  )
+}
+
+const STORES_MAX = 16
+
+/** Where a store is: on one node, or on several that have it together. */
+export const storeAddresses = v.pipe(
+  v.optional(
+    v.union(
+      [ipAddress, v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(STORES_MAX))],
+      'must be an address, or a list of them',
+    ),
+    '127.0.0.1',
+  ),
+  v.transform(given => (typeof given === 'string' ? [given] : given)),
+)
+export const storePort = v.pipe(
+  v.optional(portNumber, STORE_PORT),
+  v.description(`TCP port of the store (${STORE_PORT})`),
+)

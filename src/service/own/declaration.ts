@@ -1,0 +1,57 @@
+/** Declares the service `own`: services that files or packages of a user's declare. Each runs on every node that names it. */
+import * as v from 'valibot'
+import { declareService } from '../declaration.ts'
+import type { OwnServices } from './start.ts'
+
+const OWN_MAX = 64
+
+const module = v.pipe(
+  v.string('must be a file or a package'),
+  v.nonEmpty('must be a file or a package'),
+  v.description(
+    'File, relative to this one, or installed package. All other keys are options of the service',
+  ),
+)
+
+const entry = v.union(
+  [
+    v.pipe(
+      module,
+      v.transform(path => ({ module: path })),
+    ),
+    v.looseObject({ module }),
+  ],
+  'must be a module, or {module: PATH, OPTION: VALUE}',
+)
+
+const name = v.pipe(
+  v.string(),
+  v.regex(/^[a-z][a-z0-9-]{0,62}$/, 'has 1 to 63 lower-case letters, digits and hyphens'),
+)
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        v.pipe(
+          v.record(name, entry),
+          v.check(map => Object.keys(map).length <= OWN_MAX, `at most ${OWN_MAX} services`),
+        ),
+      ],
+      'must be {NAME: MODULE}, or false',
+    ),
+    false,
+  ),
+  v.transform((given): OwnServices | null => (given === false ? null : given)),
+  v.description(
+    'Services that your files or packages declare: {NAME: MODULE}, or {NAME: {module: MODULE, OPTION: VALUE}}',
+  ),
+)
+
+export const own = declareService({
+  options,
+  required: ['a module', 'NAME: MODULE'],
+  describe: Object.keys,
+  start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
+})

@@ -1,0 +1,111 @@
+/** Loads the declarations of a user's services, checks their options, and starts them. */
+import { StackError } from '../../base/errors.ts'
+import type { ImportedFile, RunningService, ServiceContext } from '../declaration.ts'
+
+export type OwnServices = Readonly<Record<string, { readonly module: string }>>
+
+/** A schema of valibot, zod, ArkType or any other library that follows Standard Schema. */
+export interface OptionsSchema<Options> {
+  readonly '~standard': { validate(value: unknown): Checked<Options> | Promise<Checked<Options>> }
+}
+
+type Checked<Options> =
+  | { readonly value: Options; readonly issues?: undefined }
+  | {
+      readonly issues: readonly {
+        readonly message: string
+        readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined
+      }[]
+    }
+
+/** The default export of a user's file. */
+export interface OwnService<Options = Record<string, unknown>> {
+  /** Checks the keys beside `module`. Without it, `start` gets them as they are. */
+  readonly options?: OptionsSchema<Options>
+  start(
+    options: Options,
+    context: ServiceContext,
+  ): RunningService | undefined | Promise<RunningService | undefined>
+}
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+export async function loadOwn(
+  name: string,
+  given: OwnServices[string],
+  importFile: ServiceContext['importFile'],
+): Promise<{
+  readonly file: ImportedFile
+  readonly service: OwnService<unknown>
+  readonly options: unknown
+}> {
+  const { module, ...keys } = given
+  const file = await importFile(module)
+  const service = (file.exported['default'] ?? file.exported) as OwnService<unknown>
+  if (typeof service.start !== 'function')
+    throw new StackError('ERR_BAD_CONFIG', `${file.path} declares no service`, {
+      hint: 'write: export default { start(options, { host }) { return { close() {} } } }',
+    })
+  if (service.options === undefined) return { file, service, options: keys }
+  if (typeof service.options?.['~standard']?.validate !== 'function')
+    throw new StackError('ERR_BAD_CONFIG', `the options of ${file.path} are no schema`, {
+      hint: 'make them with valibot, zod or another library that follows Standard Schema, or leave them out',
+    })
+  const checked = await service.options['~standard'].validate(keys)
+  if (checked.issues === undefined) return { file, service, options: checked.value }
+  const problems = checked.issues.map(({ path = [], message }) => {
+    const where = [
+      'services.own',
+      name,
+      ...path.map(step => String(typeof step === 'object' ? step.key : step)),
+    ]
+    return `${where.join('.')}: ${message}`
+  })
+  throw new StackError('ERR_BAD_CONFIG', problems.join('\n'))
+}
+
+/** @throws StackError; those that had started are closed then */
+export async function startOwn(all: OwnServices, context: ServiceContext): Promise<RunningService> {
+  const running = new Map<string, RunningService>()
+  /** A service that fails as it ends must not keep the others running. */
+  const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
+    for (const [name, service] of [...running].reverse())
+      try {
+        const ending = service[how]?.()
+        if (how === 'close') await ending
+      } catch (error) {
+        context.warn(`${name}.ended`, String(error))
+      }
+  }
+  try {
+    for (const [name, given] of Object.entries(all)) running.set(name, await startOne(name, given, context))
+  } catch (error) {
+    await end('close')()
+    await end('release')()
+    throw error
+  }
+  return {
+    get counters() {
+      const named = [...running].flatMap(([name, { counters = {} }]) =>
+        Object.entries(counters).map(([key, value]) => [`${name}-${key}`, value]),
+      )
+      return Object.fromEntries(named)
+    },
+    close: end('close'),
+    abandon: end('abandon'),
+    release: end('release'),
+  }
+}
+
+async function startOne(
+  name: string,
+  given: OwnServices[string],
+  context: ServiceContext,
+): Promise<RunningService> {
+  const { file, service, options } = await loadOwn(name, given, context.importFile)
+  try {
+    return (await service.start(options, context)) ?? {}
+  } catch (cause) {
+    const text = `the service ${name} does not start: ${file.whereThrown(cause)}: ${cause instanceof Error ? cause.message : cause}`
+    throw new StackError(cause instanceof StackError ? cause.code : 'ERR_BAD_CONFIG', text, { cause })
+  }
+}

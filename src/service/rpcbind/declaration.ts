@@ -1,0 +1,57 @@
+/** Declares the service `rpcbind`, which reports the ports of RPC programs. */
+
+import * as v from 'valibot'
+import { RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
+import { declareService, onUdpAndTcp } from '../declaration.ts'
+import { portOption } from '../options.ts'
+
+/** Where a node's rpcbind listens, and whom it takes entries from. */
+export interface RpcbindConfig {
+  readonly port: number
+  readonly changes: 'local' | 'anyone'
+}
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.boolean(),
+        v.strictObject({
+          port: portOption(RPCBIND_PORT, `Port on UDP and TCP (${RPCBIND_PORT})`),
+          changes: v.pipe(
+            v.optional(v.picklist(['local', 'anyone']), 'local'),
+            v.description('Whose entries it takes: those of servers of this node, or of any machine'),
+          ),
+        }),
+      ],
+      'must be true, false, or {port: N, changes: local}',
+    ),
+    false,
+  ),
+  v.transform((value): RpcbindConfig | null => {
+    if (value === false) return null
+    return value === true ? { port: RPCBIND_PORT, changes: 'local' } : value
+  }),
+  v.description(
+    `rpcbind and port mapper, which tell where programs of RPC are: true for port ${RPCBIND_PORT} on UDP and TCP, or {port: N}`,
+  ),
+)
+
+export const rpcbind = declareService({
+  options,
+  sharesCounters: true,
+  ports: onUdpAndTcp,
+  async start(given, { host: { runtime } }) {
+    const { RpcbindServer } = await import('../../rpc/rpcbind/server.ts')
+    const server = await RpcbindServer.start({ runtime }, given)
+    return {
+      server,
+      get counters() {
+        return Object.fromEntries(
+          Object.entries(server.counters).map(([name, value]) => [`rpcbind-${name}`, value]),
+        )
+      },
+      release: () => server.close(),
+    }
+  },
+})

@@ -1,0 +1,44 @@
+import { toJsonSchema } from '@valibot/to-json-schema'
+import { expect, it } from 'vitest'
+import { DECLARED } from '../node/config-services.ts'
+
+type Schema = ReturnType<typeof toJsonSchema>
+
+/** The options of all forms that a service's entry may have. */
+function optionsOf(schema: Schema): [name: string, text: string][] {
+  const own = Object.entries(schema.properties ?? {}).map(([name, inner]): [string, string] => [
+    name,
+    (inner as Schema).description ?? '',
+  ])
+  return [...own, ...(schema.anyOf ?? []).flatMap(form => optionsOf(form as Schema))]
+}
+
+const asText = (text = ''): string => text.replace(/[|<*]/g, '\\$&')
+
+it('each service stands after those that it needs', () => {
+  const names = DECLARED.map(([name]): string => name)
+  const needs = DECLARED.flatMap(([, { needs = {} }], at) => Object.keys(needs).map(need => ({ need, at })))
+  expect(needs.filter(({ need, at }) => !names.slice(0, at).includes(need))).toEqual([])
+  expect(needs.length).toBeGreaterThan(3)
+})
+
+it('the manual has each service and its options (-u writes it anew)', async () => {
+  const sections = DECLARED.map(([name, { options, needs = {} }]) => {
+    const schema = toJsonSchema(options, { errorMode: 'ignore', typeMode: 'input' })
+    const rows = [...new Map(optionsOf(schema))].map(([key, text]) => `| \`${key}\` | ${asText(text)} |`)
+    return [
+      `## ${name}`,
+      asText(descriptionOf(options)),
+      ...Object.keys(needs).map(need => `The node needs [${need}](#${need}), too.`),
+      ...(rows.length === 0 ? [] : [['| option | |', '| --- | --- |', ...rows].join('\n')]),
+    ].join('\n\n')
+  })
+  const head =
+    '# Services\n\nThe keys under `services` of a [node file](node-config.md), in the order in which a node starts them. This page is made from their declarations.'
+  await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
+    '../../docs/reference/services.md',
+  )
+})
+
+const descriptionOf = (schema: object): string | undefined =>
+  (schema as { pipe: { description?: string }[] }).pipe.findLast(step => step.description)?.description

@@ -1,0 +1,89 @@
+/** Declares the services `echo`, `discard` and `chargen`. */
+
+import * as v from 'valibot'
+import { declareService } from '../declaration.ts'
+import { type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { portNumber, portOption } from '../options.ts'
+import { SmallServices } from './small-services.ts'
+import { StreamServices } from './stream-services.ts'
+
+/** Where one service listens; null for nowhere. */
+export interface ServicePorts extends KernelPlace {
+  readonly udp: number | null
+  readonly tcp: number | null
+}
+
+const NOWHERE: ServicePorts = { udp: null, tcp: null }
+
+const oneProtocol = v.pipe(
+  v.optional(v.union([v.boolean(), portNumber], 'must be true, false, or a port'), false),
+  v.description('true for the standard port on this protocol, or another port'),
+)
+
+/** A small service: on UDP and TCP as inetd has it, or on one of them. */
+const smallService = (standard: number) =>
+  v.pipe(
+    v.optional(
+      v.union(
+        [
+          v.boolean(),
+          v.strictObject({ port: portOption(standard, 'Port on UDP and TCP'), ...kernelKeys }),
+          v.strictObject({ udp: oneProtocol, tcp: oneProtocol, ...kernelKeys }),
+        ],
+        'must be true, false, {port: N}, or {udp: N, tcp: N}',
+      ),
+      false,
+    ),
+    v.transform((value): ServicePorts => {
+      if (value === false) return NOWHERE
+      if (value === true) return { udp: standard, tcp: standard }
+      if ('port' in value) return { udp: value.port, tcp: value.port, ...kernelPlaceOf(value) }
+      const own = (port: number | boolean): number | null =>
+        port === true ? standard : port === false ? null : port
+      return { udp: own(value.udp), tcp: own(value.tcp), ...kernelPlaceOf(value) }
+    }),
+    v.description(
+      `true for port ${standard} on UDP and TCP, {port: N}, or {udp: N, tcp: N} with true for ${standard}`,
+    ),
+  )
+
+const portsOf = (given: ServicePorts) =>
+  (['udp', 'tcp'] as const).flatMap(protocol =>
+    given[protocol] === null ? [] : [{ protocol, port: given[protocol] }],
+  )
+
+const optionsOnly = (standard: number) =>
+  declareService({ options: smallService(standard), ports: portsOf, start: () => ({}) })
+
+export const echo = optionsOnly(7)
+export const discard = optionsOnly(9)
+
+/** Starts all three: they share their counters and their limits. */
+export const chargen = declareService({
+  options: smallService(19),
+  ports: portsOf,
+  sharesCounters: true,
+  start(given, { host, find }) {
+    const on = (protocol: 'udp' | 'tcp') => ({
+      echo: find(echo)!.options[protocol],
+      discard: find(discard)!.options[protocol],
+      chargen: given[protocol],
+    })
+    const datagrams = new SmallServices(host.runtime, on('udp'))
+    try {
+      const streams = new StreamServices(host.runtime, on('tcp'))
+      return {
+        get counters() {
+          return { ...datagrams.counters, ...streams.counters }
+        },
+        release() {
+          streams.close()
+          datagrams.close()
+        },
+      }
+    } catch (error) {
+      datagrams.close()
+      throw error
+    }
+  },
+})

@@ -1,0 +1,161 @@
+/** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
+
+import * as v from 'valibot'
+import { CLIENT_LIMITS, type ClientLimits } from '../../dist/store/client-limits.ts'
+import { STORE_PORT } from '../../dist/store/port.ts'
+import type { ServiceContext } from '../declaration.ts'
+import { declareService, onTcp } from '../declaration.ts'
+import { isEtcdUrl } from '../etcd-client/endpoints.ts'
+import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
+import { portOption, size } from '../options.ts'
+
+const STORE_NAME_MAX = 63
+/** Of a store's log: with less, each transaction would have a file of its own. */
+const SEGMENT_BYTES_MIN = 16_384
+
+/** Where a node keeps its store, and who asks it. */
+export interface StoreConfig extends KernelPlace {
+  readonly directory: string
+  readonly port: number
+  readonly name?: string | undefined
+  readonly segmentBytes?: number | undefined
+  readonly snapshotBytes?: number | undefined
+  readonly replicated?: boolean | undefined
+  readonly electionMs?: number | undefined
+  /** Of each client; those that are not given have their defaults. */
+  readonly limits?: Partial<ClientLimits> | undefined
+}
+
+/** A store that is kept in a cluster of etcd. */
+export interface EtcdStoreConfig {
+  /** `etcd://10.0.0.5:2379,10.0.0.6:2379` */
+  readonly url: string
+  readonly port: number
+}
+
+const etcdStore = v.pipe(
+  v.string(),
+  v.check(isEtcdUrl, 'must be etcd://ADDRESS:PORT, with commas between several'),
+  v.transform((url): EtcdStoreConfig => ({ url, port: STORE_PORT })),
+  v.description('Members of a cluster of etcd that keeps it: etcd://10.0.0.5:2379,10.0.0.6:2379'),
+)
+
+const COUNT = 'must be a whole number, 1 or more'
+const clientLimit = (text: string) =>
+  v.pipe(v.optional(v.pipe(v.number(COUNT), v.integer(COUNT), v.minValue(1, COUNT))), v.description(text))
+
+const clientLimits = v.pipe(
+  v.optional(
+    v.strictObject({
+      requests: clientLimit(`Transactions and reads that are not answered (${CLIENT_LIMITS.requests})`),
+      bytes: v.pipe(v.optional(size(1_024, 2 ** 40)), v.description('Bytes of these (16MiB)')),
+      transactions: clientLimit(
+        `Transactions over several stores that are not decided (${CLIENT_LIMITS.transactions})`,
+      ),
+      watches: clientLimit(`Watches, and those who wait for a lease (${CLIENT_LIMITS.watches})`),
+      leases: clientLimit(`Leases at the same time (${CLIENT_LIMITS.leases})`),
+    }),
+  ),
+  v.transform(given => given as Partial<ClientLimits> | undefined),
+  v.description('What one client, which is an address, may have of the store at a time'),
+)
+
+/** With less, members take a busy machine for a dead one; with more, nobody would notice that one is dead. */
+const ELECTION_MS_MIN = 10
+const ELECTION_MS_MAX = 60_000
+const ELECTION = `must be a whole number of milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX}`
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        etcdStore,
+        v.strictObject({
+          directory: v.pipe(
+            v.string(),
+            v.nonEmpty('must be a directory'),
+            v.description('Where it is kept; relative to this file, made if it is not there'),
+          ),
+          port: portOption(STORE_PORT, `TCP port (${STORE_PORT})`),
+          name: v.pipe(
+            v.optional(
+              v.pipe(
+                v.string(),
+                v.nonEmpty('must be a name'),
+                v.maxLength(STORE_NAME_MAX, `has at most ${STORE_NAME_MAX} characters`),
+              ),
+            ),
+            v.description(
+              "Whose store the directory is: another name does not open it; the node's name by default",
+            ),
+          ),
+          segmentBytes: v.pipe(
+            v.optional(size(SEGMENT_BYTES_MIN, 2 ** 30)),
+            v.description('Of each file of its log (16MiB)'),
+          ),
+          snapshotBytes: v.pipe(
+            v.optional(size(1_024, 2 ** 40)),
+            v.description('Of log, after which it makes a snapshot (64MiB)'),
+          ),
+          replicated: v.pipe(
+            v.optional(v.boolean()),
+            v.description(
+              'Whether other nodes have it too: it waits until "putnext cluster" founds it, or adds this node to one',
+            ),
+          ),
+          electionMs: v.pipe(
+            v.optional(
+              v.pipe(
+                v.number(ELECTION),
+                v.integer(ELECTION),
+                v.minValue(ELECTION_MS_MIN, ELECTION),
+                v.maxValue(ELECTION_MS_MAX, ELECTION),
+              ),
+            ),
+            v.description(
+              'Milliseconds without its leader, or up to twice as many, after which it elects another one (500)',
+            ),
+          ),
+          limits: clientLimits,
+          ...kernelKeys,
+        }),
+      ],
+      'must be {directory: PATH}, etcd://ADDRESS:PORT, or false',
+    ),
+    false,
+  ),
+  v.transform((value): StoreConfig | EtcdStoreConfig | null => (value === false ? null : value)),
+  v.description(
+    `Store of keys, leases and transactions: {directory: PATH, port: ${STORE_PORT}}, or etcd://ADDRESS:PORT`,
+  ),
+)
+
+export const store = declareService({
+  options,
+  required: ['a directory', 'directory: PATH'],
+  hasOwnDirectory: true,
+  ports: onTcp,
+  async start(given, context) {
+    const server = await open(given, context)
+    return { server, close: () => server.close(), abandon: () => server.abandon() }
+  },
+})
+
+async function open(
+  given: StoreConfig | EtcdStoreConfig,
+  { host, name, disk, path, address }: ServiceContext,
+) {
+  if ('url' in given)
+    return (await import('../etcd-client/store-server.ts')).EtcdStoreServer.start(host, given)
+  const { StoreServer } = await import('../../dist/store/server.ts')
+  const { replicated, electionMs, ...rest } = given
+  const member = replicated === true ? { replicated: { address: address() ?? '127.0.0.1', electionMs } } : {}
+  return StoreServer.start(host, {
+    ...rest,
+    ...member,
+    name: given.name ?? name,
+    directory: path(given.directory),
+    disk,
+  })
+}

@@ -1,0 +1,51 @@
+/** Declares the service `witness`: a third vote for other nodes' stores. */
+
+import * as v from 'valibot'
+import { WITNESS_PORT } from '../../dist/device/port.ts'
+import { declareService, onTcp } from '../declaration.ts'
+import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
+import { portOption } from '../options.ts'
+
+/** Where a node keeps what it knows of clusters whose third vote it has. */
+export interface WitnessConfig extends KernelPlace {
+  readonly directory: string
+  readonly port: number
+}
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        v.strictObject({
+          directory: v.pipe(
+            v.string(),
+            v.nonEmpty('must be a directory'),
+            v.description('Where it keeps its votes; relative to this file, made if it is not there'),
+          ),
+          port: portOption(WITNESS_PORT, `TCP port (${WITNESS_PORT})`),
+          ...kernelKeys,
+        }),
+      ],
+      'must be {directory: PATH}, or false',
+    ),
+    false,
+  ),
+  v.transform((value): WitnessConfig | null => (value === false ? null : value)),
+  v.description(
+    `Third vote for replicated stores of other nodes, without their data: {directory: PATH, port: ${WITNESS_PORT}}`,
+  ),
+)
+
+export const witness = declareService({
+  options,
+  required: ['a directory', 'directory: PATH'],
+  hasOwnDirectory: true,
+  ports: onTcp,
+  async start(given, { host, disk, path }) {
+    const { WitnessServer } = await import('../../dist/device/server.ts')
+    const server = await WitnessServer.start(host, { ...given, directory: path(given.directory), disk })
+    const close = (): void => void server.close()
+    return { close, abandon: close }
+  },
+})
