@@ -161,6 +161,8 @@ describe.skipIf(reason !== '')(titled('etcdctl and three nodes', reason), () => 
         .replaceAll(side.peer(member), `PEER${member}`)
         .replaceAll(side.client(member), `CLIENT${member}`)
     const plain = text
+      // Debian's etcd is older than the one whose interface we have.
+      .replace(/(?<=[ "])3\.[45]\.\d+(?=[,"])/g, 'VERSION')
       .replace(/took = [\d.]+\w+/g, 'took')
       // As the server or the client was faster.
       .replace(/rpc error: code = \w+ desc = context deadline exceeded/g, 'context deadline exceeded')
