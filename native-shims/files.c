@@ -36,7 +36,7 @@
 /* src/host/file-calls.ts has the same list. */
 enum operation {
   OPEN, OPEN_HANDLE, HANDLE, ACCESS, MKDIR, MKNOD, SYMLINK, LINK, RENAME, UNLINK, READLINK,
-  CHOWN, CHMOD, SET_TIMES, TRUNCATE, WRITE, GET_ATTRIBUTE, SET_ATTRIBUTE,
+  CHOWN, CHMOD, SET_TIMES, TRUNCATE, WRITE, GET_ATTRIBUTE, SET_ATTRIBUTE, FIND_DATA, LOCK, TEST_LOCK,
 };
 
 enum { NUMBERS = 5, IDS_MAX = 64, OWN_GROUPS_MAX = 1024, PIECES_MAX = 1024, HANDLE_BYTES = 128 };
@@ -154,6 +154,15 @@ static int open_handle(const struct job *j) {
   return open_by_handle_at((int)j->n[0], &h.head, O_PATH | O_CLOEXEC);
 }
 
+/* Puts type, start and length of a lock that is in the way into `data`, as three int64_t. */
+static int lock(struct job *j, int command) {
+  struct flock range = {.l_type = (short)j->n[1], .l_whence = SEEK_SET, .l_start = j->n[2], .l_len = j->n[3]};
+  if (fcntl((int)j->n[0], command, &range) != 0) return -1;
+  int64_t found[3] = {range.l_type, range.l_start, range.l_len};
+  memcpy(j->data, found, sizeof found);
+  return sizeof found;
+}
+
 /* Returns -1 and sets errno on failure. */
 static int64_t perform(struct job *j) {
   const int64_t *n = j->n;
@@ -187,6 +196,9 @@ static int64_t perform(struct job *j) {
     case GET_ATTRIBUTE: return j->returns_data = true, getxattr(self, j->name, j->data, PATH_BYTES);
     case SET_ATTRIBUTE:
       return j->data_length == 0 ? removexattr(self, j->name) : setxattr(self, j->name, j->data, j->data_length, 0);
+    case FIND_DATA: return lseek(fd, n[1], SEEK_DATA);
+    case LOCK: return lock(j, F_OFD_SETLK);
+    case TEST_LOCK: return j->returns_data = true, lock(j, F_OFD_GETLK);
     default: return errno = ENOSYS, -1;
   }
 }

@@ -38,7 +38,7 @@ export interface ArgumentSpec {
   readonly name: string
   readonly summary: string
   readonly optional?: boolean
-  /** The last one may take all that is left; read with `Arguments.list`. */
+  /** One of them may take all that the others leave; read with `Arguments.list`. */
   readonly repeat?: boolean
   /** What completion offers for it, if it is the first one; files by default. */
   readonly names?: NamesKind

@@ -58,15 +58,16 @@ const copy: CommandSpec = {
   name: 'fs cp',
   summary: 'copy files to, from and between NFS servers',
   description:
-    'FROM and TO are paths here or URLs; one of them is a URL. As with cp, a copy goes into TO if that is a directory. ' +
+    'FROM and TO are paths here or URLs; one of them is a URL. As with cp, a copy goes into TO if that is a directory, as it must be for several FROM. ' +
     'Each file is there whole or not at all; until it is complete its name begins with ".putnext-". Symbolic links stay links, sparse files keep their holes, and devices, sockets and pipes are left out.',
   arguments: [
-    { name: 'FROM', summary: `a path, or ${URL}` },
+    { name: 'FROM', summary: `a path, or ${URL}`, repeat: true },
     { name: 'TO', summary: 'the same' },
   ],
   options: {
     ...SERVER,
     recursive: { type: 'flag', short: 'r', summary: 'directories too, with all that is in them' },
+    preserve: { type: 'flag', short: 'p', summary: 'keep times, and permissions whatever the umask is' },
   },
   examples: [
     { command: 'fs cp -r photos nfs://10.77.1.2/data', text: 'a directory to the server' },
@@ -83,6 +84,18 @@ const put: CommandSpec = {
   options: SERVER,
   examples: [{ command: 'fs put nfs://10.77.1.2/data/date.txt </etc/hostname', text: 'what stdin has' }],
   load: async () => (await import('./fs.ts')).fsPut,
+}
+
+const makeDirectory: CommandSpec = {
+  name: 'fs mkdir',
+  summary: 'make directories on an NFS server',
+  arguments: [{ ...FILE, repeat: true }],
+  options: {
+    ...SERVER,
+    parents: { type: 'flag', short: 'p', summary: 'the directories above it too; it may exist already' },
+  },
+  examples: [{ command: 'fs mkdir -p nfs://10.77.1.2/data/photos/2030', text: 'two levels at once' }],
+  load: async () => (await import('./fs.ts')).fsMakeDirectory,
 }
 
 const remove: CommandSpec = {
@@ -126,4 +139,13 @@ const lock: CommandSpec = {
   load: async () => (await import('./lease-run.ts')).fsLock,
 }
 
-export const FS_COMMANDS: readonly CommandSpec[] = [list, cat, copy, put, remove, mountInfo, lock]
+export const FS_COMMANDS: readonly CommandSpec[] = [
+  list,
+  cat,
+  copy,
+  put,
+  makeDirectory,
+  remove,
+  mountInfo,
+  lock,
+]

@@ -1,7 +1,8 @@
 /** `putnext fs cp`: files and directories, to and from a server. */
 import { counted } from '../base/counted.ts'
 import { sizeText } from '../service/files/listing.ts'
-import { type CopyPlace, type CopyProgress, copyFiles } from '../service/nfs-client/index.ts'
+import { copyAllFiles } from '../service/nfs-client/copy-files.ts'
+import type { CopyPlace, CopyProgress } from '../service/nfs-client/index.ts'
 import { isFilesPlace } from '../service/nfs-client/place.ts'
 import type { CommandRun } from './command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from './exit-codes.ts'
@@ -13,15 +14,16 @@ const EVERY_MS = 1_000
 
 export const fsCopy: CommandRun = invocation => {
   const { args, out, signal } = invocation
-  const [from, to] = [args.required('FROM'), args.required('TO')]
-  if (!isFilesPlace(from) && !isFilesPlace(to))
+  const [from, to] = [args.list('FROM'), args.required('TO')]
+  if (!from.every(isFilesPlace) && !isFilesPlace(to))
     throw new UsageError('neither FROM nor TO is on a server', 'write nfs://HOST/EXPORT/PATH for one of them')
   return FileServers.use(invocation, async servers => {
     const placeOf = async (text: string): Promise<CopyPlace> =>
       isFilesPlace(text) ? servers.files(text) : text
-    const [source, target] = [await placeOf(from), await placeOf(to)]
-    const recursive = args.flag('recursive')
-    const done = await copyFiles(source, target, { recursive, signal, onProgress: progressOn(out) })
+    const sources: CopyPlace[] = []
+    for (const each of from) sources.push(await placeOf(each))
+    const options = { recursive: args.flag('recursive'), preserve: args.flag('preserve'), signal }
+    const done = await copyAllFiles(sources, await placeOf(to), { ...options, onProgress: progressOn(out) })
     out.progressDone()
     for (const path of done.skipped)
       out.warn(`${path} was left out: it is no file, directory or symbolic link`)
@@ -29,7 +31,7 @@ export const fsCopy: CommandRun = invocation => {
     for (const { message } of failed) out.warn(message)
     const missing = failed.length === 0 ? '' : `; not copied: ${failed.length}`
     out.report(
-      { from, to, ...done, failed },
+      { from: from[0], sources: from, to, ...done, failed },
       `${counted(done.files, 'file')} copied, ${sizeText(done.bytes)}${missing}`,
     )
     return failed.length === 0 ? EXIT_DONE : EXIT_FAILED

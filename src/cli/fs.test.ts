@@ -5,12 +5,14 @@ import {
   closeSync,
   ftruncateSync,
   lstatSync,
+  lutimesSync,
   mkdirSync,
   mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
   readlinkSync,
+  readSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -19,9 +21,13 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runLine, type Said } from '../../test/support/cli/run-line.ts'
 import { type KernelHost, kernelHost } from '../kernel/index.ts'
+import { PROC_UNAVAIL } from '../rpc/status.ts'
+import { RpcStatusError } from '../rpc/status-error.ts'
+import { Mounting } from '../service/nfs/mounting.ts'
+import type { Exports } from '../service/nfs/protocol/mount3-types.ts'
 import { NfsServer } from '../service/nfs/server.ts'
 import { COMMANDS, GROUPS } from './commands.ts'
 
@@ -120,6 +126,82 @@ describe('fs', () => {
       expect(Buffer.compare(readFileSync(copy), bytes)).toBe(0)
       expect(statSync(copy).blocks * 512).toBeLessThan(1_000_000)
     }
+  })
+
+  it('cp does not read the holes of a local file', async () => {
+    const size = 2 ** 40
+    const file = openSync(join(here, 'huge'), 'w')
+    writeSync(file, 'middle', size / 2)
+    ftruncateSync(file, size)
+    closeSync(file)
+    expect(await fs(['cp', join(here, 'huge'), `${url}/data`])).toMatchObject({ code: 0 })
+    const [copy, text] = [openSync(join(data, 'huge'), 'r'), Buffer.alloc(6)]
+    readSync(copy, text, 0, 6, size / 2)
+    closeSync(copy)
+    expect([statSync(join(data, 'huge')).size, text.toString()]).toEqual([size, 'middle'])
+  })
+
+  it('cp -p keeps the times and permissions of files, links and directories, there and back', async () => {
+    writeFileSync(join(here, 'a/b/x'), 'x')
+    symlinkSync('b/x', join(here, 'a/l'))
+    chmodSync(join(here, 'a/b/x'), 0o666)
+    chmodSync(join(here, 'a/b'), 0o777)
+    const names = ['', 'b', 'b/x', 'l']
+    for (const [at, name] of names.entries()) lutimesSync(join(here, 'a', name), 5, 1_000.25 + at)
+    expect(await fs(['cp', '-rp', join(here, 'a'), `${url}/data`])).toMatchObject({ code: 0 })
+    expect(await fs(['cp', '-rp', `${url}/data/a`, join(here, 'back')])).toMatchObject({ code: 0 })
+    const kept = (top: string): number[][] =>
+      names.map(name => lstatSync(join(top, name))).map(({ mode, mtimeMs }) => [mode, mtimeMs])
+    expect([kept(join(data, 'a')), kept(join(here, 'back'))]).toEqual([
+      kept(join(here, 'a')),
+      kept(join(here, 'a')),
+    ])
+  })
+
+  it('cp takes several sources, of which one may be missing', async () => {
+    const [x, y] = [join(here, 'x'), join(here, 'y')]
+    for (const path of [x, y]) writeFileSync(path, 'text')
+    expect(await fs(['cp', x, y, `${url}/data/new`])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('is no directory'),
+    })
+    expect(await fs(['cp', x, join(here, 'nix'), y, `${url}/data`])).toMatchObject({
+      code: 1,
+      stdout: '2 files copied, 8 B; not copied: 1\n',
+    })
+    expect(await fs(['cp', `${url}/data/x`, `${url}/data/y`, join(here, 'a/b')])).toMatchObject({ code: 0 })
+    expect(readdirSync(join(here, 'a/b'))).toEqual(['x', 'y'])
+  })
+
+  it('mkdir makes one directory, or with -p all that are missing', async () => {
+    expect(await fs(['mkdir', `${url}/data/a`, `${url}/data/b/`])).toMatchObject({
+      code: 0,
+      stdout: 'made /data/a\nmade /data/b\n',
+    })
+    for (const path of ['a', 'c/d']) expect((await fs(['mkdir', `${url}/data/${path}`])).code).toBe(1)
+    expect(await fs(['mkdir', '-p', `${url}/data/a`, `${url}/data/a/c/d`])).toMatchObject({
+      code: 0,
+      stdout: 'made /data/a/c\nmade /data/a/c/d\n',
+    })
+    expect(statSync(join(data, 'a/c/d')).isDirectory()).toBe(true)
+  })
+
+  it.each<[string, () => Exports]>([
+    ['nothing', () => []],
+    ['only "/"', () => [{ exDir: '/', exGroups: [] }]],
+    [
+      'an error',
+      () => {
+        throw RpcStatusError.accepted(PROC_UNAVAIL)
+      },
+    ],
+  ])('works with a server that lists %s for its exports', async (_, list) => {
+    const spy = vi.spyOn(Mounting.prototype, 'export').mockImplementation(list)
+    onTestFinished(() => spy.mockRestore())
+    expect(await fs(['put', `${url}/data/x`], { stdin: 'text' })).toMatchObject({ code: 0 })
+    expect(await fs(['cat', `${url}/data/x`])).toMatchObject({ code: 0, stdout: 'text' })
+    expect((await fs(['cat', `${url}/else/x`])).code).toBe(1)
+    expect(spy).toHaveBeenCalled()
   })
 
   it('cp finds its place as cp(1) does', async () => {

@@ -1,6 +1,7 @@
-/** `putnext fs ls`, `cat`, `put`, `rm` and `mount-info`. */
+/** `putnext fs ls`, `cat`, `put`, `mkdir`, `rm` and `mount-info`. */
 import { StackError } from '../base/errors.ts'
 import { sizeText } from '../service/files/listing.ts'
+import { isStatus } from '../service/nfs-client/failure.ts'
 import type { FileEntry, FileStat, Files, FileType } from '../service/nfs-client/index.ts'
 import type { CommandRun } from './command.ts'
 import { FileServers } from './fs-server.ts'
@@ -101,6 +102,41 @@ export const fsPut: CommandRun = invocation =>
     await files.write(path, stdin())
     out.report({ url, bytes }, `${sizeText(bytes)} written`)
   })
+
+export const fsMakeDirectory: CommandRun = invocation =>
+  FileServers.use(invocation, async servers => {
+    const { args, out } = invocation
+    const urls = args.list('URL')
+    const made: string[] = []
+    for (const url of urls) {
+      const { files, path } = await servers.files(url)
+      const own = path.replace(/(.)\/+$/s, '$1')
+      if (args.flag('parents')) await makeWithParents(files, own, made)
+      else made.push(await files.mkdir(own).then(() => own))
+    }
+    out.report({ urls, made }, made.map(path => `made ${path}`).join('\n'))
+  })
+
+async function makeWithParents(files: Files, path: string, made: string[]): Promise<void> {
+  const isDirectory = (): Promise<boolean> =>
+    files.stat(path).then(
+      ({ type }) => type === 'directory',
+      async error => {
+        if (!isStatus(error, 'NFS3ERR_NOENT')) throw error
+        return false
+      },
+    )
+  if (await isDirectory()) return
+  const above = path.replace(/\/+[^/]*$/s, '')
+  if (above !== '') await makeWithParents(files, above, made)
+  try {
+    await files.mkdir(path)
+    made.push(path)
+  } catch (error) {
+    // Another client may have made it meanwhile.
+    if (!isStatus(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error
+  }
+}
 
 export const fsRemove: CommandRun = invocation =>
   FileServers.use(invocation, async servers => {

@@ -229,8 +229,10 @@ function namePositionals(
       if (spec.optional !== true) throw missing(command!, spec.name, spec.summary, given)
       continue
     }
-    named.set(spec.name, spec.repeat === true ? given.slice(at) : given[at]!)
-    at = spec.repeat === true ? given.length : at + 1
+    const later = specs.length - 1 - specs.indexOf(spec)
+    const end = Math.max(at + 1, spec.repeat === true ? given.length - later : 0)
+    named.set(spec.name, spec.repeat === true ? given.slice(at, end) : given[at]!)
+    at = end
   }
   if (at < given.length)
     throw new UsageError(

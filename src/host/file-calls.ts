@@ -3,10 +3,11 @@
  * another user's identity, so that the kernel checks that user's permissions and quota.
  *
  * Names and other bytes are strings with one character for each byte. A descriptor may be one of `O_PATH`, except for
- * `write`, `truncate` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of `node:fs`.
+ * `write`, `truncate`, `seekData`, `lock` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of `node:fs`.
  */
+import { callInNode } from './file-calls-in-node.ts'
 import { ERRNO } from './host-error.ts'
-import { loadShim, type ShimFiles } from './shim.ts'
+import { type ShimFiles, tryShim } from './shim.ts'
 
 /** User, group, and further groups. A call fails with `EACCES` if the process may not take this identity. */
 export type Identity = Uint32Array
@@ -28,10 +29,15 @@ export interface KernelHandle {
   readonly bytes: string
 }
 
+/** In the order of `F_RDLCK`, `F_WRLCK` and `F_UNLCK`. */
+const LOCK_TYPES = ['shared', 'exclusive', 'none'] as const
+export type LockType = (typeof LOCK_TYPES)[number]
+
 /** In the order of `enum operation` in native-shims/files.c. */
 const OPERATIONS = [
   ...['open', 'openHandle', 'handle', 'access', 'mkdir', 'mknod', 'symlink', 'link', 'rename', 'unlink'],
   ...['readlink', 'chown', 'chmod', 'setTimes', 'truncate', 'write', 'getAttribute', 'setAttribute'],
+  ...['seekData', 'lock', 'testLock'],
 ] as const
 type Operation = (typeof OPERATIONS)[number]
 
@@ -39,7 +45,12 @@ const ERROR_CODES = new Map(Object.entries(ERRNO).map(([code, number]) => [numbe
 // These numbers have two names each.
 ERROR_CODES.set(ERRNO.EAGAIN, 'EAGAIN').set(ERRNO.ENOTSUP, 'ENOTSUP')
 
-let shim: ShimFiles | null = null
+let loaded: ShimFiles | null | undefined
+
+function shimOrNull(): ShimFiles | null {
+  if (loaded === undefined) loaded = tryShim()
+  return loaded
+}
 
 /** A call that has not been made yet. */
 export class FileCall<T extends number | string = number> {
@@ -49,7 +60,7 @@ export class FileCall<T extends number | string = number> {
   constructor(
     operation: Operation,
     user: Identity,
-    numbers: readonly number[],
+    numbers: readonly (number | bigint)[],
     name = '',
     data = '',
     pieces: readonly Uint8Array[] = [],
@@ -62,14 +73,17 @@ export class FileCall<T extends number | string = number> {
 
   /** Makes it on this thread. */
   now(): T {
-    shim ??= loadShim()
-    return this.checked(shim.fileCall(...this.values))
+    const shim = shimOrNull()
+    if (shim !== null) return this.checked(shim.fileCall(...this.values))
+    const [, ...rest] = this.values
+    return callInNode(this.operation, ...rest) as T
   }
 
   /** Makes it on a thread of the pool. */
   async later(): Promise<T> {
+    const shim = shimOrNull()
+    if (shim === null) return this.now()
     const result = await new Promise<number | string>(resolve => {
-      shim ??= loadShim()
       const queued = shim.fileCallLater(...this.values, resolve)
       if (queued < 0) resolve(queued)
     })
@@ -123,6 +137,31 @@ export const fileCalls = {
   /** @param value - empty removes the attribute */
   setAttribute: (fd: number, name: string, value: string): FileCall =>
     new FileCall('setAttribute', OWN_IDENTITY, [fd], name, value),
+  /** The offset of the next byte that is in no hole; `ENXIO` if there is none. */
+  seekData: (fd: number, offset: number): FileCall => new FileCall('seekData', OWN_IDENTITY, [fd, offset]),
+  /** A lock that belongs to the open file (`F_OFD_SETLK`); `EAGAIN` if another is in the way. Length 0 has no end. */
+  lock: (fd: number, type: LockType, offset: bigint, length: bigint): FileCall =>
+    new FileCall('lock', OWN_IDENTITY, [fd, LOCK_TYPES.indexOf(type), offset, length]),
+}
+
+/** @returns a lock that is in the way of this one; null if there is none */
+export function conflictingLock(
+  fd: number,
+  type: LockType,
+  offset: bigint,
+  length: bigint,
+): { exclusive: boolean; offset: bigint; length: bigint } | null {
+  const data = new FileCall<string>('testLock', OWN_IDENTITY, [
+    fd,
+    LOCK_TYPES.indexOf(type),
+    offset,
+    length,
+  ]).now()
+  const found = new BigInt64Array(Uint8Array.from(data, byte => byte.charCodeAt(0)).buffer)
+  const foundType = LOCK_TYPES[Number(found[0])]
+  return foundType === 'none'
+    ? null
+    : { exclusive: foundType === 'exclusive', offset: found[1]!, length: found[2]! }
 }
 
 /** @returns the handle of an open file and the id of its mount; null if the file system has no handles */

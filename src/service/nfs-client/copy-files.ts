@@ -1,7 +1,7 @@
 /** Copies between this host and servers, by the rules of cp(1). */
 import { StackError } from '../../base/errors.ts'
 import { isVague, toWireName } from '../nfs/protocol/names.ts'
-import { type Copied, Copy, type CopyProgress } from './copy.ts'
+import { type Copied, Copy, type CopyProgress, isOfOneFile } from './copy.ts'
 import { noFile } from './failure.ts'
 import type { Files } from './files.ts'
 import { LocalTree } from './local-tree.ts'
@@ -14,6 +14,8 @@ export type CopyPlace = string | { readonly files: Files; readonly path: string 
 export interface CopyOptions {
   /** Directories too, with all that is in them. */
   readonly recursive?: boolean
+  /** Copies get the times of their originals, and their permissions whatever the umask is. */
+  readonly preserve?: boolean
   readonly onProgress?: (progress: CopyProgress) => void
   /** Ends it; files that are complete stay. */
   readonly signal?: AbortSignal
@@ -55,8 +57,36 @@ export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOpt
       hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
     })
   const { parent, name } = await seatOf(target, item, lastName(source.path))
-  const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal)
+  const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal, options.preserve)
   return copy.run(item, parent, name)
+}
+
+/** Copies several files or directories into a directory. One that cannot be copied keeps no others back. */
+export async function copyAllFiles(
+  sources: readonly CopyPlace[],
+  to: CopyPlace,
+  options: CopyOptions,
+): Promise<Copied> {
+  if (sources.length === 1) return copyFiles(sources[0]!, to, options)
+  const target = endOf(to, sources[0]!)
+  if ((await target.tree.find(target.path))?.type !== 'directory')
+    throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is no directory`, {
+      hint: 'several files are copied into a directory that exists: make it first',
+    })
+  const all: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
+  const onProgress = ({ files, bytes, path }: CopyProgress): void =>
+    options.onProgress?.({ files: all.files + files, bytes: all.bytes + bytes, path })
+  for (const from of sources)
+    try {
+      const done = await copyFiles(from, to, { ...options, onProgress })
+      for (const count of ['files', 'directories', 'bytes'] as const) all[count] += done[count]
+      for (const path of done.skipped) all.skipped.push(path)
+      for (const failure of done.failed) all.failed.push(failure)
+    } catch (error) {
+      if (!isOfOneFile(error)) throw error
+      all.failed.push({ path: typeof from === 'string' ? from : from.path, error })
+    }
+  return all
 }
 
 function endOf(place: CopyPlace, other: CopyPlace): { readonly tree: End; readonly path: string } {

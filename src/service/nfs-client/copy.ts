@@ -1,7 +1,7 @@
 /** Copies files and whole directories, several files at a time. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { isDraft } from './replacing.ts'
-import type { Item, SourceTree, TargetTree } from './tree.ts'
+import type { Item, Piece, SourceTree, TargetTree } from './tree.ts'
 
 /** Files that are copied at the same time: small ones wait for answers, not for bytes. */
 const AT_ONCE = 8
@@ -31,12 +31,18 @@ const OF_ONE_FILE = new Set<ErrorCode>([
   ...(['ERR_CONFLICT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED'] as const),
 ])
 
+export const isOfOneFile = (error: unknown): error is StackError =>
+  error instanceof StackError && OF_ONE_FILE.has(error.code)
+
 export class Copy<S, T> {
   readonly done: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
   private readonly source: SourceTree<S>
   private readonly target: TargetTree<T>
   private readonly onProgress: (progress: CopyProgress) => void
   private readonly signal: AbortSignal | undefined
+  private readonly preserves: boolean
+  /** Directories whose times are set at the end, since each file that is copied into one changes them. */
+  private readonly directories: { readonly original: Item<S>; readonly copy: Item<T> }[] = []
   private readonly running = new Set<Promise<void>>()
   private failure: unknown = null
   /** Where the copy goes. */
@@ -47,7 +53,9 @@ export class Copy<S, T> {
     target: TargetTree<T>,
     onProgress: (progress: CopyProgress) => void = () => {},
     signal?: AbortSignal,
+    preserves = false,
   ) {
+    this.preserves = preserves
     this.source = source
     this.target = target
     this.onProgress = onProgress
@@ -70,6 +78,9 @@ export class Copy<S, T> {
     }
     await Promise.all(this.running)
     if (this.failure !== null) throw this.failure
+    // Inner ones first: the mode of an outer one may bar the way to them.
+    for (const { original, copy } of this.directories.reverse())
+      await this.orNot(original, () => this.preserve(original, copy, null))
     const { failed, files, directories } = this.done
     if (failed.length > 0 && files + directories === 0) throw failed[0]!.error
     return this.done
@@ -82,6 +93,7 @@ export class Copy<S, T> {
       await this.orNot(item, async () => {
         const directory = await this.target.directory(parent, name, item.mode & PERMISSIONS)
         this.done.directories++
+        if (this.preserves) this.directories.push({ original: item, copy: directory })
         await this.inside(item, directory)
       })
     } else if (type === 'file' || type === 'link') {
@@ -107,9 +119,7 @@ export class Copy<S, T> {
     try {
       await act()
     } catch (error) {
-      const isOfOne =
-        error instanceof StackError && OF_ONE_FILE.has(error.code) && !(error instanceof IntoItself)
-      if (!isOfOne) throw error
+      if (!isOfOneFile(error) || error instanceof IntoItself) throw error
       this.done.failed.push({ path, error })
     }
   }
@@ -127,6 +137,7 @@ export class Copy<S, T> {
     try {
       const like = { mode: item.mode & PERMISSIONS, hasHoles: item.hasHoles }
       await this.target.file(parent, name, like, this.counted(item, own))
+      await this.preserve(item, parent, name)
     } catch (error) {
       this.done.bytes -= own.bytes
       throw error
@@ -137,15 +148,25 @@ export class Copy<S, T> {
 
   private async link(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
     await this.target.link(parent, name, await this.source.readlink(item))
+    await this.preserve(item, parent, name)
     this.done.files++
   }
 
-  private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<Uint8Array> {
+  private async preserve(
+    { type, mode, times }: Item<S>,
+    parent: Item<T>,
+    name: string | null,
+  ): Promise<void> {
+    if (this.preserves) await this.target.preserve(parent, name, { type, mode: mode & PERMISSIONS, times })
+  }
+
+  private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<Piece> {
     for await (const bytes of this.source.bytes(item, this.target.keeps)) {
       this.check()
       yield bytes
-      this.done.bytes += bytes.length
-      own.bytes += bytes.length
+      const length = typeof bytes === 'number' ? bytes : bytes.length
+      this.done.bytes += length
+      own.bytes += length
       this.tell(item.path)
     }
   }

@@ -11,6 +11,9 @@ import { Volume } from './volume.ts'
 const AUTH_NONE = 0
 const AUTH_SYS = 1
 
+/** Depth up to which an export is looked for that the server does not list. */
+const UNLISTED_DEPTH_MAX = 16
+
 const NOT_YOU = {
   text: 'the server does not let this host use it',
   hint: 'it tells for whom each export is (putnext fs mount-info): ask its administrator to add your address',
@@ -26,6 +29,8 @@ export interface ExportInfo {
 export class Exports {
   private readonly link: ServerLink
   private readonly volumes = new Map<string, Promise<Volume>>()
+  /** Exports that were mounted although the server does not list them. */
+  private readonly unlisted = new Set<string>()
   private listed: readonly ExportInfo[] | null = null
 
   constructor(link: ServerLink) {
@@ -44,18 +49,40 @@ export class Exports {
   /** @returns the export that a path is in, and the names from there, as on the wire */
   async find(path: string): Promise<{ volume: Volume; names: string[] }> {
     const names = namesOf(path)
-    const place = await this.exportOf(names, path)
-    const volume = await this.volume(place)
-    return { volume, names: names.slice(namesOf(place).length).map(toWireName) }
+    const volume = await this.volumeOf(names, path)
+    return { volume, names: names.slice(namesOf(volume.name).length).map(toWireName) }
   }
 
-  private async exportOf(names: readonly string[], path: string): Promise<string> {
-    const found = bestOf(this.listed ?? [], names) ?? bestOf(await this.list(), names)
-    if (found !== null) return found
-    const known = this.listed!.map(one => one.path).join(', ')
-    throw new StackError('ERR_NOT_FOUND', `${path} is in no export of ${this.link.name}`, {
-      hint: known === '' ? 'the server exports nothing' : `it exports ${known}`,
-    })
+  private async volumeOf(names: readonly string[], path: string): Promise<Volume> {
+    const known = (): string[] => [...(this.listed ?? []).map(one => one.path), ...this.unlisted]
+    if (bestOf(known(), names) === null) await this.list().catch(unlessAway)
+    const best = bestOf(known(), names)
+    let failure: unknown = null
+    if (best !== null)
+      try {
+        return await this.volume(best)
+      } catch (error) {
+        // Some servers list only "/", which cannot be mounted.
+        if (best !== '/' || !(error instanceof FilesError)) throw error
+        failure = error
+      }
+    // Others list nothing, or not all. Then only MOUNT shows which part of the path is the export.
+    for (let depth = 1; depth <= Math.min(names.length, UNLISTED_DEPTH_MAX); depth++) {
+      const place = `/${names.slice(0, depth).join('/')}`
+      try {
+        const volume = await this.volume(place)
+        this.unlisted.add(place)
+        return volume
+      } catch (error) {
+        unlessAway(error)
+        if (known().length === 0 && isStatus(error, 'NFS3ERR_ACCES')) failure ??= error
+      }
+    }
+    const hint =
+      known().length === 0
+        ? 'the server lists no exports: ask its administrator for the path'
+        : `it exports ${known().join(', ')}`
+    throw failure ?? new StackError('ERR_NOT_FOUND', `${path} is in no export of ${this.link.name}`, { hint })
   }
 
   private volume(name: string): Promise<Volume> {
@@ -71,6 +98,7 @@ export class Exports {
   /** The server knows its handle no more, and may export something else by now. */
   forget({ name }: Volume): void {
     this.listed = null
+    this.unlisted.delete(name)
     this.volumes.delete(name)
   }
 
@@ -93,10 +121,10 @@ export class Exports {
 }
 
 /** The longest one that holds the path. */
-function bestOf(exports: readonly ExportInfo[], names: readonly string[]): string | null {
+function bestOf(exports: readonly string[], names: readonly string[]): string | null {
   let best: string | null = null
   let most = -1
-  for (const { path } of exports) {
+  for (const path of exports) {
     const own = namesOf(path)
     if (own.length <= most || own.length > names.length || own.some((name, at) => name !== names[at]))
       continue
@@ -110,4 +138,11 @@ function bestOf(exports: readonly ExportInfo[], names: readonly string[]): strin
 function isRefused(error: unknown): boolean {
   if (error instanceof RpcError) return error.status?.startsWith('AUTH_') === true
   return isStatus(error, 'NFS3ERR_ACCES', 'NFS3ERR_PERM')
+}
+
+/** Lets a refusal pass. @throws the error if the server did not answer */
+function unlessAway(error: unknown): void {
+  const reason = error instanceof RpcError || !(error instanceof Error) ? error : error.cause
+  const isAnswer = reason instanceof RpcError ? reason.outcome === 'answered' : error instanceof FilesError
+  if (!isAnswer) throw error
 }

@@ -1,7 +1,9 @@
 /** Files of this host, as one end of a copy. */
-import type { Stats } from 'node:fs'
+import type { BigIntStats } from 'node:fs'
 import {
+  chmod,
   lstat,
+  lutimes,
   mkdir,
   open,
   readdir,
@@ -14,14 +16,19 @@ import {
 } from 'node:fs/promises'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { betweenHoles } from '../nfs/holes.ts'
+import { timeOf } from '../nfs/attributes.ts'
+import { betweenHoles, dataAfter } from '../nfs/holes.ts'
 import { alike, fromWireName, isVague, toWireName } from '../nfs/protocol/names.ts'
+import type { Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 import { noFile } from './failure.ts'
 import type { FileType } from './file-stat.ts'
 import { draftName } from './replacing.ts'
-import { type FileLike, HOLE_BYTES_MIN, type Item, type SourceTree, type TargetTree } from './tree.ts'
+import type { FileLike, Item, Piece, SourceTree, TargetTree } from './tree.ts'
 
 const CHUNK_BYTES = 1024 * 1024
+/** The smallest hole that file systems keep. */
+const BLOCK_BYTES = 4_096
+const BIG = { bigint: true } as const
 
 /** Places are paths, one character a byte. */
 export class LocalTree implements SourceTree<string>, TargetTree<string> {
@@ -46,7 +53,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   async seat({ place }: Item<string>): Promise<{ parent: Item<string>; name: string }> {
     const real = (await told(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
     const above = real.replace(/[^/]+$/, '')
-    return { parent: itemOf(above, '', await told(above, stat(raw(above)))), name: nameOf(real) }
+    return { parent: itemOf(above, '', await told(above, stat(raw(above), BIG))), name: nameOf(real) }
   }
 
   /** A command line has no bytes that are no UTF-8, so a name with such is known by what is left of it. */
@@ -66,7 +73,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     for (const bytes of names) {
       const name = bytes.toString('latin1')
       const path = below(place, name)
-      items.push(itemOf(path, name, await told(path, lstat(raw(path)))))
+      items.push(itemOf(path, name, await told(path, lstat(raw(path), BIG))))
     }
     return items
   }
@@ -75,14 +82,17 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return (await told(place, readlink(raw(place), { encoding: 'buffer' }))).toString('latin1')
   }
 
-  async *bytes({ place, size }: Item<string>, keeps: boolean): AsyncGenerator<Uint8Array> {
+  async *bytes({ place, size, hasHoles }: Item<string>, keeps: boolean): AsyncGenerator<Piece> {
     const file = await told(place, open(raw(place), 'r'))
     const chunkBytes = Math.max(4_096, Math.min(CHUNK_BYTES, size + 1))
     try {
       let chunk = Buffer.allocUnsafeSlow(chunkBytes)
-      for (;;) {
-        const { bytesRead } = await told(place, file.read(chunk, 0, chunk.length, null))
+      for (let offset = 0; ; ) {
+        const start = hasHoles ? await dataAfter(file, offset) : offset
+        if (start > offset) yield start - offset
+        const { bytesRead } = await told(place, file.read(chunk, 0, chunk.length, hasHoles ? start : null))
         if (bytesRead === 0) return
+        offset = start + bytesRead
         yield chunk.subarray(0, bytesRead)
         if (keeps) chunk = Buffer.allocUnsafeSlow(chunkBytes)
       }
@@ -96,7 +106,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     await mkdir(raw(place), mode | 0o700).catch(error => {
       if (error.code !== 'EEXIST') throw failure(place, error)
     })
-    const found = itemOf(place, name, await told(place, lstat(raw(place))))
+    const found = itemOf(place, name, await told(place, lstat(raw(place), BIG)))
     // A link here would lead what comes from the server to wherever it says.
     if (found.type !== 'directory')
       throw new StackError('ERR_ALREADY', `${found.path} is there already, and is no directory`, {
@@ -109,7 +119,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     parent: Item<string>,
     name: string,
     { mode, hasHoles }: FileLike,
-    source: AsyncIterable<Uint8Array>,
+    source: AsyncIterable<Piece>,
   ): Promise<void> {
     const place = below(parent.place, name)
     await this.replace(parent, place, async draft => {
@@ -117,7 +127,11 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
       try {
         let size = 0
         for await (const bytes of source) {
-          const parts = hasHoles ? betweenHoles(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
+          if (typeof bytes === 'number') {
+            size += bytes
+            continue
+          }
+          const parts = hasHoles ? betweenHoles(bytes, BLOCK_BYTES) : [{ begin: 0, end: bytes.length }]
           for (const { begin, end } of parts)
             for (let at = begin; at < end; )
               at += (await file.write(bytes, at, end - at, size + at)).bytesWritten
@@ -135,12 +149,24 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return this.replace(parent, below(parent.place, name), draft => symlink(raw(target), raw(draft)))
   }
 
+  async preserve(
+    parent: Item<string>,
+    name: string | null,
+    { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
+  ): Promise<void> {
+    const place = name === null ? parent.place : below(parent.place, name)
+    // A directory keeps the set-group-ID bit that it has inherited.
+    const inherited = name === null ? parent.mode & 0o2000 : 0
+    if (type !== 'link') await told(place, chmod(raw(place), mode | inherited))
+    await told(place, lutimes(raw(place), secondsOf(times.atime), secondsOf(times.mtime)))
+  }
+
   private async replace(
     parent: Item<string>,
     place: string,
     make: (draft: string) => Promise<void>,
   ): Promise<void> {
-    const there = await lstat(raw(place)).then(typeOf, () => 'file')
+    const there = await lstat(raw(place), BIG).then(typeOf, () => 'file')
     if (there === 'device' || there === 'pipe' || there === 'socket') throw noFile(fromWireName(place), there)
     const draft = below(parent.place, draftName(this.runtime))
     try {
@@ -153,8 +179,12 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 }
 
-const statsAt = (place: string): Promise<Stats | null> =>
-  told(place, stat(raw(place))).catch(error => {
+/** Node sets whole microseconds and cuts off the rest, so it gets a little more. */
+const secondsOf = ({ seconds, nseconds }: Nfstime3): number =>
+  seconds + Math.floor(nseconds / 1_000) / 1_000_000 + 0.000_000_4
+
+const statsAt = (place: string): Promise<BigIntStats | null> =>
+  told(place, stat(raw(place), BIG)).catch(error => {
     if (error.code === 'ERR_NOT_FOUND') return null
     throw error
   })
@@ -163,21 +193,22 @@ const below = (place: string, name: string): string =>
   place.endsWith('/') ? place + name : `${place}/${name}`
 const nameOf = (place: string): string => place.replace(/\/+$/, '').replace(/^.*\//s, '')
 
-function itemOf(place: string, name: string, stats: Stats): Item<string> {
+function itemOf(place: string, name: string, stats: BigIntStats): Item<string> {
   const { size, mode, dev, ino, blocks } = stats
   return {
     name,
     type: typeOf(stats),
-    size,
-    hasHoles: blocks * 512 < size,
-    mode: mode & 0o7777,
+    size: Number(size),
+    hasHoles: blocks * 512n < size,
+    mode: Number(mode) & 0o7777,
+    times: { atime: timeOf(stats.atimeNs), mtime: timeOf(stats.mtimeNs) },
     id: `here ${dev} ${ino}`,
     place,
     path: fromWireName(place),
   }
 }
 
-function typeOf(stats: Stats): FileType {
+function typeOf(stats: BigIntStats): FileType {
   if (stats.isFile()) return 'file'
   if (stats.isDirectory()) return 'directory'
   if (stats.isSymbolicLink()) return 'link'

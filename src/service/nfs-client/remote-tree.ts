@@ -8,7 +8,7 @@ import { statOf } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
 import { draftName, replaceFile } from './replacing.ts'
-import type { FileLike, Item, SourceTree, TargetTree } from './tree.ts'
+import type { FileLike, Item, Piece, SourceTree, TargetTree } from './tree.ts'
 import type { Found, Volume } from './volume.ts'
 
 interface RemotePlace extends Found {
@@ -88,7 +88,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     { place, path }: Item<RemotePlace>,
     name: string,
     { mode, hasHoles }: FileLike,
-    source: AsyncIterable<Uint8Array>,
+    source: AsyncIterable<Piece>,
   ): Promise<void> {
     const { volume, handle: dir } = place
     const seat = { volume, dir, name, path: below(path, name), attributes: null }
@@ -102,6 +102,19 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     await volume.symlink(handle, draft, target, own)
     await volume.rename(handle, draft, handle, name, own)
   }
+
+  async preserve(
+    { place, path }: Item<RemotePlace>,
+    name: string | null,
+    { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
+  ): Promise<void> {
+    const { volume } = place
+    const own = name === null ? path : below(path, name)
+    const { handle, attributes } = name === null ? place : await volume.lookup(place.handle, name, own)
+    // A directory keeps the set-group-ID bit that it has inherited.
+    const inherited = type === 'directory' ? attributes.mode & 0o2000 : 0
+    await volume.setTimes(handle, times, type === 'link' ? null : mode | inherited, own)
+  }
 }
 
 function itemOf(volume: Volume, name: string, path: string, found: Found): Item<RemotePlace> {
@@ -109,7 +122,17 @@ function itemOf(volume: Volume, name: string, path: string, found: Found): Item<
   const { type, size, mode } = statOf(attributes)
   const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`
   const hasHoles = attributes.used < size
-  return { name, type, size, hasHoles, mode, id, place: { volume, handle, attributes }, path }
+  return {
+    name,
+    type,
+    size,
+    hasHoles,
+    mode,
+    times: attributes,
+    id,
+    place: { volume, handle, attributes },
+    path,
+  }
 }
 
 const below = (path: string, name: string): string => `${path.replace(/\/$/, '')}/${fromWireName(name)}`

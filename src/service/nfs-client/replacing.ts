@@ -6,7 +6,7 @@ import { betweenHoles } from '../nfs/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import { FilesError, noFile } from './failure.ts'
 import { statOf } from './file-stat.ts'
-import { HOLE_BYTES_MIN } from './tree.ts'
+import { HOLE_BYTES_MIN, type Piece } from './tree.ts'
 import type { Volume } from './volume.ts'
 import type { Seat } from './walk.ts'
 import { FileWriter } from './writing.ts'
@@ -36,7 +36,7 @@ export interface ReplaceOptions {
  */
 export async function replaceFile(
   { volume, dir, name, path, attributes }: Seat,
-  source: FileSource,
+  source: FileSource | AsyncIterable<Piece>,
   mode: number,
   runtime: Runtime,
   { isTold = false, hasHoles = false }: ReplaceOptions = {},
@@ -52,6 +52,10 @@ export async function replaceFile(
     const writer = new FileWriter(volume, handle, path)
     let offset = 0
     for await (const bytes of source instanceof Uint8Array ? [source] : source) {
+      if (typeof bytes === 'number') {
+        offset += bytes
+        continue
+      }
       const parts = hasHoles ? betweenHoles(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
       for (const { begin, end } of parts) await writer.write(offset + begin, bytes.subarray(begin, end))
       offset += bytes.length

@@ -1,5 +1,14 @@
 /** What copies come from and go to: files here, and those of a server. Names and links are bytes, one character each, as on the wire. */
+import type { Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 import type { FileType } from './file-stat.ts'
+
+export interface FileTimes {
+  readonly atime: Nfstime3
+  readonly mtime: Nfstime3
+}
+
+/** Bytes of a file, or the length of a hole in it. */
+export type Piece = Uint8Array | number
 
 /** One file of a tree. */
 export interface Item<P> {
@@ -9,6 +18,7 @@ export interface Item<P> {
   /** It takes less room than it has bytes. */
   readonly hasHoles: boolean
   readonly mode: number
+  readonly times: FileTimes
   /** The same for the same directory, however it was reached. */
   readonly id: string
   /** What its tree finds it by. */
@@ -26,7 +36,7 @@ export interface SourceTree<P> {
   list(directory: Item<P>): Promise<readonly Item<P>[]>
   readlink(link: Item<P>): Promise<string>
   /** @param keeps - whether the bytes must last beyond the next ones */
-  bytes(file: Item<P>, keeps: boolean): AsyncIterable<Uint8Array>
+  bytes(file: Item<P>, keeps: boolean): AsyncIterable<Piece>
 }
 
 export interface TargetTree<P> {
@@ -35,6 +45,12 @@ export interface TargetTree<P> {
   /** Makes a directory, or enters the one that is there. */
   directory(parent: Item<P>, name: string, mode: number): Promise<Item<P>>
   /** Writes a whole file, or nothing. @param like - what it is a copy of: its permissions, and whether it has holes */
-  file(parent: Item<P>, name: string, like: FileLike, source: AsyncIterable<Uint8Array>): Promise<void>
+  file(parent: Item<P>, name: string, like: FileLike, source: AsyncIterable<Piece>): Promise<void>
   link(parent: Item<P>, name: string, target: string): Promise<void>
+  /** Gives a copy the times and permissions of its original. @param name - null for `parent` itself */
+  preserve(
+    parent: Item<P>,
+    name: string | null,
+    original: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
+  ): Promise<void>
 }

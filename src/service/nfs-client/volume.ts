@@ -16,6 +16,7 @@ import {
 import { FilesError, isStatus } from './failure.ts'
 import type { PatientCaller } from './patience.ts'
 import { nfsOf } from './server-link.ts'
+import type { FileTimes } from './tree.ts'
 
 /** Bytes of one READ or WRITE, if the server takes as many. */
 const TRANSFER_BYTES = 1024 * 1024
@@ -170,6 +171,22 @@ export class Volume {
 
   async setSize(object: NfsFh3, size: number, path: string): Promise<void> {
     const newAttributes: Sattr3 = { ...UNCHANGED, size: { setIt: true, size } }
+    await this.ask(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
+  }
+
+  /** @param mode - null leaves it as it is */
+  async setTimes(
+    object: NfsFh3,
+    { atime, mtime }: FileTimes,
+    mode: number | null,
+    path: string,
+  ): Promise<void> {
+    const setIt = TimeHow.SET_TO_CLIENT_TIME
+    const newAttributes = {
+      ...(mode === null ? UNCHANGED : withMode(mode)),
+      atime: { setIt, atime },
+      mtime: { setIt, mtime },
+    }
     await this.ask(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
   }
 

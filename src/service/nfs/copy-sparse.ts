@@ -1,6 +1,6 @@
 /** A copy of a file that has holes: blocks of zeros take no room in it. */
 import { type FileHandle, open } from 'node:fs/promises'
-import { betweenHoles } from './holes.ts'
+import { betweenHoles, dataAfter } from './holes.ts'
 
 const PIECE = 1024 * 1024
 /** File systems keep holes in steps of so much, mostly. */
@@ -26,6 +26,7 @@ async function copy(from: FileHandle, to: FileHandle, check: () => void): Promis
   let size = 0
   for (;;) {
     check()
+    size = await dataAfter(from, size)
     const { bytesRead } = await from.read(piece, 0, PIECE, size)
     if (bytesRead === 0) break
     for (const { begin, end } of betweenHoles(piece.subarray(0, bytesRead), BLOCK))

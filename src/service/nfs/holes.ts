@@ -1,4 +1,6 @@
-/** Holes of sparse files, which take no room. Node cannot ask where they are, so blocks of zeros are taken for them. */
+/** Holes of sparse files, which take no room. NFS cannot say where they are, so blocks of zeros count as holes too. */
+import type { FileHandle } from 'node:fs/promises'
+import { fileCalls, hasCode } from '../../host/file-calls.ts'
 
 const STEP_MAX = 64 * 1024
 const ZEROS = Buffer.alloc(STEP_MAX)
@@ -19,4 +21,13 @@ export function* betweenHoles(bytes: Uint8Array, step: number): Generator<Writte
     begin = end
   }
   if (begin < bytes.length) yield { begin, end: bytes.length }
+}
+
+/** @returns the end of the hole at an offset of a local file; the same offset if there is none, or the kernel cannot be asked */
+export async function dataAfter(file: FileHandle, offset: number): Promise<number> {
+  try {
+    return await fileCalls.seekData(file.fd, offset).later()
+  } catch (error) {
+    return hasCode(error, 'ENXIO') ? Math.max(offset, (await file.stat()).size) : offset
+  }
 }
