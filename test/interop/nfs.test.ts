@@ -181,7 +181,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
     expect(status).toBe(Nfsstat3.NFS3ERR_NOSPC)
     // What was acknowledged is there, and nothing else.
     expect(await nfs.getattr({ object: file })).toMatchObject({ resok: { objAttributes: { size: offset } } })
-    // Somebody removes the file beside the server, which still has it open: its room is there at once.
+    // Somebody removes the file beside the server: its room is there at once.
     rmSync(`/proc/${server.pid}/root${disk}/a`)
     await nfs.create({ where: { dir, name: 'b' }, how })
     const next = await nfs.lookup({ what: { dir, name: 'b' } })

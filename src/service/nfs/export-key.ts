@@ -10,6 +10,8 @@ export const KEY_FILE = '.putnext-nfs-key'
 export const LEASES_FILE = `${KEY_FILE}.leases`
 /** Who has called: see `former-clients`. */
 export const CLIENTS_FILE = `${KEY_FILE}.clients`
+/** Hosts that may hold locks: see `locking-hosts`. */
+export const LOCKS_FILE = `${KEY_FILE}.locks`
 const KEY_BYTES = 16
 
 export async function keyIn(directory: string): Promise<Uint8Array> {

@@ -1,9 +1,9 @@
 /** One directory that clients may mount: whom it is for, how its handles are made, and which names in it are the server's own. */
-import type { BigIntStats } from 'node:fs'
+import { type BigIntStats, existsSync, readFileSync } from 'node:fs'
 import { formatPrefix, type IpAddress, type Prefix, parsePrefix, prefixContains } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
-import { loadShim } from '../../host/shim.ts'
+import { isOwnUserNamespace } from '../../host/privilege.ts'
 import type { RpcPrincipal } from '../../rpc/principal.ts'
 import { callerOf, canActAsOthers, type Squash } from './caller.ts'
 import { KEY_FILE, keyIn } from './export-key.ts'
@@ -61,11 +61,10 @@ export class Exported {
     this.hasSnapshots = options.snapshots !== undefined
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` what is wrong with its directory */
+  /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` what is wrong with its directory; `ERR_PERMISSION` */
   static async open(name: string, options: ExportOptions): Promise<Exported> {
     const { directory } = options
     if (process.platform !== 'linux') throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux')
-    loadShim()
     const isHidden = (each: string): boolean =>
       each.startsWith(KEY_FILE) || (each === SNAPSHOTS && options.snapshots !== undefined)
     let tree: Tree
@@ -77,6 +76,16 @@ export class Exported {
       if (code === 'ENOENT' || code === 'ENOTDIR')
         throw new StackError('ERR_NOT_FOUND', `export ${name}: ${directory} is no directory`, { hint })
       throw new StackError('ERR_ACCESS', `export ${name}: ${message}`, { hint })
+    }
+    if (options.squash !== 'none' && !canActAsOthers(tree.root.fd) && isRootOfMachine()) {
+      tree.close()
+      throw new StackError(
+        'ERR_PERMISSION',
+        `export ${name}: the server cannot act as other users, so every client would be root`,
+        {
+          hint: 'give the node the native shim, CAP_SETUID and CAP_SETGID; or run it as an ordinary user; or write "squash: none"',
+        },
+      )
     }
     return new Exported(name, options, tree, await keyIn(directory))
   }
@@ -127,6 +136,11 @@ export class Exported {
   close(): void {
     this.tree.close()
   }
+}
+
+function isRootOfMachine(): boolean {
+  const map = '/proc/self/uid_map'
+  return process.geteuid?.() === 0 && !(existsSync(map) && isOwnUserNamespace(readFileSync(map, 'utf8')))
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */

@@ -1,4 +1,4 @@
-/** A file server: NFS version 3 and MOUNT on one port, over TCP and UDP. */
+/** A file server: NFS version 3, MOUNT and the lock manager on one port, over TCP and UDP. */
 import { join } from 'node:path'
 import { after, seconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -6,9 +6,11 @@ import { RpcServer } from '../../rpc/server.ts'
 import type { RpcListening } from '../../rpc/server-listening.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { LockManager } from '../nlm/lock-manager.ts'
+import { LockingHosts } from '../nlm/locking-hosts.ts'
 import { CacheLeases } from './cache/service.ts'
 import { Changing } from './changing.ts'
-import { CLIENTS_FILE } from './export-key.ts'
+import { CLIENTS_FILE, LOCKS_FILE } from './export-key.ts'
 import { Exported, type ExportOptions } from './exported.ts'
 import { FormerClients } from './former-clients.ts'
 import { Listings } from './listing.ts'
@@ -48,6 +50,9 @@ export class NfsServer {
   places: readonly RpcListening[] = []
   /** By name of the export, of those that have any. */
   readonly snapshots = new Map<string, Snapshots>()
+  /** Its `recover` is to be called when rpcbind knows this server. */
+  readonly locks: LockManager
+  private isReplaced = false
   private readonly host: SocketHost
   private readonly site: Site
   private readonly clients: FormerClients
@@ -55,7 +60,13 @@ export class NfsServer {
   private readonly leases: CacheLeases
   private readonly sweeper = new Timer(() => this.sweep())
 
-  private constructor(host: SocketHost, exports: readonly Exported[], guard: Guard, leaseMs?: number) {
+  private constructor(
+    host: SocketHost,
+    exports: readonly Exported[],
+    guard: Guard,
+    hosts: LockingHosts,
+    leaseMs?: number,
+  ) {
     this.host = host
     this.exports = exports
     this.rpc = new RpcServer(host, {
@@ -73,6 +84,8 @@ export class NfsServer {
     const procedures = this.leases.around(proceduresOf(site, this.transfer))
     this.rpc.add(nfsV3Service(procedures)).add(mountV3Service(new Mounting(site)))
     this.rpc.add(this.leases.service)
+    this.locks = new LockManager(host, site, hosts)
+    for (const service of this.locks.services) this.rpc.add(service)
     this.sweep()
   }
 
@@ -82,7 +95,8 @@ export class NfsServer {
     try {
       for (const [name, each] of Object.entries(options.exports))
         exports.push(await Exported.open(name, each))
-      const server = new NfsServer(host, exports, guard, options.leaseMs)
+      const hosts = await LockingHosts.read(join(exports[0]!.directory, LOCKS_FILE), host.runtime.wallMs())
+      const server = new NfsServer(host, exports, guard, hosts, options.leaseMs)
       try {
         const { port = NFS_PORT, address } = options
         const place = address === undefined ? { port } : { port, address }
@@ -110,6 +124,7 @@ export class NfsServer {
 
   /** Another server has them: what the directory says of clients is its affair from now on. */
   forgetClients(): void {
+    this.isReplaced = true
     this.clients.abandon()
   }
 
@@ -137,6 +152,7 @@ export class NfsServer {
     this.leases.close()
     await closed
     await this.site.idle()
+    await this.locks.close(this.isReplaced)
     await this.clients.close()
     await this.transfer.ahead.clear()
   }

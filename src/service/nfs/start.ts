@@ -101,12 +101,14 @@ function storeOf(host: SocketHost, { store, storePort }: NfsConfig): StoreClient
 async function register(
   { kernel }: NfsConfig,
   { host, find }: ServiceContext,
-  { rpc, places }: NfsServer,
+  { rpc, places, locks }: NfsServer,
 ): Promise<Close> {
   const port = find(rpcbind)?.options.port
   if (port === undefined || kernel === true) return async () => {}
   const target = new RpcbindClient(host, { address: '127.0.0.1', port })
   const entries = await RpcRegistration.start(host.runtime, target, rpc, places)
+  // Clients find the lock manager only through rpcbind.
+  locks.recover()
   return async () => {
     await entries.close()
     await target.close()

@@ -50,12 +50,17 @@ export class FileSite {
     })
   }
 
-  async client(uid = 0, gid = uid): Promise<FileClient> {
-    const credentials = sysAuth({ stamp: 1, machineName: 'test', uid, gid, gids: [] })
+  async client(
+    uid = 0,
+    gid = uid,
+    gids: readonly number[] = [],
+    transport: 'tcp' | 'udp' = 'tcp',
+  ): Promise<FileClient> {
+    const credentials = sysAuth({ stamp: 1, machineName: 'test', uid, gid, gids })
     const rpc = await RpcClient.connect(this.node, {
       address: '127.0.0.1',
       port: 2049,
-      transport: 'tcp',
+      transport,
       credentials,
     })
     this.clients.push(rpc)

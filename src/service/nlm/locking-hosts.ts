@@ -1,0 +1,73 @@
+/**
+ * The hosts that may hold locks, on stable storage. Locks end with their server. The next server notifies these hosts,
+ * which then reclaim their locks, and grants no others during a grace period.
+ */
+import { open, readFile, rename } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { syncPath } from '../nfs/copy-tree.ts'
+import { storedHostsXdr } from './nlm-codecs.ts'
+import { HOSTS, type LockingHost } from './nlm-types.ts'
+
+export class LockingHosts {
+  /** Number of this life of the server: odd, and higher than that of the one before. */
+  readonly state: number
+  /** The hosts of the server before. */
+  readonly former: readonly LockingHost[]
+  /** Settled when the file is up to date. */
+  written: Promise<void> = Promise.resolve()
+  private readonly file: string
+  private readonly hosts = new Map<string, LockingHost>()
+
+  private constructor(file: string, state: number, former: readonly LockingHost[]) {
+    this.file = file
+    this.state = state
+    this.former = former
+    for (const host of former) this.hosts.set(host.address, host)
+  }
+
+  static async read(file: string, wallMs: number): Promise<LockingHosts> {
+    const { state, hosts } = await readFile(file)
+      .then(bytes => new XdrBytes().decode(storedHostsXdr, bytes).known)
+      .catch(() => ({ state: 0, hosts: [] }))
+    // By the clock too: a server may end before it has written its number.
+    return new LockingHosts(file, Math.max(state + 2, Math.floor(wallMs / 1_000) & 0x3fff_ffff) | 1, hosts)
+  }
+
+  /** @returns when the host is on stable storage; false if there are too many */
+  async add(host: LockingHost): Promise<boolean> {
+    if (!this.hosts.has(host.address)) {
+      if (this.hosts.size >= HOSTS) return false
+      this.hosts.set(host.address, host)
+      this.write()
+    }
+    await this.written
+    return true
+  }
+
+  /** Forgets the hosts that hold no lock. */
+  keepOnly(addresses: ReadonlySet<string>): Promise<void> {
+    const idle = [...this.hosts.keys()].filter(address => !addresses.has(address))
+    for (const address of idle) this.hosts.delete(address)
+    if (idle.length > 0) this.write()
+    return this.written
+  }
+
+  /** In a directory that cannot be written to, locks work but are not reclaimed after a restart. */
+  write(): void {
+    const { file, state } = this
+    const store = async (): Promise<void> => {
+      const known = { state, hosts: [...this.hosts.values()] }
+      const draft = await open(`${file}.new`, 'w', 0o600)
+      try {
+        await draft.writeFile(new XdrBytes().encode(storedHostsXdr, { format: 1, known }))
+        await draft.sync()
+      } finally {
+        await draft.close()
+      }
+      await rename(`${file}.new`, file)
+      await syncPath(dirname(file))
+    }
+    this.written = this.written.then(store).catch(() => {})
+  }
+}
