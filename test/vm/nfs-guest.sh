@@ -10,12 +10,14 @@ listing() { (cd "$1" && find . -exec stat -c '%n %F %a %u:%g %Y %N' {} + | sort 
 same() { listing "$1" >/tmp/one && listing "$2" >/tmp/two && diff /tmp/one /tmp/two; }
 await() { for _ in $(seq 300); do "$@" && return; sleep 0.2; done; echo "still not: $*"; return 1; }
 
-mkdir -p /run/rpcbind /var/lib/nfs/sm /var/lib/nfs/sm.bak /mnt /tmp/tree/sub/deep
+mkdir -p /usr/share/git-core/templates /run/rpcbind /var/lib/nfs/sm /var/lib/nfs/sm.bak /mnt /tmp/tree/sub/deep
 chmod 1777 /tmp
 ln -s /run /var/run
 printf '%s\n' root:x:0:0::/tmp:/bin/sh _rpc:x:0:0::/tmp:/bin/sh user:x:1000:1000::/tmp:/bin/sh >/etc/passwd
 printf '%s\n' root:x:0: user:x:1000: >/etc/group
 hostname guest
+# The clock starts up to a second behind that of the server, and make warns of files from the future.
+date -s "@$(($(date +%s) + 3))" >/dev/null
 export HOME=/tmp
 
 for i in $(seq 40); do seq "$i" 500 >"/tmp/tree/sub/file$i"; done
