@@ -19,6 +19,7 @@ async function tell(what, question) {
 await tell('lookup', dnsPromises.lookup('www.lab.example'))
 await tell('all', dnsPromises.lookup('www.lab.example', { all: true, order: 'ipv6first' }))
 await tell('IPv6', promisify(lookup)('www.lab.example', 6))
+await tell('mapped', dnsPromises.lookup('server.lab.example', { family: 6, hints: dns.V4MAPPED }))
 await tell('short', dnsPromises.lookup('www', { family: 4 }))
 await tell('in the hosts file', dnsPromises.lookup('Filed', { all: true }))
 await tell('alias', dnsPromises.lookup('alias.lab.example', { family: 4 }))

@@ -47,35 +47,39 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
     expect(report?.arenaWhole).not.toBe(false)
   })
 
-  async function start(kind: 'switch' | 'host'): Promise<Tun[]> {
+  async function start(role: 'switch' | 'router' | 'balancer'): Promise<Tun[]> {
+    const kind = role === 'switch' ? role : 'host'
+    const farm = { address: '10.5.1.9', port: 8_472, protocol: 'udp', backends: ['10.5.2.2'] }
+    const services = role === 'balancer' ? { balancer: farm } : {}
     const links = [1, 2].map(n => ({
       ...{ name: `p${n}`, driver: 'ethernet', netns: middle },
       addresses: kind === 'host' ? [`10.5.${n}.254/24`] : [],
     }))
     node = await Node.start(
-      checkNodeConfig({ version: 1, name: 'n1', kind, links, forwarding: kind === 'host' }),
+      checkNodeConfig({ version: 1, name: 'n1', kind, links, services, forwarding: kind === 'host' }),
     )
     return [...node.links.values()].map(({ stream }) => stream.bottom.state as Tun)
   }
 
   it.for([
-    ['switch', 'udpcsum', '10.5.1.2'],
-    ['host', 'noudpcsum', '10.5.2.2'],
+    ['switch', 'udpcsum', '10.5.1.2', '10.5.1.2'],
+    ['router', 'noudpcsum', '10.5.2.2', '10.5.2.2'],
+    ['balancer', 'udpcsum', '10.5.2.2', '10.5.1.9'],
   ] as const)(
     'TCP inside VXLAN passes a %s (%s)',
     { timeout: 60_000 },
-    async ([kind, sums, far], { skip }) => {
+    async ([role, sums, far, called], { skip }) => {
       const tunnel = (own: string, other: string, inner: number): string => `
       ip address add ${own}/24 dev eth0; ip route add default via ${own.replace(/\d+$/, '254')}
-      ip link add vx0 up type vxlan id 7 local ${own} remote ${other} dstport 8472 ${sums}
+      ip link add vx0 up type vxlan id 7 local ${own} remote ${other} dstport 8472 nolearning ${sums}
       ip address add 192.168.9.${inner}/24 dev vx0`
-      await inside(a, tunnel('10.5.1.1', far, 1)).catch((error: Error) =>
+      await inside(a, tunnel('10.5.1.1', called, 1)).catch((error: Error) =>
         error.message.includes('Unknown device type')
           ? skip('the kernel has no VXLAN')
           : Promise.reject(error),
       )
       await inside(b, tunnel(far, '10.5.1.1', 2))
-      const devices = await start(kind)
+      const devices = await start(role)
       const server = spawn('ip', ['netns', 'exec', b, 'iperf3', '-s', '--forceflush'], {
         stdio: ['ignore', 'pipe', 'ignore'],
       })

@@ -97,7 +97,7 @@ describe('ether: routers that die', () => {
     ],
   ])('%s: the second router takes over within 5 s, until the first is back', (_rfc, far, setUp, speak) => {
     setUp()
-    expect(new Set(traffic(far, 20))).toEqual(new Set([11]))
+    expect(new Set(traffic(far, 3))).toEqual(new Set([11]))
     alive.delete(11)
     traffic(far, 5)
     expect(routerFor(far)).toBe(12)

@@ -17,6 +17,8 @@ const TRIES = 2
 /** Of libuv, for `getaddrinfo`. */
 const EAI_AGAIN = -3_001
 const EAI_NONAME = -3_008
+const AI_V4MAPPED = 0x08
+const AI_ALL = 0x10
 const AI_ADDRCONFIG = 0x20
 const ORDER_4_FIRST = 1
 const ORDER_6_FIRST = 2
@@ -138,13 +140,16 @@ export function leadNames(link: RelayLink): void {
     if (isIP(name) !== 0) return getaddrinfo.call(cares, request, name, family, hints, order)
     refresh()
     const lower = name.toLowerCase()
-    const there = known(lower, family)
+    const mapsV4 = family === 6 && (hints & AI_V4MAPPED) !== 0
+    const asked = mapsV4 ? 0 : family
+    const there = known(lower, asked)
     const isKnown = there.length > 0 || names().dns.servers.length > 0
     const isForUs = addressesOfHost(names().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
     if (!isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
     const lookUp = async (): Promise<void> => {
-      const addresses = there.length > 0 ? there : await find(name, family)
-      if (typeof addresses === 'number') return process.nextTick(() => request.oncomplete(addresses))
+      const found = there.length > 0 ? there : await find(name, asked)
+      if (typeof found === 'number') return process.nextTick(() => request.oncomplete(found))
+      const addresses = mapsV4 ? asV6(found, (hints & AI_ALL) !== 0) : found
       const onlyConfigured = (hints & AI_ADDRCONFIG) !== 0
       const sorted =
         addresses.length > 1 ? (await link.askLater({ kind: 'sort', addresses, onlyConfigured })).value : null
@@ -171,6 +176,13 @@ function candidates(name: string, search: readonly string[]): string[] {
   if (name.endsWith('.')) return [name]
   const longer = search.map(domain => `${name}.${domain}`)
   return name.includes('.') ? [name, ...longer] : [...longer, name]
+}
+
+/** getaddrinfo(3), AI_V4MAPPED: IPv4 addresses count if there is none of IPv6, or if all are wanted. */
+function asV6(addresses: readonly string[], isAll: boolean): string[] {
+  const own = addresses.filter(address => isIP(address) === 6)
+  const mapped = addresses.filter(address => isIP(address) === 4).map(address => `::ffff:${address}`)
+  return isAll || own.length === 0 ? [...own, ...mapped] : own
 }
 
 function inOrder(addresses: readonly string[], order: number | boolean): string[] {
