@@ -47,6 +47,12 @@ export interface Machine {
   /** Calls back in the next turn of the event loop. */
   nextTurn<T>(callback: (of: T) => void, of: T): void
 
+  /**
+   * Resolves when nothing else is due at this instant. A node waits for it before it imports code: an import takes real time only
+   * the first time, and a simulation must not run in another order because of that. Real machines do without it.
+   */
+  atRest?(): Promise<void>
+
   /** Calls back at `at` or a little later, or some time before if that is far away. An alarm alone does not keep the program running. */
   setAlarm(at: Instant, callback: () => void): Alarm
 

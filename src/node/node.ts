@@ -158,7 +158,7 @@ export class Node {
     registerBuiltinModules(this.loop.runtime.registry)
     this.own = new OwnModules(this.loop.runtime)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)
-    this.services = new RunningServices(this)
+    this.services = new RunningServices(this, machine)
     this.delivered = machine.keepsProgram ? deliverBeforeExit(() => this.isDelivering()) : () => {}
   }
 

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Disk } from '../machine/disk.ts'
+import type { Machine } from '../machine/machine.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { NodeConfig } from './config.ts'
@@ -30,10 +31,12 @@ const OF_THE_NETWORK = ['echo', 'discard', 'chargen', 'files', 'iperf', 'rpcbind
 
 export class RunningServices {
   private readonly node: ServicesHost
+  private readonly machine: Pick<Machine, 'atRest'>
   private readonly started = new Map<object, Started & { readonly part: string }>()
 
-  constructor(node: ServicesHost) {
+  constructor(node: ServicesHost, machine: Pick<Machine, 'atRest'> = {}) {
     this.node = node
+    this.machine = machine
   }
 
   /**
@@ -46,6 +49,7 @@ export class RunningServices {
     await network.startServices?.(services, directory)
     for (const { name, info, options } of configured(services)) {
       if (network.startServices !== undefined && OF_THE_NETWORK.includes(name)) continue
+      await this.machine.atRest?.()
       const part = info.sharesCounters === true ? 'services' : name
       this.started.set(info, { name, part, options, running: await info.start(options, context) })
     }

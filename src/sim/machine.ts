@@ -18,6 +18,7 @@ export class VirtualTime implements Clock {
   private readonly clock = new ManualClock(START_US)
   private readonly alarms = new Timers(() => {})
   private tasks: (() => void)[] = []
+  private readonly resting: (() => void)[] = []
   private done = 0
   private lives = 0
 
@@ -50,14 +51,19 @@ export class VirtualTime implements Clock {
     this.alarms.arm(alarm, instant(Math.ceil(at)))
   }
 
+  atRest(): Promise<void> {
+    return new Promise(resolve => this.resting.push(resolve))
+  }
+
   /** Runs the next task that is due. @returns whether there was one */
   step(): boolean {
     if (this.done === this.tasks.length) {
       this.tasks.length = 0
       this.done = 0
       const now = this.now()
-      if (!this.alarms.isDue(now)) return false
-      this.alarms.expire(now)
+      if (this.alarms.isDue(now)) this.alarms.expire(now)
+      else if (this.resting.length > 0) this.resting.shift()!()
+      else return false
       return true
     }
     this.tasks[this.done++]!()
@@ -220,6 +226,10 @@ export class VirtualMachine implements Machine {
 
   nextTurn<T>(callback: (of: T) => void, of: T): void {
     this.time.push(() => callback(of))
+  }
+
+  atRest(): Promise<void> {
+    return this.world.atRest()
   }
 
   setAlarm(at: Instant, callback: () => void): Timer {
