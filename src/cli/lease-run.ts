@@ -30,7 +30,7 @@ export const fsLock: CommandRun = invocation => {
   if (address === undefined) throw new UsageError('say from which address the file may be changed', usage)
   if (args.rest.length === 0) throw new UsageError('the command is missing', usage)
   return runUnderLease(invocation, `files/${path}`, async (store, time, options) => {
-    const { lockFile } = await import('../service/nfs/lock-file.ts')
+    const { lockFile } = await import('../service/nfs-client/lock-file.ts')
     const onStranger = (callers: readonly string[]): void => {
       const known = callers.length === 0 ? 'nobody has called yet' : `clients call from ${callers.join(', ')}`
       invocation.out.warn(`no client of the file server has called from ${address} yet: ${known}`)

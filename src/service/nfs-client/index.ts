@@ -1,5 +1,5 @@
 /// <reference types="node" preserve="true" />
-export { type FileLockOptions, lockFile } from '../nfs/lock-file.ts'
+
 export { CachedFiles, type CachedFilesOptions, type Conflict } from './cached-files.ts'
 export type { Copied, CopyProgress } from './copy.ts'
 export { type CopyOptions, type CopyPlace, copyFiles } from './copy-files.ts'
@@ -7,6 +7,7 @@ export type { ExportInfo } from './exports.ts'
 export { FilesError } from './failure.ts'
 export type { FileStat, FileType } from './file-stat.ts'
 export { type FileEntry, Files, type ReadRange, type Space } from './files.ts'
+export { type FileLockOptions, lockFile } from './lock-file.ts'
 export type { WaitReason } from './patience.ts'
 export { type FilesPlace, readPlace } from './place.ts'
 export type { FileSource } from './replacing.ts'

@@ -4,7 +4,7 @@
  * Each file is opened once, from its open directory: a client that replaces a name by a symbolic link cannot redirect the copy.
  */
 import { type BigIntStats, constants, openSync } from 'node:fs'
-import { copyFile, link, lstat, mkdir, open, readdir, symlink, unlink } from 'node:fs/promises'
+import { copyFile, link, lstat, mkdir, readdir, symlink, unlink } from 'node:fs/promises'
 import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 import { copySparse } from './copy-sparse.ts'
 import { itself, PLACE, statsOf, syncPlace, withFile } from './host-files.ts'
@@ -34,16 +34,6 @@ export async function copyTree(from: string, to: string, options: CopyOptions): 
   const copier = new Copier(earlier === null ? null : BigInt(Math.floor(earlier.beganMs)) * 1_000_000n, check)
   const before = earlier === null ? null : Buffer.from(earlier.path)
   await withFile(openSync(from, O_PATH), fd => copier.directory(fd, Buffer.from(to), before, without))
-}
-
-/** To stable storage: a file, or the names of a directory. */
-export async function syncPath(path: string | Buffer): Promise<void> {
-  const file = await open(path, 'r')
-  try {
-    await file.sync()
-  } finally {
-    await file.close()
-  }
 }
 
 class Copier {

@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { link, open, readFile, stat, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { sync } from './host-files.ts'
+import { sync, syncPath } from './host-files.ts'
 
 /** Clients do not see it. */
 export const KEY_FILE = '.putnext-nfs-key'
@@ -42,18 +42,9 @@ async function make(path: string): Promise<Uint8Array | null> {
   } finally {
     await unlink(draft).catch(() => {})
   }
-  await syncNames(dirname(path))
+  // Clients keep handles that only this key can read, also over a loss of power.
+  await syncPath(dirname(path))
   return read(path)
-}
-
-/** Clients keep handles that only this key can read, also over a loss of power. */
-async function syncNames(directory: string): Promise<void> {
-  const folder = await open(directory)
-  try {
-    await sync(folder.fd)
-  } finally {
-    await folder.close()
-  }
 }
 
 /** Of a medium that is read-only: the same at each start, though not as hard to guess. */

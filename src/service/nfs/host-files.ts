@@ -1,5 +1,5 @@
 /** Calls about open files. Descriptors are numbers here, since most come from the shim. */
-import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync } from 'node:fs'
+import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync, openSync } from 'node:fs'
 import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 
 /** Flags that open a file of any type without side effects; of a symbolic link, the link itself. */
@@ -46,6 +46,7 @@ const finished = (call: typeof fsync | typeof fdatasync, fd: number): Promise<vo
 
 /** Writes a file to stable storage, with all attributes. */
 export const sync = (fd: number): Promise<void> => finished(fsync, fd)
+export const syncPath = async (path: string): Promise<void> => withFile(openSync(path, 'r'), sync)
 /** The same for its bytes, and what it takes to read them. */
 export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
 

@@ -13,9 +13,8 @@ import { itself } from './host-files.ts'
 import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import type { Site, Target } from './site.ts'
+import { attributesIn, type Site, type Target } from './site.ts'
 
-const OK = Nfsstat3.NFS3_OK
 /** Directories whose names are kept in order, for who asks for the next part. */
 const LISTINGS_MAX = 16
 /** Files that are opened in one turn of the event loop. */
@@ -49,34 +48,18 @@ export class Listings {
     this.site = site
   }
 
-  readdir({ dir, cookie, count }: nfs.READDIR3args, context: RpcContext): Promise<nfs.READDIR3res> {
-    return this.site.answer<nfs.READDIR3res>(
-      dir,
-      context,
-      async target => {
-        const { entries, eof } = await this.part(target, cookie, (_names, bytes) => bytes <= count, 0)
-        const dirAttributes = target.attributes()
-        return { status: OK, resok: { dirAttributes, cookieverf: VERIFIER, reply: { entries, eof } } }
-      },
-      (status, target) => ({ status, resfail: { dirAttributes: target?.attributes() ?? NO_ATTRIBUTES } }),
-    )
-  }
-
-  readdirplus(args: nfs.READDIRPLUS3args, context: RpcContext): Promise<nfs.READDIRPLUS3res> {
-    const { dir, cookie, dircount, maxcount } = args
-    return this.site.answer<nfs.READDIRPLUS3res>(
-      dir,
-      context,
-      async target => {
-        // RFC 1813 §3.3.17: `dircount` bounds the names and cookies alone. Some clients give 0.
-        const fits = (names: number, bytes: number): boolean =>
-          bytes <= maxcount && (names <= dircount || dircount === 0)
-        const { entries, eof } = await this.part(target, cookie, fits, PLUS_BYTES)
-        const dirAttributes = target.attributes()
-        return { status: OK, resok: { dirAttributes, cookieverf: VERIFIER, reply: { entries, eof } } }
-      },
-      (status, target) => ({ status, resfail: { dirAttributes: target?.attributes() ?? NO_ATTRIBUTES } }),
-    )
+  /** READDIR is READDIRPLUS without the details. */
+  list(args: nfs.READDIR3args | nfs.READDIRPLUS3args, context: RpcContext): Promise<nfs.READDIRPLUS3res> {
+    const [maxcount, dircount, more] =
+      'count' in args ? [args.count, 0, 0] : [args.maxcount, args.dircount, PLUS_BYTES]
+    // RFC 1813 §3.3.17: `dircount` bounds the names and cookies alone. Some clients give 0.
+    const fits = (names: number, bytes: number): boolean =>
+      bytes <= maxcount && (names <= dircount || dircount === 0)
+    const act = async (directory: Target): Promise<nfs.READDIRPLUS3resok> => {
+      const reply = await this.part(directory, args.cookie, fits, more)
+      return { dirAttributes: directory.attributes(), cookieverf: VERIFIER, reply }
+    }
+    return this.site.result(args.dir, context, act, directory => ({ dirAttributes: attributesIn(directory) }))
   }
 
   /**

@@ -4,11 +4,11 @@ import { statfs } from 'node:fs/promises'
 import { fileCalls } from '../../host/file-calls.ts'
 import { ServerCall } from '../../rpc/server-call.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { attributesOf, NO_ATTRIBUTES } from './attributes.ts'
+import { attributesOf } from './attributes.ts'
 import { mayAccess } from './caller.ts'
 import { NfsFailure } from './failure.ts'
 import { itself } from './host-files.ts'
-import type * as nfs from './protocol/nfs3-types.ts'
+import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import {
   ACCESS3_DELETE,
   ACCESS3_EXECUTE,
@@ -20,9 +20,10 @@ import {
   FSF3_HOMOGENEOUS,
   FSF3_LINK,
   FSF3_SYMLINK,
+  type NfsFh3,
   Nfsstat3,
 } from './protocol/nfs3-types.ts'
-import type { Site, Target } from './site.ts'
+import { attributesIn, type Site, type Target } from './site.ts'
 
 /** Of one READ or WRITE; larger ones would keep others waiting for blocks. */
 const TRANSFER_BYTES_MAX = 1024 * 1024
@@ -36,9 +37,6 @@ const LINKS_MAX = 32_000
 /** What a number of JavaScript can say. */
 const FILE_BYTES_MAX = BigInt(Number.MAX_SAFE_INTEGER)
 
-const OK = Nfsstat3.NFS3_OK
-const attributesIn = (target: Target | null): nfs.PostOpAttr => target?.attributes() ?? NO_ATTRIBUTES
-
 /** Most bytes of a file or listing that the answer to a call can carry. */
 export function transferBytesOf(context: RpcContext): number {
   const isDatagram = context instanceof ServerCall && context.envelope !== null
@@ -51,119 +49,63 @@ export function targetOf({ file, fd }: Target): Promise<string> {
   return fileCalls.readlink(fd).later()
 }
 
-export class Looking {
-  private readonly site: Site
+type Procedure = 'getattr' | 'lookup' | 'access' | 'readlink' | 'fsstat' | 'fsinfo' | 'pathconf'
 
-  constructor(site: Site) {
-    this.site = site
+export function lookingProcedures(site: Site): Pick<NfsV3Service, Procedure> {
+  /** Adds the file's attributes to a result. */
+  const report = <T>(file: NfsFh3, context: RpcContext, act: (target: Target) => Promise<T> | T) => {
+    const own = (target: Target | null) => ({ objAttributes: attributesIn(target) })
+    return site.result(file, context, async target => ({ ...(await act(target)), ...own(target) }), own)
   }
-
-  getattr({ object }: nfs.GETATTR3args, context: RpcContext): Promise<nfs.GETATTR3res> {
-    return this.site.answer<nfs.GETATTR3res>(
-      object,
-      context,
-      target => {
-        const { stats } = target.file
-        return {
-          status: OK,
-          resok: { objAttributes: attributesOf(stats, target.exported.fsidOf(stats)) },
-        }
-      },
-      status => ({ status }),
-    )
-  }
-
-  lookup({ what }: nfs.LOOKUP3args, context: RpcContext): Promise<nfs.LOOKUP3res> {
-    return this.site.answer<nfs.LOOKUP3res>(
-      what.dir,
-      context,
-      async target =>
-        (await target.lookUp(what.name)).during(found => {
-          const objAttributes = found.attributes(found.file.stats)
-          return {
-            status: OK,
-            resok: { object: found.handle, objAttributes, dirAttributes: target.attributes() },
-          }
-        }),
-      (status, target) => ({ status, resfail: { dirAttributes: attributesIn(target) } }),
-    )
-  }
-
-  access({ object, access }: nfs.ACCESS3args, context: RpcContext): Promise<nfs.ACCESS3res> {
-    return this.site.answer<nfs.ACCESS3res>(
-      object,
-      context,
-      target => ({
-        status: OK,
-        resok: { objAttributes: target.attributes(), access: allowed(target, access) },
+  return {
+    getattr: ({ object }, context) =>
+      site.result(
+        object,
+        context,
+        ({ file, exported }) => ({ objAttributes: attributesOf(file.stats, exported.fsidOf(file.stats)) }),
+        () => undefined,
+      ),
+    lookup: ({ what }, context) =>
+      site.result(
+        what.dir,
+        context,
+        async directory =>
+          (await directory.lookUp(what.name)).during(found => ({
+            object: found.handle,
+            objAttributes: found.attributes(found.file.stats),
+            dirAttributes: directory.attributes(),
+          })),
+        directory => ({ dirAttributes: attributesIn(directory) }),
+      ),
+    readlink: ({ symlink }, context) =>
+      site.result(
+        symlink,
+        context,
+        async link => ({ data: await targetOf(link), symlinkAttributes: link.attributes() }),
+        link => ({ symlinkAttributes: attributesIn(link) }),
+      ),
+    access: ({ object, access }, context) =>
+      report(object, context, file => ({ access: allowed(file, access) })),
+    fsstat: ({ fsroot }, context) =>
+      report(fsroot, context, async ({ fd }) => {
+        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(itself(fd))
+        const bytes = { tbytes: blocks * bsize, fbytes: bfree * bsize, abytes: bavail * bsize }
+        return { ...bytes, tfiles: files, ffiles: ffree, afiles: ffree, invarsec: 0 }
       }),
-      (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
-    )
-  }
-
-  readlink({ symlink }: nfs.READLINK3args, context: RpcContext): Promise<nfs.READLINK3res> {
-    return this.site.answer<nfs.READLINK3res>(
-      symlink,
-      context,
-      async target => {
-        const data = await targetOf(target)
-        return { status: OK, resok: { symlinkAttributes: target.attributes(), data } }
-      },
-      (status, target) => ({ status, resfail: { symlinkAttributes: attributesIn(target) } }),
-    )
-  }
-
-  fsstat({ fsroot }: nfs.FSSTAT3args, context: RpcContext): Promise<nfs.FSSTAT3res> {
-    return this.site.answer<nfs.FSSTAT3res>(
-      fsroot,
-      context,
-      async target => {
-        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(itself(target.fd))
-        const resok = {
-          objAttributes: target.attributes(),
-          ...{ tbytes: blocks * bsize, fbytes: bfree * bsize, abytes: bavail * bsize },
-          ...{ tfiles: files, ffiles: ffree, afiles: ffree, invarsec: 0 },
-        }
-        return { status: OK, resok }
-      },
-      (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
-    )
-  }
-
-  fsinfo({ fsroot }: nfs.FSINFO3args, context: RpcContext): Promise<nfs.FSINFO3res> {
-    return this.site.answer<nfs.FSINFO3res>(
-      fsroot,
-      context,
-      target => {
-        const most = transferBytesOf(context)
-        const resok = {
-          objAttributes: target.attributes(),
-          ...{ rtmax: most, rtpref: most, rtmult: 4_096 },
-          ...{ wtmax: most, wtpref: most, wtmult: 4_096 },
-          ...{ dtpref: Math.min(most, LISTING_BYTES), maxfilesize: FILE_BYTES_MAX },
-          timeDelta: { seconds: 0, nseconds: 1 },
-          properties: FSF3_LINK | FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME,
-        }
-        return { status: OK, resok }
-      },
-      (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
-    )
-  }
-
-  pathconf({ object }: nfs.PATHCONF3args, context: RpcContext): Promise<nfs.PATHCONF3res> {
-    return this.site.answer<nfs.PATHCONF3res>(
-      object,
-      context,
-      target => {
-        const resok = {
-          objAttributes: target.attributes(),
-          ...{ linkmax: LINKS_MAX, nameMax: NAME_BYTES_MAX, noTrunc: true, chownRestricted: true },
-          ...{ caseInsensitive: false, casePreserving: true },
-        }
-        return { status: OK, resok }
-      },
-      (status, target) => ({ status, resfail: { objAttributes: attributesIn(target) } }),
-    )
+    fsinfo: ({ fsroot }, context) => {
+      const most = transferBytesOf(context)
+      return report(fsroot, context, () => ({
+        ...{ rtmax: most, rtpref: most, rtmult: 4_096, wtmax: most, wtpref: most, wtmult: 4_096 },
+        ...{ dtpref: Math.min(most, LISTING_BYTES), maxfilesize: FILE_BYTES_MAX },
+        timeDelta: { seconds: 0, nseconds: 1 },
+        properties: FSF3_LINK | FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME,
+      }))
+    },
+    pathconf: ({ object }, context) =>
+      report(object, context, () => ({
+        ...{ linkmax: LINKS_MAX, nameMax: NAME_BYTES_MAX, noTrunc: true, chownRestricted: true },
+        ...{ caseInsensitive: false, casePreserving: true },
+      })),
   }
 }
 

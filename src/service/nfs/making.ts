@@ -5,15 +5,14 @@
 import { type BigIntStats, constants } from 'node:fs'
 import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { NO_ATTRIBUTES } from './attributes.ts'
 import { NfsFailure } from './failure.ts'
 import { syncPlace } from './host-files.ts'
+import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Createmode3, Ftype3, Nfsstat3, TimeHow } from './protocol/nfs3-types.ts'
 import { NOTHING_SET, setAttributes } from './set-attributes.ts'
-import { NO_WCC, type Site, type Target } from './site.ts'
+import { attributesIn, type Site, type Target, wccOf } from './site.ts'
 
-const OK = Nfsstat3.NFS3_OK
 const NEW_FILE = constants.O_CREAT | constants.O_EXCL | constants.O_RDONLY
 const SETGID = 0o2000
 const DEFAULT_ACL = 'system.posix_acl_default'
@@ -26,135 +25,109 @@ const SPECIAL_TYPES = new Map<Ftype3, number>([
 /** Some file systems keep no more of a time. */
 const TIME_MASK = 0x7fff_ffff
 
-interface Made {
-  readonly obj: nfs.PostOpFh3
-  readonly objAttributes: nfs.PostOpAttr
-  readonly dirWcc: nfs.WccData
-}
-/** What the procedures of this file answer, but for LINK. */
-type MakeResult =
-  | { readonly status: typeof OK; readonly resok: Made }
-  | { readonly status: Exclude<Nfsstat3, typeof OK>; readonly resfail: { readonly dirWcc: nfs.WccData } }
+type Described = Pick<nfs.CREATE3resok, 'obj' | 'objAttributes'>
 
-export class Making {
-  private readonly site: Site
-
-  constructor(site: Site) {
-    this.site = site
+export function makingProcedures(
+  site: Site,
+): Pick<NfsV3Service, 'create' | 'mkdir' | 'symlink' | 'mknod' | 'link'> {
+  /** @param act - makes the file, or finds the right one there */
+  const make = <T>(
+    { dir, name }: nfs.Diropargs3,
+    context: RpcContext,
+    act: (directory: Target) => Promise<T>,
+  ) => {
+    const change = async (directory: Target): Promise<T & { dirWcc: nfs.WccData }> => {
+      directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
+      directory.begin()
+      const made = await act(directory)
+      await syncPlace(directory.fd)
+      return { ...made, dirWcc: directory.wcc }
+    }
+    return site.result(dir, context, change, directory => ({ dirWcc: wccOf(directory) }))
   }
-
-  create({ where, how }: nfs.CREATE3args, context: RpcContext): Promise<nfs.CREATE3res> {
-    const { name } = where
-    const wanted = how.mode === Createmode3.EXCLUSIVE ? timesOf(how.verf) : how.objAttributes
-    return this.make(where, context, async directory => {
-      const open = fileCalls.open(directory.caller, directory.fd, name, NEW_FILE, modeOf(wanted, 0o600))
-      const fd = await open.later().catch(nullIf('EEXIST'))
-      if (fd !== null) {
-        const made = directory.child(directory.exported.tree.adopt(directory.file, name, fd))
-        return complete(directory, name, made, wanted)
-      }
-      if (how.mode === Createmode3.GUARDED) throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
-      return (await directory.lookUp(name)).during(async found => {
-        const { stats } = found.file
-        // An exclusive call that comes again finds the file that it made.
-        if (!stats.isFile() || (how.mode === Createmode3.EXCLUSIVE && !hasTimes(stats, wanted)))
-          throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
-        // As open(2) with O_CREAT and O_TRUNC.
-        if (wanted.size.setIt) {
-          found.needChangeable()
-          found.begin()
-          await setAttributes(found, { ...NOTHING_SET, size: wanted.size })
-          await syncPlace(found.fd)
-        }
-        return describe(found)
-      })
-    })
-  }
-
-  mkdir({ where, attributes }: nfs.MKDIR3args, context: RpcContext): Promise<nfs.MKDIR3res> {
-    return this.makeBy(where, context, attributes, ({ caller, fd }) =>
-      fileCalls.mkdir(caller, fd, where.name, modeOf(attributes, 0o700)),
-    )
-  }
-
-  symlink({ where, symlink }: nfs.SYMLINK3args, context: RpcContext): Promise<nfs.SYMLINK3res> {
-    const { symlinkData, symlinkAttributes } = symlink
-    return this.makeBy(where, context, symlinkAttributes, ({ caller, fd }) => {
-      if (symlinkData === '' || symlinkData.includes('\0')) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-      return fileCalls.symlink(caller, fd, where.name, symlinkData)
-    })
-  }
-
-  mknod({ where, what }: nfs.MKNOD3args, context: RpcContext): Promise<nfs.MKNOD3res> {
-    const device = 'device' in what ? what.device : null
-    const wanted = 'pipeAttributes' in what ? what.pipeAttributes : (device?.devAttributes ?? NOTHING_SET)
-    return this.makeBy(where, context, wanted, ({ caller, fd }) => {
-      const type = SPECIAL_TYPES.get(what.type)
-      if (type === undefined) throw new NfsFailure(Nfsstat3.NFS3ERR_BADTYPE)
-      const mode = type | modeOf(wanted, 0o600)
-      return fileCalls.mknod(caller, fd, where.name, mode, device?.spec.specdata1, device?.spec.specdata2)
-    })
-  }
-
-  link({ file, link: where }: nfs.LINK3args, context: RpcContext): Promise<nfs.LINK3res> {
-    return this.site.answer<nfs.LINK3res>(
-      file,
-      context,
-      async source => {
-        await source.locate()
-        const made = await this.make(where, context, async directory => {
-          if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
-          source.needChangeable()
-          await fileCalls.link(source.caller, source.fd, directory.fd, where.name).later()
-          return (await directory.lookUp(where.name)).during(describe)
-        })
-        const fileAttributes = source.attributes()
-        if (made.status === OK)
-          return { status: OK, resok: { fileAttributes, linkdirWcc: made.resok.dirWcc } }
-        return { status: made.status, resfail: { fileAttributes, linkdirWcc: made.resfail.dirWcc } }
-      },
-      (status, source) => ({
-        status,
-        resfail: { fileAttributes: source?.attributes() ?? NO_ATTRIBUTES, linkdirWcc: NO_WCC },
-      }),
-    )
-  }
-
-  private makeBy(
+  const makeBy = (
     where: nfs.Diropargs3,
     context: RpcContext,
     wanted: nfs.Sattr3,
-    call: (directory: Target) => FileCall,
-  ): Promise<MakeResult> {
-    return this.make(where, context, async directory => {
+    call: (dir: Target) => FileCall,
+  ) =>
+    make(where, context, async directory => {
       await call(directory).later()
       const made = await directory.lookUp(where.name)
       return complete(directory, where.name, made, { ...wanted, size: NOTHING_SET.size })
     })
-  }
-
-  /** @param act - makes the file, or finds the right one there */
-  private make(
-    { dir, name }: nfs.Diropargs3,
-    context: RpcContext,
-    act: (directory: Target) => Promise<Described>,
-  ): Promise<MakeResult> {
-    return this.site.answer<MakeResult>(
-      dir,
-      context,
-      async directory => {
-        directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
-        directory.begin()
-        const made = await act(directory)
-        await syncPlace(directory.fd)
-        return { status: OK, resok: { ...made, dirWcc: directory.wcc } }
-      },
-      (status, directory) => ({ status, resfail: { dirWcc: directory?.wcc ?? NO_WCC } }),
-    )
+  return {
+    create: ({ where, how }, context) =>
+      make(where, context, directory => create(directory, where.name, how)),
+    mkdir: ({ where, attributes }, context) =>
+      makeBy(where, context, attributes, ({ caller, fd }) =>
+        fileCalls.mkdir(caller, fd, where.name, modeOf(attributes, 0o700)),
+      ),
+    symlink: ({ where, symlink: { symlinkData, symlinkAttributes } }, context) =>
+      makeBy(where, context, symlinkAttributes, ({ caller, fd }) => {
+        if (symlinkData === '' || symlinkData.includes('\0')) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
+        return fileCalls.symlink(caller, fd, where.name, symlinkData)
+      }),
+    mknod: ({ where, what }, context) => {
+      const device = 'device' in what ? what.device : null
+      const wanted = 'pipeAttributes' in what ? what.pipeAttributes : (device?.devAttributes ?? NOTHING_SET)
+      return makeBy(where, context, wanted, ({ caller, fd }) => {
+        const type = SPECIAL_TYPES.get(what.type)
+        if (type === undefined) throw new NfsFailure(Nfsstat3.NFS3ERR_BADTYPE)
+        const mode = type | modeOf(wanted, 0o600)
+        return fileCalls.mknod(caller, fd, where.name, mode, device?.spec.specdata1, device?.spec.specdata2)
+      })
+    },
+    link: ({ file, link: where }, context) => {
+      const both = (source: Target | null, linkdirWcc: nfs.WccData) => ({
+        fileAttributes: attributesIn(source),
+        linkdirWcc,
+      })
+      const act = async (source: Target): Promise<nfs.LINK3res> => {
+        await source.locate()
+        const made = await make(where, context, directory => link(source, directory, where.name))
+        if ('resok' in made) return { status: made.status, resok: both(source, made.resok.dirWcc) }
+        return { status: made.status, resfail: both(source, made.resfail.dirWcc) }
+      }
+      return site.answer(file, context, act, (status, source) => ({
+        status,
+        resfail: both(source, wccOf(null)),
+      }))
+    },
   }
 }
 
-type Described = Omit<Made, 'dirWcc'>
+async function create(directory: Target, name: string, how: nfs.CREATE3args['how']): Promise<Described> {
+  const wanted = how.mode === Createmode3.EXCLUSIVE ? timesOf(how.verf) : how.objAttributes
+  const open = fileCalls.open(directory.caller, directory.fd, name, NEW_FILE, modeOf(wanted, 0o600))
+  const fd = await open.later().catch(nullIf('EEXIST'))
+  if (fd !== null) {
+    const made = directory.child(directory.exported.tree.adopt(directory.file, name, fd))
+    return complete(directory, name, made, wanted)
+  }
+  if (how.mode === Createmode3.GUARDED) throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
+  return (await directory.lookUp(name)).during(async found => {
+    const { stats } = found.file
+    // An exclusive call that comes again finds the file that it made.
+    if (!stats.isFile() || (how.mode === Createmode3.EXCLUSIVE && !hasTimes(stats, wanted)))
+      throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
+    // As open(2) with O_CREAT and O_TRUNC.
+    if (wanted.size.setIt) {
+      found.needChangeable()
+      found.begin()
+      await setAttributes(found, { ...NOTHING_SET, size: wanted.size })
+      await syncPlace(found.fd)
+    }
+    return describe(found)
+  })
+}
+
+async function link(source: Target, directory: Target, name: string): Promise<Described> {
+  if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
+  source.needChangeable()
+  await fileCalls.link(source.caller, source.fd, directory.fd, name).later()
+  return (await directory.lookUp(name)).during(describe)
+}
 
 function describe(file: Target): Described {
   return { obj: { handleFollows: true, handle: file.handle }, objAttributes: file.attributes() }

@@ -9,13 +9,13 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { LockManager } from '../nlm/lock-manager.ts'
 import { LockingHosts } from '../nlm/locking-hosts.ts'
 import { CacheLeases } from './cache/service.ts'
-import { Changing } from './changing.ts'
+import { changingProcedures } from './changing.ts'
 import { CLIENTS_FILE, LOCKS_FILE } from './export-key.ts'
 import { Exported, type ExportOptions } from './exported.ts'
 import { FormerClients } from './former-clients.ts'
 import { Listings } from './listing.ts'
-import { Looking, RECORD_BYTES_MAX } from './looking.ts'
-import { Making } from './making.ts'
+import { lookingProcedures, RECORD_BYTES_MAX } from './looking.ts'
+import { makingProcedures } from './making.ts'
 import { Mounting } from './mounting.ts'
 import { NFS_PORT } from './port.ts'
 import { mountV3Service } from './protocol/mount3-server.ts'
@@ -185,31 +185,15 @@ function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
 
 /** Each procedure belongs to one of the parts. */
 function proceduresOf(site: Site, transfer: Transfer): NfsV3Service {
-  const looking = new Looking(site)
-  const making = new Making(site)
-  const changing = new Changing(site)
   const listings = new Listings(site)
   return {
-    getattr: (argument, context) => looking.getattr(argument, context),
-    setattr: (argument, context) => changing.setattr(argument, context),
-    lookup: (argument, context) => looking.lookup(argument, context),
-    access: (argument, context) => looking.access(argument, context),
-    readlink: (argument, context) => looking.readlink(argument, context),
+    ...lookingProcedures(site),
+    ...makingProcedures(site),
+    ...changingProcedures(site),
+    readdir: (argument, context) => listings.list(argument, context),
+    readdirplus: (argument, context) => listings.list(argument, context),
     read: (argument, context) => transfer.read(argument, context),
     write: (argument, context) => transfer.write(argument, context),
-    create: (argument, context) => making.create(argument, context),
-    mkdir: (argument, context) => making.mkdir(argument, context),
-    symlink: (argument, context) => making.symlink(argument, context),
-    mknod: (argument, context) => making.mknod(argument, context),
-    remove: (argument, context) => changing.remove(argument, context),
-    rmdir: (argument, context) => changing.rmdir(argument, context),
-    rename: (argument, context) => changing.rename(argument, context),
-    link: (argument, context) => making.link(argument, context),
-    readdir: (argument, context) => listings.readdir(argument, context),
-    readdirplus: (argument, context) => listings.readdirplus(argument, context),
-    fsstat: (argument, context) => looking.fsstat(argument, context),
-    fsinfo: (argument, context) => looking.fsinfo(argument, context),
-    pathconf: (argument, context) => looking.pathconf(argument, context),
     commit: (argument, context) => transfer.commit(argument, context),
   }
 }

@@ -184,7 +184,15 @@ export class Target {
   }
 }
 
-export const NO_WCC: WccData = { before: attributes.NO_ATTRIBUTES, after: attributes.NO_ATTRIBUTES }
+const NO_WCC: WccData = { before: attributes.NO_ATTRIBUTES, after: attributes.NO_ATTRIBUTES }
+export const wccOf = (target: Target | null): WccData => target?.wcc ?? NO_WCC
+export const attributesIn = (target: Target | null): PostOpAttr =>
+  target?.attributes() ?? attributes.NO_ATTRIBUTES
+
+/** The form of nearly every result of NFS. */
+export type Result<Done, Failed> =
+  | { readonly status: typeof Nfsstat3.NFS3_OK; readonly resok: Done }
+  | { readonly status: FailedStatus; readonly resfail: Failed }
 
 export class Site {
   readonly runtime: Runtime
@@ -263,6 +271,21 @@ export class Site {
       this.answering--
       target?.release()
     }
+  }
+
+  /** As {@link answer}, with the status added. */
+  result<Done, Failed>(
+    handle: NfsFh3,
+    context: RpcContext,
+    act: (target: Target) => Promise<Done> | Done,
+    refuse: (target: Target | null) => Failed,
+  ): Promise<Result<Done, Failed>> {
+    return this.answer<Result<Done, Failed>>(
+      handle,
+      context,
+      async target => ({ status: Nfsstat3.NFS3_OK, resok: await act(target) }),
+      (status, target) => ({ status, resfail: refuse(target) }),
+    )
   }
 
   /** Waits for calls that nobody waits for any more: they have blocks and open files. */

@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { copyTree, syncPath } from './copy-tree.ts'
+import { copyTree } from './copy-tree.ts'
 import { KEY_FILE } from './export-key.ts'
 import { DRAFT, type Exported, SNAPSHOTS, type SnapshotOptions } from './exported.ts'
+import { syncPath } from './host-files.ts'
 
 /** As 2030-01-31T12-00-00Z. */
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z$/

@@ -4,7 +4,6 @@
  */
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
-import { NO_ATTRIBUTES } from './attributes.ts'
 import { NfsFailure } from './failure.ts'
 import { writePieces } from './file-blocks.ts'
 import { READING, reopen, sync, syncData, WRITING, withFile } from './host-files.ts'
@@ -12,9 +11,7 @@ import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3, StableHow } from './protocol/nfs3-types.ts'
 import { ReadAhead } from './read-ahead.ts'
-import { NO_WCC, type Site } from './site.ts'
-
-const OK = Nfsstat3.NFS3_OK
+import { attributesIn, type Site, wccOf } from './site.ts'
 
 export class Transfer {
   /** To be cleared now and then, and at the end. */
@@ -30,7 +27,7 @@ export class Transfer {
   }
 
   read({ file, offset, count }: nfs.READ3args, context: RpcContext): Promise<nfs.READ3res> {
-    return this.site.answer<nfs.READ3res>(
+    return this.site.result(
       file,
       context,
       async target => {
@@ -43,18 +40,15 @@ export class Transfer {
         context.freeWithAnswer(data)
         const stats = target.stats()
         const eof = offset + length >= Number(stats.size)
-        return { status: OK, resok: { fileAttributes: target.attributes(stats), count: length, eof, data } }
+        return { fileAttributes: target.attributes(stats), count: length, eof, data }
       },
-      (status, target) => ({
-        status,
-        resfail: { fileAttributes: target?.attributes() ?? NO_ATTRIBUTES },
-      }),
+      target => ({ fileAttributes: attributesIn(target) }),
     )
   }
 
   write(args: nfs.WRITE3args, context: RpcContext): Promise<nfs.WRITE3res> {
     const { file, offset, count, stable, data } = args
-    return this.site.answer<nfs.WRITE3res>(
+    return this.site.result(
       file,
       context,
       async target => {
@@ -76,24 +70,23 @@ export class Transfer {
             await this.stabilize(stable === StableHow.DATA_SYNC ? syncData(fd) : sync(fd))
           return bytes
         })
-        const resok = { fileWcc: target.wcc, count: written, committed: stable, verf: verifier }
-        return { status: OK, resok }
+        return { fileWcc: target.wcc, count: written, committed: stable, verf: verifier }
       },
-      (status, target) => ({ status, resfail: { fileWcc: target?.wcc ?? NO_WCC } }),
+      target => ({ fileWcc: wccOf(target) }),
     )
   }
 
   commit({ file }: nfs.COMMIT3args, context: RpcContext): Promise<nfs.COMMIT3res> {
-    return this.site.answer<nfs.COMMIT3res>(
+    return this.site.result(
       file,
       context,
       async target => {
         if (!target.stats().isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
         const { verifier } = this
         await withFile(reopen(target.fd, READING), fd => this.stabilize(sync(fd)))
-        return { status: OK, resok: { fileWcc: target.wcc, verf: verifier } }
+        return { fileWcc: target.wcc, verf: verifier }
       },
-      (status, target) => ({ status, resfail: { fileWcc: target?.wcc ?? NO_WCC } }),
+      target => ({ fileWcc: wccOf(target) }),
     )
   }
 

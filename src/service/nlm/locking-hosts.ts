@@ -5,7 +5,7 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { syncPath } from '../nfs/copy-tree.ts'
+import { syncPath } from '../nfs/host-files.ts'
 import { storedHostsXdr } from './nlm-codecs.ts'
 import { HOSTS, type LockingHost } from './nlm-types.ts'
 

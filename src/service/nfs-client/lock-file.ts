@@ -6,8 +6,8 @@ import type { Lease, LeaseTime } from '../../dist/lease/lease.ts'
 import { type LeaseOptions, Leases } from '../../dist/lease/leases.ts'
 import type { StoreClient } from '../../dist/store/client.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { LOCK_CALLERS, LOCKS } from './file-locks.ts'
-import { storedCallersXdr, storedLockXdr } from './locks-codecs.ts'
+import { LOCK_CALLERS, LOCKS } from '../nfs/file-locks.ts'
+import { storedCallersXdr, storedLockXdr } from '../nfs/locks-codecs.ts'
 
 /** A server that takes over needs ten seconds, and changes that are under way have to end. */
 const GRANT_MS = 30_000
