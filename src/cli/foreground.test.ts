@@ -64,22 +64,22 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
   const putnext = (line: string, script: string): ReturnType<typeof start> =>
     start(process.execPath, MAIN, ...line.split(' '), '-q', '--', 'sh', '-c', script)
 
-  function revoke(): void {
-    const { leases } = JSON.parse(ask('lease list n1 --json')).result
-    const ours = leases.filter(({ keys }: { keys: string[] }) => keys[0]!.includes('/revoked/'))
-    expect(ours).toHaveLength(1)
-    expect(ask(`lease revoke n1 ${ours[0].id}`)).toContain('ended')
-  }
+  /** Ids of the leases that hold a name or wait for it. */
+  const inLine = (name: string): string[] =>
+    ask('lease list n1').match(new RegExp(`^\\w+(?= .*/${name}/)`, 'gm')) ?? []
 
-  it.each<[string, (pid: number) => unknown]>([
+  it.each<[string, (pid: number, lease: string) => unknown]>([
     ['killed', pid => sendSignal(-pid, 'SIGKILL')],
     ['stopped', pid => sendSignal(pid, 'SIGSTOP')],
-    ['revoked', revoke],
+    ['revoked', (_, lease) => ask(`lease revoke n1 ${lease}`)],
   ])('lease run is %s: nothing of its program is left when the next one starts', async (name, fault) => {
     const first = putnext(`lease run n1 ${name} --ttl 3s`, STUBBORN)
     await until(isWritten)
-    fault(first.pid)
-    expect(await putnext(`lease run n1 ${name}`, COUNT_LIVING).code).toBe(0)
+    const [lease] = inLine(name)
+    const next = putnext(`lease run n1 ${name}`, COUNT_LIVING)
+    await until(() => inLine(name).some(id => id !== lease))
+    fault(first.pid, lease!)
+    expect(await next.code).toBe(0)
   })
 
   it('lease run ends what its program leaves behind, and has its exit code', async () => {

@@ -51,10 +51,11 @@ export function throughKernel(service: NodeService, signal: AbortSignal): RpcCal
       } catch (cause) {
         signal.throwIfAborted()
         if (!(cause instanceof RpcError) || cause.code === 'ERR_BAD_ARGUMENT') throw cause
+        const why = cause.message.replace(`${procedure.name}: `, '')
         const place = `${service.address} port ${port}`
         throw cause.outcome === 'refused'
-          ? new StackError(cause.code, `no ${name} is reached at ${place}: ${cause.message}`, { cause, hint })
-          : new UnansweredCall('ERR_HOST', `the ${name} at ${place} did not answer: ${cause.message}`, {
+          ? new StackError(cause.code, `no ${name} is reached at ${place}: ${why}`, { cause, hint })
+          : new UnansweredCall('ERR_HOST', `the ${name} at ${place} did not answer: ${why}`, {
               cause,
               hint,
             })

@@ -5,6 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { PACKAGE_ROOT } from './package-path.ts'
+import { withholdDescriptors } from './processes.ts'
 
 /** In the environment of a guard: the number of its node's process. */
 export const GUARD_VARIABLE = 'PUTNEXT_GUARD_OF'
@@ -35,6 +36,7 @@ export class WaitingGuard {
     const args = ['-c', 'read -r _; exec "$@"', 'putnext-guard', process.execPath, PROGRAM, this.name]
     const env = { ...process.env, NODE_OPTIONS: '', [GUARD_VARIABLE]: String(process.pid) }
     try {
+      withholdDescriptors()
       // Detached, so that it outlives a signal to the node's process group.
       const child = spawn('/bin/sh', args, {
         ...{ env, cwd: '/', detached: true },

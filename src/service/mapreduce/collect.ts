@@ -56,7 +56,11 @@ export class FoldCollector implements Collector {
         typeof key === 'string'
           ? this.addText(key, numberOf(fold, value))
           : this.addBytes(key, 0, key.length, value),
-      (bytes, from, to, value) => this.addBytes(bytes, from, to, value),
+      (bytes, from, to, value) => {
+        // Nearly all values are small whole numbers, which need no check.
+        if (typeof value !== 'number' || (value | 0) !== value) this.addBytes(bytes, from, to, value)
+        else if (this.table.add(bytes, from, to, value)) this.relieve()
+      },
     )
   }
 
