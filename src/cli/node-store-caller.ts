@@ -21,6 +21,8 @@ const LEADERLESS_LOOKS = 60
 /** Between two questions who leads, while a watch waits for changes, and how long an answer may take. */
 const LOOK_MS = 1_000
 const SILENT_MS = 3_000
+/** The same for a renewal, if other members are known: a lease of ten seconds must outlast the change to one of them. */
+const SILENT_RENEWAL_MS = 1_000
 /** The next member is asked, too, if those before it have said nothing for so long. */
 const STAGGER_MS = 300
 
@@ -149,7 +151,8 @@ export class NodeStoreCaller implements RpcCaller {
     const leave = new AbortController()
     const caller = this.at(place, leave.signal)
     if (!isRepeatable(procedure) || place.address === undefined) return caller.call(procedure, value)
-    const looking = setInterval(() => void this.look(place, leave), LOOK_MS)
+    const isRenewal = procedure.name === storeV1Procedures.renew.name
+    const looking = setInterval(() => void this.look(place, leave, isRenewal), LOOK_MS)
     try {
       return await caller.call(procedure, value)
     } catch (error) {
@@ -160,15 +163,19 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /** Who is gone or cut off says nothing, as one does where nothing happens. Whoever is asked first knows whether another one leads. */
-  private async look(place: NodeService, leave: AbortController): Promise<void> {
+  private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
     const { home } = this
-    const told = await this.at(home, AbortSignal.timeout(SILENT_MS))
+    const isAlone = this.places.length === 1
+    const told = await this.at(
+      home,
+      AbortSignal.timeout(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS),
+    )
       .call(storeV1Procedures.leader, undefined)
       .catch(() => null)
-    if (told === null && home === place)
+    if (told === null && !isAlone) this.isFound = false
+    if (told === null && (home === place || !isAlone))
       leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))
-    else if (told === null) this.isFound = this.places.length === 1
-    else if (home !== place && told.address !== place.address)
+    else if (told !== null && home !== place && told.address !== place.address)
       leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
   }
 }
