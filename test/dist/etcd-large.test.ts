@@ -1,5 +1,6 @@
 /** Large answers of the interface of etcd are made in steps, and are right whatever happens between the steps. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { atOnce } from '../../src/base/steps.ts'
 import { SingleStore } from '../../src/service/etcd/etcd-store.ts'
 import { maintenanceMethods } from '../../src/service/etcd/messages/cluster.ts'
 import { kvMethods, putRequest } from '../../src/service/etcd/messages/kv.ts'
@@ -55,6 +56,8 @@ async function fill(prefix: string, count: number, bytes = 1): Promise<bigint> {
 /** Deletes and compacts keys between the first two steps of the next reader. */
 function disturb(prefix: string): void {
   const { history } = site.store
+  // A compaction in steps could be slower than the reader.
+  history.run = atOnce
   history.hold = () => {
     Reflect.deleteProperty(history, 'hold')
     queueMicrotask(() => {
