@@ -70,7 +70,10 @@ describe('the guard of a dead node', () => {
     const { responder, answers, round } = guardOf(VIRTUAL)
     expect(round()).toEqual([neighbourRequest(OWN, PEER.address)])
     expect(read(answers(neighbourReply(PEER, OWN)))).toEqual([{ flags: SYN, seq: 0 }])
-    expect(read(answers(segment(ACK, 7, VIRTUAL)))).toEqual([{ flags: RST, seq: 7 }])
+    const resets = answers(frame('020000000009', OWN.mac, segment(ACK, 7, VIRTUAL).subarray(14)))
+    expect(read(resets)).toEqual([{ flags: RST, seq: 7 }])
+    // Not back to the balancer.
+    expect(resets[0]!.toString('hex', 0, 6)).toBe(PEER.mac)
     expect(answers(segment(SYN, 0, VIRTUAL, 4_001))).toEqual([])
     expect(answers(neighbourRequest(PEER, VIRTUAL))).toEqual([])
     answers(neighbourRequest({ ...PEER, address: VIRTUAL }, VIRTUAL))

@@ -228,6 +228,8 @@ export class Responder {
       (flags & ACK) !== 0
         ? { ports, seq: payload.readInt32BE(8), ack: 0, flags: RST }
         : { ports, seq: 0, ack: payload.readInt32BE(4) + length, flags: RST | ACK }
-    this.sendIp(link, from, tcpPacket(destination, source, reset))
+    // With direct return the segment came from a balancer, and the answer has to go around that.
+    const way = peer?.hop.mac ? peer.hop : { link, mac: from }
+    this.sendIp(way.link, way.mac!, tcpPacket(destination, source, reset))
   }
 }
