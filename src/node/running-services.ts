@@ -31,10 +31,10 @@ const OF_THE_NETWORK = ['echo', 'discard', 'chargen', 'files', 'iperf', 'rpcbind
 
 export class RunningServices {
   private readonly node: ServicesHost
-  private readonly machine: Pick<Machine, 'atRest'>
+  private readonly machine: Partial<Machine>
   private readonly started = new Map<object, Started & { readonly part: string }>()
 
-  constructor(node: ServicesHost, machine: Pick<Machine, 'atRest'> = {}) {
+  constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
     this.node = node
     this.machine = machine
   }
