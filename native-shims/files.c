@@ -179,7 +179,8 @@ static int64_t perform(struct job *j) {
       /* Older filters of containers answer EPERM to calls that they do not know. */
       return errno == ENOSYS || errno == EPERM ? access_by_real_ids(j, self) : -1;
     case MKDIR: return mkdirat(fd, j->name, (mode_t)n[1]);
-    case MKNOD: return mknodat(fd, j->name, (mode_t)n[1], makedev((unsigned)n[2], (unsigned)n[3]));
+    /* The symbol mknodat is that of glibc 2.33, and Node runs from 2.28 on. */
+    case MKNOD: return syscall(SYS_mknodat, fd, j->name, (mode_t)n[1], (unsigned)makedev((unsigned)n[2], (unsigned)n[3]));
     case SYMLINK: return symlinkat(j->data, fd, j->name);
     case LINK: return linkat(AT_FDCWD, self, (int)n[1], j->name, AT_SYMLINK_FOLLOW);
     case RENAME: return renameat(fd, j->name, (int)n[1], j->data);
