@@ -91,7 +91,12 @@ describe.skipIf(reason !== '')(titled('Kubernetes on a store of three nodes', re
   async function startMember(name: string): Promise<void> {
     const link = { name: 'eth0', driver: 'tap', device: name, addresses: [`${addressOf(name)}/24`] }
     const services = { store: { directory: name, replicated: true }, etcd: true }
-    const config = { version: 1, name, links: [{ ...link, kernel: { bridge: 'br0' } }], services }
+    const config = {
+      version: 1,
+      name,
+      links: [{ ...link, netns: NETNS, kernel: { bridge: 'br0' } }],
+      services,
+    }
     writeFileSync(join(directory, `${name}.json`), `${JSON.stringify(config, null, 2)}\n`)
     start(name, process.execPath, nodeProgram(), 'node', 'run', join(directory, `${name}.json`))
     await waitFor(name, () => logOf(name).includes('ready: '))
