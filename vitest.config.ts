@@ -6,7 +6,7 @@ const CAMPAIGNS = [
   'src/inet/tcp/transfer.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
   'test/rpc/{at-most-once,hostile,overload}.test.ts',
-  'test/raft/*.test.ts',
+  'test/store/raft/*.test.ts',
 ]
 
 /** They test the campaigns: each mistake is put into the code alone, and has to be found. That takes minutes, and changes seldom. */

@@ -1,8 +1,9 @@
-// Checks that the folders under src import only what their floor allows, and that no files import each other in a
-// circle. Type-only imports count: they too tie files together. Usage: node scripts/check-layers.mjs [ROOT]
+// Checks that the folders under src import only what their floor allows, and only through doors, and that no files import
+// each other in a circle. Type-only imports count: they too tie files together. Usage: node scripts/check-layers.mjs [ROOT]
 
 import { posix } from 'node:path'
 import { findCircles } from './project/circles.mjs'
+import { checkDoors } from './project/doors.mjs'
 import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './project/source-text.mjs'
 
 const FLOORS = /** @type {const} */ ([
@@ -12,13 +13,15 @@ const FLOORS = /** @type {const} */ ([
   'machine',
   'transport',
   'inet',
+  'module',
   'driver',
   'socket',
   'ipc',
   'kernel',
   'rpc',
-  'dist',
-  'trust',
+  'store',
+  'cluster',
+  'lecture',
   'service',
 ])
 
@@ -34,14 +37,27 @@ export const ALLOWED = {
   machine: ['base', 'host', 'streams'],
   transport: ['base', 'streams'],
   inet: ['base', 'streams', 'transport'],
-  driver: ['base', 'host', 'streams'],
+  module: ['base', 'streams'],
+  driver: ['base', 'host', 'streams', 'module'],
   socket: ['base', 'streams', 'transport'],
   ipc: ['base', 'streams', 'host', 'machine', 'driver', 'transport', 'socket'],
   kernel: ['base', 'streams', 'machine', 'transport', 'socket'],
   rpc: ['base', 'streams', 'transport', 'socket'],
-  dist: ['base', 'machine', 'rpc'],
-  trust: ['base', 'rpc', 'dist'],
-  service: ['base', 'host', 'machine', 'streams', 'transport', 'socket', 'rpc', 'dist'],
+  store: ['base', 'machine', 'rpc'],
+  cluster: ['base', 'rpc', 'store'],
+  lecture: ['base', 'machine', 'rpc', 'store'],
+  service: [
+    'base',
+    'host',
+    'machine',
+    'streams',
+    'transport',
+    'socket',
+    'rpc',
+    'store',
+    'cluster',
+    'lecture',
+  ],
   node: FLOORS,
   lab: [...FLOORS, 'node'],
   sim: [...FLOORS, 'node', 'lab'],
@@ -53,7 +69,7 @@ export const ALLOWED = {
  * What tests and their helpers may import beside that: a contract is tested on one that keeps it.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
-const TESTED_ON = { socket: ['inet'], service: ['inet', 'node'] }
+const TESTED_ON = { module: ['driver'], socket: ['inet'], service: ['inet', 'node'] }
 
 const ANY_BUILTIN = /^node:/
 
@@ -65,6 +81,7 @@ const BUILTINS = {
   host: ANY_BUILTIN,
   machine: /^node:(fs|path|util)$/,
   sim: /^node:path$/,
+  module: /^node:fs(\/|$)/,
   driver: /^node:(fs|stream)(\/|$)/,
   socket: ANY_BUILTIN,
   ipc: ANY_BUILTIN,
@@ -191,7 +208,7 @@ export function checkLayers(root) {
       found.push(`${path}: does more than re-export`)
     return found
   })
-  return { files: files.length, problems: [...problems, ...findCircles(files)] }
+  return { files: files.length, problems: [...problems, ...checkDoors(root, files), ...findCircles(files)] }
 }
 
 if (isMain(import.meta.url)) {

@@ -6,7 +6,18 @@ import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { codeOnly, filesUnder, isMain, lineAt, readSource, report } from './project/source-text.mjs'
 
-const PURE_FOLDERS = ['base', 'streams', 'transport', 'inet', 'rpc', 'dist', 'sim/soak', 'sim/script']
+const PURE_FOLDERS = [
+  'base',
+  'streams',
+  'transport',
+  'inet',
+  'rpc',
+  'store',
+  'cluster',
+  'lecture',
+  'sim/soak',
+  'sim/script',
+]
 
 /** What runs in simulation is what these load before they need it, and these themselves. */
 const SIMULATIONS = ['src/sim/world.ts', 'src/sim/lab.ts']
@@ -123,7 +134,7 @@ export const EXCEPTIONS = [
     reason: 'the number of the process, told to people',
   },
   {
-    path: 'src/driver/capture-file.ts',
+    path: 'src/module/capture/capture-file.ts',
     name: 'Date',
     reason: 'when the host wrote a capture file, which nothing simulated reads',
   },

@@ -6,11 +6,11 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { connectStore } from '../src/dist/store/index.ts'
 import { kernelHost } from '../src/kernel/host.ts'
 import { checkNodeConfig } from '../src/node/config.ts'
 import { Node } from '../src/node/node.ts'
 import { World } from '../src/sim/world.ts'
+import { connectStore } from '../src/store/index.ts'
 import { freePort } from './support/free-port.ts'
 
 const configOf = (services: object) =>

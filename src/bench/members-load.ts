@@ -1,14 +1,15 @@
 /** Clients of three members: each puts one key after the other. */
-import { foundGroup, Group } from '../dist/store/group.ts'
-import type { Place } from '../dist/store/leader-link.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
-import { StoreRefusal } from '../dist/store/refusal.ts'
-import { connectStore } from '../dist/store/remote.ts'
+
 import { kernelHost } from '../kernel/index.ts'
 import { maintenanceMethods } from '../service/etcd/messages/cluster.ts'
 import { kvMethods, type RequestOp } from '../service/etcd/messages/kv.ts'
 import { GrpcClient } from '../service/grpc/client.ts'
 import type { SocketHost } from '../socket/host.ts'
+import { foundGroup, Group } from '../store/client/group.ts'
+import type { Place } from '../store/client/leader-link.ts'
+import { connectStore } from '../store/client/remote.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
+import { StoreRefusal } from '../store/protocol/refusal.ts'
 import type { OneCall } from './loads.ts'
 import { putter } from './store-local.ts'
 

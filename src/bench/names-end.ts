@@ -2,9 +2,10 @@
  * The watching process of `bench names`: many clients on a stack of ours, each with a connection of its own to the store of names, and one
  * entry that changes. Started by `processes.ts` with its description as the only argument.
  */
-import { connectStore } from '../dist/store/remote.ts'
+
 import { Names } from '../service/naming/names.ts'
 import type { Registration } from '../service/naming/registration.ts'
+import { connectStore } from '../store/client/remote.ts'
 import { answerQuestions } from './questions.ts'
 import { openStack, type StackOptions } from './stack.ts'
 

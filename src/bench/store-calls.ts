@@ -1,13 +1,14 @@
 /** What `bench store` calls on another node's store, and what a transaction over two stores has to wait for. */
-import { StoreClient } from '../dist/store/client.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
-import { StoreV1Client } from '../dist/store/store-client.ts'
-import { storeV1Procedures } from '../dist/store/store-procedures.ts'
-import type { Change, StorePlace } from '../dist/store/store-types.ts'
+
 import { HostMachine } from '../machine/host.ts'
 import type { RpcClient } from '../rpc/client.ts'
 import type { RpcProcedure } from '../rpc/stub-types.ts'
 import { xdrVoid } from '../rpc/xdr/index.ts'
+import { StoreClient } from '../store/client/client.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
+import { StoreV1Client } from '../store/protocol/store-client.ts'
+import { storeV1Procedures } from '../store/protocol/store-procedures.ts'
+import type { Change, StorePlace } from '../store/protocol/store-types.ts'
 import type { OneCall } from './loads.ts'
 import { putOf } from './store-local.ts'
 

@@ -4,11 +4,6 @@
  */
 
 import { basename } from 'node:path'
-import type { StoreClient } from '../dist/store/client.ts'
-import type { Place } from '../dist/store/leader-link.ts'
-import { openStore } from '../dist/store/open.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
-import { StoreServer } from '../dist/store/server.ts'
 import { kernelHost } from '../kernel/index.ts'
 import { HostMachine } from '../machine/host.ts'
 import { RpcClient } from '../rpc/client.ts'
@@ -16,6 +11,11 @@ import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
 import { ETCD_PORT } from '../service/etcd/settings.ts'
 import { startEtcd } from '../service/etcd/start.ts'
 import type { SocketHost } from '../socket/host.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import type { Place } from '../store/client/leader-link.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
+import { openStore } from '../store/server/open.ts'
+import { StoreServer } from '../store/server/server.ts'
 import { HeapWatch } from './heap.ts'
 import { flight, type LoadSeconds, type OneCall, turns } from './loads.ts'
 import {

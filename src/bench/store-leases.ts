@@ -1,5 +1,5 @@
 /** Many leases in one store, each with a key that ends with it; and whether each ended when it had to. */
-import type { Grant } from '../dist/store/store-types.ts'
+import type { Grant } from '../store/protocol/store-types.ts'
 import { type LocalStore, putUnder } from './store-local.ts'
 
 export interface HeldLeases {

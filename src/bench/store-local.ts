@@ -1,10 +1,11 @@
 /** A store in this process, for `bench store`: filled, opened and used. */
-import { StoreClient } from '../dist/store/client.ts'
-import { StoreService } from '../dist/store/service.ts'
-import { Store } from '../dist/store/store.ts'
-import { OperationKind, type Txn } from '../dist/store/store-types.ts'
+
 import { HostMachine } from '../machine/host.ts'
 import { timersOf } from '../machine/timers.ts'
+import { StoreClient } from '../store/client/client.ts'
+import { OperationKind, type Txn } from '../store/protocol/store-types.ts'
+import { StoreService } from '../store/server/service.ts'
+import { Store } from '../store/server/store.ts'
 import type { OneCall } from './loads.ts'
 
 const filledWith = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x78)

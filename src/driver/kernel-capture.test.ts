@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import type { OptionalPackage } from '../host/optional-package.ts'
+import { readPcapng } from '../module/capture/pcapng-reader.ts'
 import { startKernelCapture } from './kernel-capture.ts'
-import { readPcapng } from './pcapng-reader.ts'
 
 /** Stands in for the package: what its socket was asked, and a way to make it see packets. */
 function fakeCap(refuse?: string) {

@@ -5,9 +5,9 @@
 
 import { StackError } from '../base/errors.ts'
 import { loadOptionalPackage, type OptionalPackage } from '../host/optional-package.ts'
-import type { CaptureSink } from './capture-options.ts'
-import type { CaptureTotals } from './capture-recording.ts'
-import { CaptureRing } from './capture-ring.ts'
+import type { CaptureSink } from '../module/capture/capture-options.ts'
+import type { CaptureTotals } from '../module/capture/capture-recording.ts'
+import { CaptureRing } from '../module/capture/capture-ring.ts'
 import {
   interfaceBlock,
   LINKTYPE_RAW,
@@ -16,7 +16,7 @@ import {
   putPacketBlock,
   sectionBlock,
   statisticsBlock,
-} from './pcapng.ts'
+} from '../module/capture/pcapng.ts'
 
 export interface KernelCaptureOptions {
   /** Name of the interface, in the namespace in which this is called. */

@@ -5,6 +5,7 @@
  */
 import { fold, type ReadonlyBytes, sumBytes } from '../base/checksum.ts'
 import { crc32c } from '../base/crc32c.ts'
+import { completeChecksum } from '../module/impair-packet.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import {
   type BorrowedMblk,
@@ -19,7 +20,6 @@ import {
 import { messageBytes } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 import { segmentOf } from '../streams/mblk/segments.ts'
-import { completeChecksum } from './impair-packet.ts'
 
 const ETHERTYPE_IPV4 = 0x0800
 const ETHERTYPE_IPV6 = 0x86dd

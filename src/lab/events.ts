@@ -1,5 +1,5 @@
 /** What happens in a lab and when, as its file says it: `at 5s: cut n1--n2`. */
-import { parseImpairOptions } from '../driver/impair-options.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'

@@ -1,6 +1,6 @@
 /** Fills in what a lab file leaves open (addresses, interface names, defaults) and refuses what does not fit together. */
 
-import { parseImpairOptions } from '../driver/impair-options.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { suggestion } from '../node/did-you-mean.ts'
 import {
   asHostRoute,

@@ -1,7 +1,7 @@
 /** Impairments changed while a lab runs, through the control ports of its nodes. */
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../base/errors.ts'
-import { parseImpairOptions } from '../driver/impair-options.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { ControlClient } from '../node/control-client.ts'
 import type { InstanceView } from '../node/plumbing.ts'
 import { spoiledAt } from './ethernet.ts'

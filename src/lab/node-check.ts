@@ -1,7 +1,8 @@
 /** What a lab file says of a node must also make a node that starts; mistakes are told where they stand in the lab file. */
-import { parseImpairOptions } from '../driver/impair-options.ts'
+
 import { TEXT_BYTES_MAX } from '../host/text-file.ts'
 import { ROUTES_MAX } from '../inet/ip/routes.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { checkNodeConfig } from '../node/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../node/config-schema.ts'
 import { ConfigError } from '../node/yaml-reader.ts'

@@ -1,5 +1,5 @@
 /** Numbers without a unit that a lab file gives to links: they work, but few readers know what they mean. */
-import { withUnits } from '../driver/impair-options.ts'
+import { withUnits } from '../module/impair/impair-options.ts'
 import type { Complaint, FilePath } from './complaints.ts'
 
 /** @param value - of the file, or a part of it: wherever something is impaired, its settings stand under this key */

@@ -1,7 +1,8 @@
 /** The modules that every node can push without loading anything. */
-import { captureModule } from '../driver/capture-file.ts'
-import { impairModule } from '../driver/impair.ts'
+
 import { nullModule } from '../driver/null.ts'
+import { captureModule } from '../module/capture/capture-file.ts'
+import { impairModule } from '../module/impair/impair.ts'
 import { rpcmod } from '../rpc/rpcmod.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Registry } from '../streams/registry.ts'

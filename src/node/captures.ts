@@ -1,9 +1,9 @@
 /** Captures of a node that somebody asked for: an instance of the module "capture" for each, taken off when it ends. */
 
 import { StackError } from '../base/errors.ts'
-import { captureModule, openCaptureFile } from '../driver/capture-file.ts'
-import type { CaptureSink } from '../driver/capture-options.ts'
-import type { CaptureTotals } from '../driver/capture-recording.ts'
+import { captureModule, openCaptureFile } from '../module/capture/capture-file.ts'
+import type { CaptureSink } from '../module/capture/capture-options.ts'
+import type { CaptureTotals } from '../module/capture/capture-recording.ts'
 import type { AnyQueue, Stream } from '../streams/index.ts'
 import type { CaptureRequest } from './control-requests.ts'
 import type { Node } from './node.ts'

@@ -12,10 +12,10 @@ import {
 } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 import { hasZone } from '../base/zone.ts'
-import { parseImpairOptions } from '../driver/impair-options.ts'
 import { ADDRESSES_MAX, addressFault } from '../inet/ip/addresses.ts'
 import { HOPS_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { IPV6_MTU_MIN } from '../inet/wire/ipv6.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { MODULES_MAX } from '../streams/plumbing.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config-schema.ts'
 

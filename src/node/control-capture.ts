@@ -1,7 +1,7 @@
 /** POST /capture: a capture as the body of the answer. POST /capture/start and /stop: one into a file of the node's. */
 
 import type { ServerResponse } from 'node:http'
-import type { CaptureSink } from '../driver/capture-options.ts'
+import type { CaptureSink } from '../module/capture/capture-options.ts'
 import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from './capture-headers.ts'
 import type { ControlContext } from './control-context.ts'
 import type { CaptureRequest } from './control-requests.ts'

@@ -20,7 +20,7 @@ function write(name: string, ...lines: readonly string[]): string {
   return path
 }
 
-// Here the test runner reads module files; what Node says of them is in src/cli/module-commands.test.ts.
+// Here the test runner reads module files; what Node says of them is in src/cli/module/module-commands.test.ts.
 describe('node/module-loader', () => {
   it('what cannot be parsed: file and line', async () => {
     const path = write('bad.mjs', 'export const one = 1', 'export const two = {', '  x: 1,,', '}')

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { bytesOf } from '../base/size.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
 
 /** Bytes, written `64MiB`. */
 export const size = (min: number, max: number) =>

@@ -1,9 +1,10 @@
 /** Transactions over the stores of a simulated lab, and what became of them on each node. */
-import { commitAmong, commitTogether, type Share } from '../dist/commit/together.ts'
-import { connectStore } from '../dist/store/remote.ts'
+
 import { hostOf } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
+import { connectStore } from '../store/client/remote.ts'
+import { commitAmong, commitTogether, type Share } from '../store/commit/together.ts'
 
 export type CommitProtocol = 'two-phase' | 'e3pc' | 'three-phase'
 

@@ -2,12 +2,13 @@
  * Programs of a simulated lab that count in a store, as if they gave out tickets: no number may come twice. Either several nodes have that store, and a
  * majority of them decides. Or each node has a store of its own, and the programs copy the number from the first one that answers to the others.
  */
-import { StoreClient } from '../dist/store/client.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
-import { connectStore } from '../dist/store/remote.ts'
-import { StoreV1Client } from '../dist/store/store-client.ts'
+
 import type { Node } from '../node/node.ts'
 import { RpcClient } from '../rpc/client.ts'
+import { StoreClient } from '../store/client/client.ts'
+import { connectStore } from '../store/client/remote.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
+import { StoreV1Client } from '../store/protocol/store-client.ts'
 import { type Program, type ProgramPlace, pause, runProgram } from './lab-programs.ts'
 
 const KEY = 'count'

@@ -1,9 +1,10 @@
 /** Stores that several nodes of a simulated lab have: they are founded, used, and whoever leads says so. */
-import { foundGroup, Group } from '../dist/store/group.ts'
-import { STORE_PORT } from '../dist/store/port.ts'
+
 import { hostOf } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
+import { foundGroup, Group } from '../store/client/group.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
 import { Counter } from './lab-counters.ts'
 import { World } from './world.ts'
 

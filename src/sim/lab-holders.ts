@@ -1,10 +1,11 @@
 /** Programs on the nodes of a simulated lab that take turns by a lease of another node's store, and say how it goes. */
-import type { Lease } from '../dist/lease/lease.ts'
-import { Leases } from '../dist/lease/leases.ts'
-import type { StoreClient } from '../dist/store/client.ts'
-import { StoreRefusal } from '../dist/store/refusal.ts'
-import { connectStore } from '../dist/store/remote.ts'
+
 import type { Node } from '../node/node.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import { connectStore } from '../store/client/remote.ts'
+import type { Lease } from '../store/lease/lease.ts'
+import { Leases } from '../store/lease/leases.ts'
+import { StoreRefusal } from '../store/protocol/refusal.ts'
 import { type Program, type ProgramPlace, pause, runProgram } from './lab-programs.ts'
 
 /** What they take turns at. */

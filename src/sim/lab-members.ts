@@ -1,6 +1,6 @@
 /** Programs on the nodes of a simulated lab that share work as members of a cluster, and say who does what. */
-import { anyAborted } from '../dist/member/again.ts'
-import type { Piece } from '../dist/member/piece.ts'
+import { anyAborted } from '../cluster/again.ts'
+import type { Piece } from '../cluster/piece.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'

@@ -1,13 +1,13 @@
 /** What rots on a disk, and is not read until a node starts again. */
 import { posix } from 'node:path'
 import type { Random } from '../base/prng.ts'
-import { takeWhole } from '../dist/journal/anew.ts'
-import { isOfJournal, MARK } from '../dist/journal/files.ts'
-import { readHeader } from '../dist/journal/header.ts'
-import { markIn } from '../dist/journal/mark.ts'
-import { scanRecords } from '../dist/journal/scan.ts'
-import type { Members } from '../dist/raft/raft-types.ts'
-import { MembersFound } from '../dist/store/begin-again.ts'
+import { takeWhole } from '../store/journal/anew.ts'
+import { isOfJournal, MARK } from '../store/journal/files.ts'
+import { readHeader } from '../store/journal/header.ts'
+import { markIn } from '../store/journal/mark.ts'
+import { scanRecords } from '../store/journal/scan.ts'
+import type { Members } from '../store/raft/raft-types.ts'
+import { MembersFound } from '../store/server/begin-again.ts'
 import type { Inode, Platter } from './platter.ts'
 
 interface Journaled {

@@ -1,7 +1,7 @@
 /** Campaigns of members find mistakes: each of these is put into the code alone, and what has no problem without it has one. */
 import { describe, expect, it } from 'vitest'
-import type * as Faults from '../dist/member-faults.ts'
-import { runDeath, runFlapping, runMembers } from '../dist/member-faults.ts'
+import type * as Faults from '../cluster/member-faults.ts'
+import { runDeath, runFlapping, runMembers } from '../cluster/member-faults.ts'
 import { withMistake } from '../support/sim/mistaken.ts'
 import { MISTAKES } from './member-mistakes.ts'
 
@@ -11,7 +11,7 @@ const SEEDS_MAX = 100
 
 describe('a campaign finds that', () => {
   it.each(MISTAKES)('$name', async ({ run = 'runMembers', ...mistake }) => {
-    const mistaken = await withMistake<typeof Faults>(mistake, 'test/dist/member-faults.ts')
+    const mistaken = await withMistake<typeof Faults>(mistake, 'test/cluster/member-faults.ts')
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       if ((await mistaken[run](seed, SECONDS)).problems.length === 0) continue
       return expect((await RIGHT[run](seed, SECONDS)).problems).toEqual([])

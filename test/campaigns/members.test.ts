@@ -1,6 +1,6 @@
 /** Clusters of members under faults, in virtual time: runs with all kinds of faults, and the promises about time by themselves. */
 import { expect, it } from 'vitest'
-import { runDeath, runFlapping, runMembers } from '../dist/member-faults.ts'
+import { runDeath, runFlapping, runMembers } from '../cluster/member-faults.ts'
 import { seedsOf } from '../support/nightly.ts'
 
 const SECONDS = 120

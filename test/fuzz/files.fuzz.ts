@@ -1,9 +1,14 @@
 import { StackError } from '../../src/base/errors.ts'
-import { parseCaptureFilter } from '../../src/driver/capture-filter.ts'
-import { FLAG_INBOUND, interfaceBlock, putPacketBlock, sectionBlock } from '../../src/driver/pcapng.ts'
-import { readPcapng } from '../../src/driver/pcapng-reader.ts'
 import { parseAcknowledgement, parseMessages } from '../../src/host/netlink.ts'
 import { encodeLinkChange, encodeLinkQuery, parseAddress, parseLink } from '../../src/host/rtnetlink.ts'
+import { parseCaptureFilter } from '../../src/module/capture/capture-filter.ts'
+import {
+  FLAG_INBOUND,
+  interfaceBlock,
+  putPacketBlock,
+  sectionBlock,
+} from '../../src/module/capture/pcapng.ts'
+import { readPcapng } from '../../src/module/capture/pcapng-reader.ts'
 import type { FuzzTarget } from './target.ts'
 
 /** Runs a parser that may refuse its input with a StackError, and in no other way. */

@@ -2,9 +2,9 @@
 // that allocated, as JSON, and on stderr how long it took.
 
 import { fromV4Word } from '../../src/base/address.ts'
-import { listen } from '../../src/inet/tcp/listen.ts'
-import { connect } from '../../src/inet/tcp/open.ts'
-import { send } from '../../src/inet/tcp/send.ts'
+import { listen } from '../../src/inet/tcp/open/listen.ts'
+import { connect } from '../../src/inet/tcp/open/open.ts'
+import { send } from '../../src/inet/tcp/send/send.ts'
 import { allocb } from '../../src/streams/mblk/alloc.ts'
 import { measureAllocation } from './allocation.ts'
 import { arena, FAR, far, near, pass, settle } from './tcp-ends.ts'

@@ -3,11 +3,16 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Fence, Leases } from '../../src/dist/lease/index.ts'
-import type { StoreClient } from '../../src/dist/store/client.ts'
-import { connectStore } from '../../src/dist/store/remote.ts'
-import { EVERYTHING } from '../../src/dist/store/requests.ts'
-import { StoreServer } from '../../src/dist/store/server.ts'
+import { findProgram } from '../../src/host/privilege.ts'
+import { titled } from '../../src/host/testing/requirements.ts'
+import { kernelHost } from '../../src/kernel/index.ts'
+import { HostMachine } from '../../src/machine/host.ts'
+import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
+import { EtcdStoreServer } from '../../src/service/etcd-client/store-server.ts'
+import type { StoreClient } from '../../src/store/client/client.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
+import { Fence, Leases } from '../../src/store/lease/index.ts'
+import { EVERYTHING } from '../../src/store/protocol/requests.ts'
 import {
   type ChangesOfRevision,
   type Compare,
@@ -19,13 +24,8 @@ import {
   type Range,
   SortOrder,
   SortTarget,
-} from '../../src/dist/store/store-types.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { kernelHost } from '../../src/kernel/index.ts'
-import { HostMachine } from '../../src/machine/host.ts'
-import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
-import { EtcdStoreServer } from '../../src/service/etcd-client/store-server.ts'
+} from '../../src/store/protocol/store-types.ts'
+import { StoreServer } from '../../src/store/server/server.ts'
 import { Etcd } from '../support/etcd.ts'
 import { freePort } from '../support/free-port.ts'
 import { until } from '../support/until.ts'

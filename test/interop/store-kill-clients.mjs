@@ -1,7 +1,8 @@
 // Clients of the store of `store-kill-node.mjs`. Each counts in the store, and writes its number to two keys at once.
 // Asked by a message with a number, it waits for so many more transactions, and says what is wrong in the store.
-import { connectStore } from '../../dist/dist/store/index.js'
+
 import { kernelHost } from '../../dist/kernel/index.js'
+import { connectStore } from '../../dist/store/index.js'
 
 const CLIENTS = 8
 const PADDING = ' '.repeat(400)

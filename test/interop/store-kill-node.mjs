@@ -1,7 +1,8 @@
 // A node with a store, for `store-kill.test.ts`. Snapshots and segments are small, so that it is often killed in the middle of one.
 // Usage: node store-kill-node.mjs NAMESPACE FOLDER. Says what the store found, and "ready".
-import { StoreServer } from '../../dist/dist/store/server.js'
+
 import { checkNodeConfig, Node } from '../../dist/node/index.js'
+import { StoreServer } from '../../dist/store/server/server.js'
 
 const [netns = '', directory = ''] = process.argv.slice(2)
 const kernel = { addresses: ['10.77.1.1/24'] }

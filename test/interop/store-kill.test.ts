@@ -15,7 +15,7 @@ import { until } from '../support/until.ts'
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const reason =
   missing('shim', 'namespaces', 'tun') ||
-  (existsSync(here('../../dist/dist/store/server.js')) ? '' : 'dist is not built')
+  (existsSync(here('../../dist/store/server/server.js')) ? '' : 'dist is not built')
 const KILLS = Number(process.env['PUTNEXT_STORE_KILLS'] ?? 10)
 const SEED = Number(process.env['PUTNEXT_SEED'] ?? 20_261)
 /** A life of a node: so many transactions at the most, and then some time. */

@@ -1,10 +1,10 @@
 /** Workers of simulated nodes: files in memory, and tasks that take virtual time. */
 import type { Random } from '../../src/base/prng.ts'
-import type { LeaseTime } from '../../src/dist/lease/lease.ts'
-import { pause } from '../../src/dist/member/again.ts'
+import { pause } from '../../src/cluster/again.ts'
 import { MemorySource, type Sink } from '../../src/service/mapreduce/bytes-source.ts'
 import { runMap, runReduce, type Steps } from '../../src/service/mapreduce/task.ts'
 import type { MapMade, MapWork, ReduceWork, Workplace } from '../../src/service/mapreduce/workplace.ts'
+import type { LeaseTime } from '../../src/store/lease/lease.ts'
 
 /** What all nodes see: inputs, drafts and outputs. */
 export class SharedFolder {

@@ -22,7 +22,7 @@ function filesBehind(entry: string): Set<string> {
 
 describe('entry points', () => {
   it('the stack of its own comes with all of TCP', () => {
-    expect(filesBehind('src/inet/index.ts')).toContain('src/inet/tcp/input.ts')
+    expect(filesBehind('src/inet/index.ts')).toContain('src/inet/tcp/receive/input.ts')
   })
 
   it.each([

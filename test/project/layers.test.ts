@@ -15,6 +15,21 @@ describe('scripts/check-layers', () => {
     expect(files).toBeGreaterThan(20)
   })
 
+  it('lets other folders into a room through its doors only, and keeps the list of doors short', () => {
+    const both = `import { a } from '../base/open.ts'\nimport { b } from '../base/inner.ts'`
+    expect(
+      judged({
+        'src/base/doors.txt': 'open.ts\r\nunused.ts\r\n',
+        'src/base/open.ts': `import { b } from './inner.ts'`,
+        'src/streams/a.ts': both,
+        'src/streams/a.test.ts': both,
+      }),
+    ).toEqual([
+      'src/streams/a.ts:2: inner.ts is no door; use one that src/base/doors.txt lists, or add it there',
+      'src/base/doors.txt: no other folder imports unused.ts; remove the line',
+    ])
+  })
+
   it.each([
     [
       'an import of a floor above',

@@ -62,13 +62,13 @@ describe('scripts/check-purity', () => {
     using tree = new Tree({
       'src/inet/a.test.ts': source,
       'src/streams/testing/a.ts': source,
-      'src/dist/raft/node.ts': source,
+      'src/store/raft/node.ts': source,
       'src/host/a.ts': source,
-      'src/dist/raft/core.ts': source,
+      'src/store/raft/core.ts': source,
     })
     expect(checkPurity(tree.root, []).problems).toEqual([
-      'src/dist/raft/core.ts:1: a core uses Date',
-      'src/dist/raft/node.ts:1: a core uses Date',
+      'src/store/raft/core.ts:1: a core uses Date',
+      'src/store/raft/node.ts:1: a core uses Date',
     ])
   })
 

@@ -2,13 +2,13 @@
 import { readConnectionSettings } from '../../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { CLOSED, isSynchronized } from '../../transport/states.ts'
-import { uncorkOnce } from './cork.ts'
-import { clearTimer, setTimer } from './deadlines.ts'
-import { armKeepAlive, updateSendMss } from './start.ts'
+import { armKeepAlive, updateSendMss } from './open/start.ts'
+import { withinPatience } from './recover/user-timeout.ts'
+import { uncorkOnce } from './send/cork.ts'
+import type { Transport } from './stream/transport.ts'
+import { clearTimer, setTimer } from './tables/deadlines.ts'
 import { T_KEEP, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
-import type { Transport } from './transport.ts'
-import { withinPatience } from './user-timeout.ts'
 
 /** Changes settings of a live connection. @throws StackError `ERR_BAD_ARGUMENT`; nothing has changed then */
 export function changeSettings(transport: Transport, tcb: Tcb, given: unknown): void {

@@ -2,7 +2,7 @@
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
-import type { Listener } from './listener.ts'
+import type { Listener } from './open/listener.ts'
 import type { Paths } from './paths.ts'
 import type { Tcb } from './tcb.ts'
 

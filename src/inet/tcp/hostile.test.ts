@@ -8,9 +8,9 @@ import { address, makeTcpTest, PEER, PORT, type TcpTest } from '../../../test/su
 import { Prng } from '../../base/prng.ts'
 import { TCP_SETTINGS } from '../../transport/settings.ts'
 import { CLOSED } from '../../transport/states.ts'
-import { release, shutdown } from './close.ts'
-import { acceptNext } from './listen.ts'
-import { connect } from './open.ts'
+import { release, shutdown } from './close/close.ts'
+import { acceptNext } from './open/listen.ts'
+import { connect } from './open/open.ts'
 
 const STATES = [
   'LISTEN',

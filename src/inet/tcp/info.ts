@@ -2,9 +2,9 @@
 
 import { stateName } from '../../transport/states.ts'
 import { CA_NAMES, type TcpInfo } from '../../transport/tcp-info.ts'
-import { pacingRate } from './pacing.ts'
-import { DUP_THRESHOLD } from './rack.ts'
-import { backedOff } from './rtt.ts'
+import { DUP_THRESHOLD } from './recover/rack.ts'
+import { backedOff } from './recover/rtt.ts'
+import { pacingRate } from './send/pacing.ts'
 import { F_APP_LIMITED, F_ECN, F_REORDERING, F_SACK, F_TIMESTAMPS, type Tcb } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
 

@@ -1,6 +1,6 @@
 /** The ends of connections and listeners by their names. */
 import { nameOf, type SocketName } from '../../transport/names.ts'
-import { ACCEPT_ANY, ACCEPT_NONE, type Listener } from './listener.ts'
+import { ACCEPT_ANY, ACCEPT_NONE, type Listener } from './open/listener.ts'
 import type { Tcb } from './tcb.ts'
 
 export function localName(tcb: Tcb): SocketName {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { type LinkOptions, Pair, Receiver, Sender } from '../../../test/support/inet/tcp/pair.ts'
 import { CLOSED } from '../../transport/states.ts'
-import { shutdown } from './close.ts'
+import { shutdown } from './close/close.ts'
 
 const LINKS: Readonly<Record<string, LinkOptions>> = {
   'a clean link': { delayMs: 1 },

@@ -8,8 +8,8 @@
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { CLOSED } from '../../transport/states.ts'
-import type { Flight } from './flight.ts'
-import type { Reassembly } from './reassembly.ts'
+import type { Reassembly } from './receive/reassembly.ts'
+import type { Flight } from './send/flight.ts'
 
 /** `flags` of a {@link Tcb}. What was agreed on: */
 export const F_TIMESTAMPS = 1 << 0

@@ -11,18 +11,18 @@ import {
   TCP_SETTINGS,
   type TcpSettings,
 } from '../../transport/settings.ts'
+import { TimeWaitTable } from './close/time-wait.ts'
 import { makeTcpCounters, type TcpCounters } from './counters.ts'
-import { ConnectionTable, ListenerTable } from './demux.ts'
-import type { Flight } from './flight.ts'
-import { HalfOpenTable } from './half-open.ts'
 import type { TcpHost } from './host.ts'
-import { IntakePool } from './intake-pool.ts'
-import { SequenceKeys } from './isn.ts'
+import { HalfOpenTable } from './open/half-open.ts'
+import { SequenceKeys } from './open/isn.ts'
+import { SourceCounts } from './open/source-counts.ts'
+import { IntakePool } from './receive/intake-pool.ts'
 import { Segment } from './segment.ts'
-import { SourceCounts } from './source-counts.ts'
+import type { Flight } from './send/flight.ts'
+import { ConnectionTable, ListenerTable } from './tables/demux.ts'
+import { TimerWheel } from './tables/timer-wheel.ts'
 import { F_DIRTY, type Tcb } from './tcb.ts'
-import { TimeWaitTable } from './time-wait.ts'
-import { TimerWheel } from './timer-wheel.ts'
 
 /** A power of two. */
 const PORT_COUNTERS = 1_024

@@ -8,9 +8,9 @@ import {
 } from '../../../test/support/inet/tcp/tcp-test.ts'
 import { esballoc } from '../../streams/mblk/alloc.ts'
 import { CLOSED } from '../../transport/states.ts'
-import { abort, release, shutdown } from './close.ts'
-import { connect } from './open.ts'
-import { send } from './send.ts'
+import { abort, release, shutdown } from './close/close.ts'
+import { connect } from './open/open.ts'
+import { send } from './send/send.ts'
 import { pollAt } from './timers.ts'
 
 let t: TcpTest

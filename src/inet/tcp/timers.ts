@@ -2,17 +2,18 @@
 
 import { CLOSED, ESTABLISHED, FIN_WAIT_2 } from '../../transport/states.ts'
 import { ACK } from '../wire/tcp.ts'
-import { delayedAckFired } from './ack-policy.ts'
-import { finish } from './close.ts'
-import { earliestDeadline, setTimer, T_SHARED } from './deadlines.ts'
-import { emitSegment, emitTcbReset } from './emit.ts'
-import { releaseFlight } from './flight-pool.ts'
-import { halfOpenTimer } from './handshake.ts'
-import { expireIntakes, nextLook } from './intake-turns.ts'
-import { onPersist } from './persist.ts'
-import { windowOpened } from './receive.ts'
-import { reorderTimerFired, retransmitTimerFired } from './retransmit-timer.ts'
-import { sendProbe } from './tail-loss.ts'
+import { finish } from './close/close.ts'
+import { halfOpenTimer } from './open/handshake.ts'
+import { delayedAckFired } from './receive/ack-policy.ts'
+import { expireIntakes, nextLook } from './receive/intake-turns.ts'
+import { windowOpened } from './receive/receive.ts'
+import { reorderTimerFired, retransmitTimerFired } from './recover/retransmit-timer.ts'
+import { sendProbe } from './recover/tail-loss.ts'
+import { isPatienceOver } from './recover/user-timeout.ts'
+import { emitSegment, emitTcbReset } from './send/emit.ts'
+import { releaseFlight } from './send/flight-pool.ts'
+import { onPersist } from './send/persist.ts'
+import { earliestDeadline, setTimer, T_SHARED } from './tables/deadlines.ts'
 import {
   F_ORPHAN,
   F_YOUNG,
@@ -26,7 +27,6 @@ import {
   type Tcb,
 } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
-import { isPatienceOver } from './user-timeout.ts'
 
 /** The stack whose wheel turns; {@link expire} does not nest. */
 let turning: Tcp | null = null

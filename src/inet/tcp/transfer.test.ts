@@ -10,8 +10,8 @@ import {
 } from '../../../test/support/inet/tcp/pair.ts'
 import { HERE, PORT } from '../../../test/support/inet/tcp/tcp-test.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../transport/settings.ts'
-import { acceptNext } from './listen.ts'
-import { connect } from './open.ts'
+import { acceptNext } from './open/listen.ts'
+import { connect } from './open/open.ts'
 import type { Tcb } from './tcb.ts'
 
 const RTT = { delayMs: 10, cut: true } as const

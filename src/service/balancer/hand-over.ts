@@ -2,11 +2,12 @@
  * Two balancers or more with the same farms: whoever has the lease answers for the virtual addresses. What the next one needs beside its own
  * table is in the store, under the lease's number, so that what an old holder still writes harms nobody.
  */
-import type { Lease, LeaseTime } from '../../dist/lease/lease.ts'
-import { Leases } from '../../dist/lease/leases.ts'
-import { pause } from '../../dist/member/again.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+
+import { pause } from '../../cluster/again.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
+import { Leases } from '../../store/lease/leases.ts'
 import { flowPageXdr } from './farm-codecs.ts'
 import type { SharedFlow } from './farm-types.ts'
 import type { PacketBalancer } from './packets.ts'

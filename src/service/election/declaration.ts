@@ -1,9 +1,9 @@
 /** Declares the service `election`: a member of elections by nomination. */
 
 import * as v from 'valibot'
-import { MEMBERS } from '../../dist/election/election-types.ts'
-import { RULES } from '../../dist/election/rules.ts'
-import { ELECTION_PORT, PATIENCE_MS } from '../../dist/election/settings.ts'
+import { MEMBERS } from '../../lecture/election/election-types.ts'
+import { RULES } from '../../lecture/election/rules.ts'
+import { ELECTION_PORT, PATIENCE_MS } from '../../lecture/election/settings.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { ipAddress, portNumber } from '../options.ts'
 
@@ -76,7 +76,7 @@ export const election = declareService({
     return Object.hasOwn(members, self) ? null : { key: 'members', message: `${self} is not among them` }
   },
   async start(given, { host, disk, path, name: nodeName }) {
-    const { ElectionServer } = await import('../../dist/election/server.ts')
+    const { ElectionServer } = await import('../../lecture/election/server.ts')
     const { name = nodeName, nominates = name, directory = `${name}.election`, ...more } = given
     const nominee = nominates === false ? null : nominates
     const server = await ElectionServer.start(host, {

@@ -1,10 +1,11 @@
 /** A store that is kept in a cluster of etcd: the same client as for a store of our own. */
 import { milliseconds } from '../../base/time.ts'
-import { checkOptions } from '../../dist/store/arguments.ts'
-import { isAway } from '../../dist/store/away.ts'
-import { type StoreApi, StoreClient } from '../../dist/store/client.ts'
-import { pause } from '../../dist/store/leader-link.ts'
-import { type Refusal, refusalOr } from '../../dist/store/refusal.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { checkOptions } from '../../store/client/arguments.ts'
+import { isAway } from '../../store/client/away.ts'
+import { type StoreApi, StoreClient } from '../../store/client/client.ts'
+import { pause } from '../../store/client/leader-link.ts'
+import { type Refusal, refusalOr } from '../../store/protocol/refusal.ts'
 import type {
   Change,
   ChangesReply,
@@ -14,8 +15,7 @@ import type {
   Holder,
   StoreStatus,
   TxnReply,
-} from '../../dist/store/store-types.ts'
-import type { SocketHost } from '../../rpc/index.ts'
+} from '../../store/protocol/store-types.ts'
 import { compactionRequest, kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import { make } from '../protobuf/fields.ts'
 import { EtcdChanges } from './changes.ts'

@@ -2,14 +2,14 @@
  * A change that is sent again is done once: with it goes a key that says that it was done, and whoever finds that key does nothing. It is there as long as
  * the client's session, or until the client has its answer.
  */
-import { refuseIf, StoreRefusal } from '../../dist/store/refusal.ts'
+import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
   type Change,
   type Operation,
   OperationKind,
   type Request,
   type Txn,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
 import {
   type Compare,
   compare,

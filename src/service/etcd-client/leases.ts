@@ -1,7 +1,6 @@
 /** Leases as etcd has them: in whole seconds, and without a cookie. A key that ends with the lease has that, so a change can be bound to it. */
 import type { Random } from '../../base/prng.ts'
-import { keysTold } from '../../dist/store/keys-told.ts'
-import { refuseIf, StoreRefusal } from '../../dist/store/refusal.ts'
+import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
   COOKIE_BYTES,
   type Grant,
@@ -10,7 +9,8 @@ import {
   LEASES_TOLD,
   type LeasesTold,
   type LeaseTold,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
+import { keysTold } from '../../store/server/keys-told.ts'
 import { kvMethods, putRequest } from '../etcd/messages/kv.ts'
 import {
   leaseGrantRequest,

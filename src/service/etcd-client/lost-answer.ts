@@ -1,13 +1,13 @@
 /** A change was done, and its answer was lost on the way: the past tells what it was. */
-import { refuseIf } from '../../dist/store/refusal.ts'
-import { EVERYTHING } from '../../dist/store/requests.ts'
+import { refuseIf } from '../../store/protocol/refusal.ts'
+import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
   type Operation,
   OperationKind,
   type OperationResult,
   type Range,
   type TxnResult,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
 import type { DoneBefore } from './guard.ts'
 
 /** What has to be read for it, an operation for each of the transaction. @throws StoreRefusal `answer-lost` */

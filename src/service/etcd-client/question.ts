@@ -2,7 +2,7 @@
  * One question about changes, as a stream of watches. That nothing has changed up to a revision, etcd says unasked and rarely; and an answer to "how far are
  * you?" may overtake events. So a second watch, of a key whose past is known, is asked for at the end: what it says was put behind all events of the first.
  */
-import type { ChangesTold } from '../../dist/store/store-types.ts'
+import type { ChangesTold } from '../../store/protocol/store-types.ts'
 import type { KeyValueMessage } from '../etcd/messages/kv.ts'
 import {
   type WatchRequest,

@@ -1,6 +1,6 @@
 /** What etcd refuses, in the words of our store. */
 import { StackError } from '../../base/errors.ts'
-import { type Refusal, StoreRefusal } from '../../dist/store/refusal.ts'
+import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { GrpcError, GrpcStatus } from '../grpc/status.ts'
 
 /** By the text of the error, without its beginning: the status alone says too little. */

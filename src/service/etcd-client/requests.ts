@@ -1,6 +1,6 @@
 /** Our transactions as etcd takes them. Most names of its interface are ours, too. */
 import { unreachable } from '../../base/assert.ts'
-import { refuseIf } from '../../dist/store/refusal.ts'
+import { refuseIf } from '../../store/protocol/refusal.ts'
 import {
   type Compare,
   CompareTarget,
@@ -8,7 +8,7 @@ import {
   OperationKind,
   type Range,
   type Txn,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
 import {
   compare,
   deleteRangeRequest,

@@ -1,7 +1,7 @@
 /**
  * Keys that Putnext needs for itself in a cluster of etcd: they lie behind all others, and no range shows them. Those of a lease end with it.
  */
-import { refuseIf } from '../../dist/store/refusal.ts'
+import { refuseIf } from '../../store/protocol/refusal.ts'
 
 /** Text in UTF-8 never has this byte. */
 const RESERVED = '\xff\xff'

@@ -11,8 +11,8 @@ import {
   type RangeResult,
   type Txn,
   type TxnResult,
-} from '../../dist/store/store-types.ts'
-import { weightOf } from '../../dist/store/weight.ts'
+} from '../../store/protocol/store-types.ts'
+import { weightOf } from '../../store/protocol/weight.ts'
 import type { KeyValueMessage, RangeResponse, ResponseOp, TxnResponse } from '../etcd/messages/kv.ts'
 import { isPaged } from './requests.ts'
 

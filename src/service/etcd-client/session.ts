@@ -1,8 +1,8 @@
 /** Numbers the changes of this program, under a lease that lasts as long as it runs: with that, etcd forgets them. */
 
-import { KeptLease } from '../../dist/lease/lease.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
-import type { Request } from '../../dist/store/store-types.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { KeptLease } from '../../store/lease/lease.ts'
+import type { Request } from '../../store/protocol/store-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 
 const SESSION_MS = 60_000

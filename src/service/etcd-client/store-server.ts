@@ -1,10 +1,11 @@
 /** Serves a cluster of etcd as the store of a node: whoever asks that store needs to know nothing of etcd. */
 import { StackError } from '../../base/errors.ts'
-import { isReadOnly } from '../../dist/store/execute.ts'
-import { STORE_PORT } from '../../dist/store/port.ts'
-import { type Refusal, StoreRefusal } from '../../dist/store/refusal.ts'
-import { readSeveral } from '../../dist/store/several.ts'
-import { type StoreV1Service, storeV1Service } from '../../dist/store/store-server.ts'
+import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
+import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { readSeveral } from '../../store/protocol/several.ts'
+import { type StoreV1Service, storeV1Service } from '../../store/protocol/store-server.ts'
 import {
   type Change,
   type ChangesReply,
@@ -18,10 +19,9 @@ import {
   Outcome,
   type StoreStatus,
   type TxnReply,
-} from '../../dist/store/store-types.ts'
-import { weightOfResult } from '../../dist/store/weight.ts'
-import { RpcServer, type SocketHost } from '../../rpc/index.ts'
-import type { RpcContext } from '../../rpc/stub-types.ts'
+} from '../../store/protocol/store-types.ts'
+import { weightOfResult } from '../../store/protocol/weight.ts'
+import { isReadOnly } from '../../store/state/execute.ts'
 import { responseHeader } from '../etcd/messages/kv.ts'
 import { EtcdApi } from './connect.ts'
 

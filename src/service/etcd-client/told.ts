@@ -1,6 +1,6 @@
 /** Events of a watch as answers to a question about changes: revision by revision, and not too much at a time. */
-import type { ChangeOfKey, ChangesOfRevision, ChangesTold } from '../../dist/store/store-types.ts'
-import { weightOf } from '../../dist/store/weight.ts'
+import type { ChangeOfKey, ChangesOfRevision, ChangesTold } from '../../store/protocol/store-types.ts'
+import { weightOf } from '../../store/protocol/weight.ts'
 import type { EventMessage } from '../etcd/messages/kv.ts'
 import { given, keyValueOf } from './results.ts'
 

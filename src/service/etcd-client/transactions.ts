@@ -1,8 +1,9 @@
 /** Transactions on a cluster of etcd: each is done once, however often it has to be sent. */
-import { isReadOnly } from '../../dist/store/execute.ts'
-import { type Refusal, StoreRefusal } from '../../dist/store/refusal.ts'
-import type { Change, Holder, Operation, Request, Txn, TxnDone } from '../../dist/store/store-types.ts'
+
 import { RpcError } from '../../rpc/index.ts'
+import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import type { Change, Holder, Operation, Request, Txn, TxnDone } from '../../store/protocol/store-types.ts'
+import { isReadOnly } from '../../store/state/execute.ts'
 import { kvMethods, rangeRequest, type TxnResponse } from '../etcd/messages/kv.ts'
 import type { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'

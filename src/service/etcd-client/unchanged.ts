@@ -2,8 +2,8 @@
  * "Nothing in this range has changed since": etcd has no such comparison, for it forgets when a key was removed. Each key that was there then has to be
  * there still, and none may be newer.
  */
-import { refuseIf } from '../../dist/store/refusal.ts'
-import { EVERYTHING } from '../../dist/store/requests.ts'
+import { refuseIf } from '../../store/protocol/refusal.ts'
+import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
   type Compare,
   CompareTarget,
@@ -12,7 +12,7 @@ import {
   type Operation,
   OperationKind,
   type TxnResult,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
 
 export const isAboutPast = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
 

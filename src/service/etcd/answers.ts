@@ -1,12 +1,13 @@
 /** What the store answers, as messages. */
-import type { Change } from '../../dist/store/history.ts'
+
 import {
   type KeyValue,
   OperationKind,
   type OperationResult,
   type RangeResult,
   type TxnResult,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
+import type { Change } from '../../store/state/history.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import {
   EVENT_DELETE,

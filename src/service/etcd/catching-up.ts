@@ -1,7 +1,7 @@
 /** Waits until this member has applied what the leader has answered. */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import type { LeaseTime } from '../../dist/lease/lease.ts'
+import type { LeaseTime } from '../../store/lease/lease.ts'
 
 /** Between checks for what no applied command announces: new members, or a store that was opened anew. */
 const LOOK_MS = 1

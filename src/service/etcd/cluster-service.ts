@@ -1,6 +1,6 @@
 /** The members of the cluster. */
 import { isIP } from 'node:net'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { answers, type Served } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { headerOf } from './answers.ts'

@@ -1,7 +1,7 @@
 /** Declares the service `etcd`: the interface of etcd for a node's store. */
 
 import * as v from 'valibot'
-import type { StoreServer } from '../../dist/store/server.ts'
+import type { StoreServer } from '../../store/server/server.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
 import { ipAddress, portNumber, size } from '../options.ts'

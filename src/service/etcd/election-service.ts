@@ -1,6 +1,6 @@
 /** Elections that the server keeps for its clients: whoever stands first in a row of keys is elected. */
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import type { KeyValue } from '../../dist/store/store-types.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
+import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { headerOf, messageOf } from './answers.ts'

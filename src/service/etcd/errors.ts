@@ -1,6 +1,6 @@
 /** The errors of etcd: clients know them by their words. */
 import { StackError } from '../../base/errors.ts'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { GrpcError, type GrpcStatus } from '../grpc/status.ts'
 
 const ERRORS = {

@@ -1,13 +1,13 @@
 /** What etcd's interface asks of a store: one of a single node, or a member's of one that several nodes have. */
 
-import { gathering } from '../../dist/store/gathered.ts'
-import type { History } from '../../dist/store/history.ts'
-import type { LeaseLogged, LeaseTimed } from '../../dist/store/leases-by-id.ts'
-import { doneIn, refusalOf, replyOf } from '../../dist/store/replies.ts'
-import type { Store } from '../../dist/store/store.ts'
-import type { Txn, TxnDone } from '../../dist/store/store-types.ts'
-import type { Watch } from '../../dist/store/watches.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
+import { gathering } from '../../store/client/gathered.ts'
+import type { Txn, TxnDone } from '../../store/protocol/store-types.ts'
+import type { LeaseLogged, LeaseTimed } from '../../store/server/leases-by-id.ts'
+import type { Store } from '../../store/server/store.ts'
+import type { Watch } from '../../store/server/watches.ts'
+import type { History } from '../../store/state/history.ts'
+import { doneIn, refusalOf, replyOf } from '../../store/state/replies.ts'
 
 export interface EtcdMember {
   readonly id: bigint

@@ -1,9 +1,9 @@
 /** Changes the members of a store that several nodes have, as `putnext cluster` does. */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import type { LeaseTime } from '../../dist/lease/lease.ts'
-import { Group } from '../../dist/store/group.ts'
-import { pause } from '../../dist/store/leader-link.ts'
+import { Group } from '../../store/client/group.ts'
+import { pause } from '../../store/client/leader-link.ts'
+import type { LeaseTime } from '../../store/lease/lease.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, urlOf } from './etcd-store.ts'
 import type { LeaderWay } from './leader-way.ts'

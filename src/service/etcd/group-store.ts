@@ -2,13 +2,14 @@
  * A store that several nodes have, as etcd's interface of one of them sees it. Each member reads and watches what it has itself. What only the one that leads may
  * answer goes there by RPC, and what was answered is here, too, when the client hears of it.
  */
-import { isReadOnly } from '../../dist/store/execute.ts'
-import { type LeaseTimed, timeOf } from '../../dist/store/leases-by-id.ts'
-import { type Refusal, StoreRefusal } from '../../dist/store/refusal.ts'
-import type { StoreServer } from '../../dist/store/server.ts'
-import type { Store } from '../../dist/store/store.ts'
-import { COOKIE_BYTES, type MembersTold, type Txn, type TxnDone } from '../../dist/store/store-types.ts'
+
 import type { SocketHost } from '../../rpc/index.ts'
+import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { COOKIE_BYTES, type MembersTold, type Txn, type TxnDone } from '../../store/protocol/store-types.ts'
+import { type LeaseTimed, timeOf } from '../../store/server/leases-by-id.ts'
+import type { StoreServer } from '../../store/server/server.ts'
+import type { Store } from '../../store/server/store.ts'
+import { isReadOnly } from '../../store/state/execute.ts'
 import { CatchingUp } from './catching-up.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, urlOf } from './etcd-store.ts'

@@ -1,7 +1,12 @@
 /** Keys: reads, changes and transactions. */
 import type { Pacer } from '../../base/steps.ts'
-import { isReadOnly } from '../../dist/store/execute.ts'
-import { OperationKind, type OperationResult, type Txn, type TxnDone } from '../../dist/store/store-types.ts'
+import {
+  OperationKind,
+  type OperationResult,
+  type Txn,
+  type TxnDone,
+} from '../../store/protocol/store-types.ts'
+import { isReadOnly } from '../../store/state/execute.ts'
 import { answers, type CallContext, type Served } from '../grpc/exchange.ts'
 import { headerOf, messageOf, rangeResponse, txnResponse } from './answers.ts'
 import { asEtcdError, refuseIf } from './errors.ts'

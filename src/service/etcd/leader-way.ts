@@ -3,11 +3,11 @@
  * whose leader died is sent to the next one, and done once.
  */
 import { after, milliseconds } from '../../base/time.ts'
-import { pause } from '../../dist/store/leader-link.ts'
-import { type Refusal, StoreRefusal } from '../../dist/store/refusal.ts'
-import { type StoreConnectOptions, type WayToStore, wayToStore } from '../../dist/store/remote.ts'
-import { isTemporary } from '../../dist/store/sent-changes.ts'
 import type { SocketHost } from '../../rpc/index.ts'
+import { pause } from '../../store/client/leader-link.ts'
+import { type StoreConnectOptions, type WayToStore, wayToStore } from '../../store/client/remote.ts'
+import { isTemporary } from '../../store/client/sent-changes.ts'
+import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { etcdError, refuseIf } from './errors.ts'
 
 /** As long as etcdctl waits for an answer. */

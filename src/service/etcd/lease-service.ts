@@ -1,5 +1,5 @@
 /** Leases. Their times are in seconds. */
-import type { LeaseTimed } from '../../dist/store/leases-by-id.ts'
+import type { LeaseTimed } from '../../store/server/leases-by-id.ts'
 import { answers, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
 import { asEtcdError, refuseIf } from './errors.ts'

@@ -1,5 +1,5 @@
 /** Locks that the server keeps for its clients: whoever stands first in a row of keys has it. */
-import { OperationKind } from '../../dist/store/store-types.ts'
+import { OperationKind } from '../../store/protocol/store-types.ts'
 import { answers, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
 import type { EtcdStore } from './etcd-store.ts'

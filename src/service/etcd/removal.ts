@@ -1,9 +1,9 @@
 /** Finds out that this member was removed from its store. No leader sends it anything then, so it has to ask. */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { StoreV1Client } from '../../dist/store/store-client.ts'
-import { MemberStage, type MembersTold, type MemberTold } from '../../dist/store/store-types.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { StoreV1Client } from '../../store/protocol/store-client.ts'
+import { MemberStage, type MembersTold, type MemberTold } from '../../store/protocol/store-types.ts'
 
 /** Between two checks whether this member has a leader. */
 const CHECK_MS = 200

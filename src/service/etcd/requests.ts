@@ -1,5 +1,5 @@
 /** Requests about keys as the store has them, checked as etcd checks them: before anything is done, and on both branches of a transaction. */
-import { rangeEnd } from '../../dist/store/history.ts'
+
 import {
   CompareTarget,
   Comparison,
@@ -12,7 +12,8 @@ import {
   type Compare as StoreCompare,
   type Txn,
   VALUE_BYTES,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
+import { rangeEnd } from '../../store/state/history.ts'
 import { etcdError, refuseIf } from './errors.ts'
 import type {
   Compare,

@@ -1,6 +1,7 @@
 /** Gives the store of a node the interface of etcd. */
-import type { StoreServer } from '../../dist/store/server.ts'
+
 import type { SocketHost } from '../../socket/host.ts'
+import type { StoreServer } from '../../store/server/server.ts'
 import { kernelAddressOf } from '../kernel-options.ts'
 import { SingleStore, urlOf } from './etcd-store.ts'
 import { GroupStore } from './group-store.ts'

@@ -1,5 +1,5 @@
 /** What etcd answers beside its calls: its version, health checks and metrics. */
-import type { Txn } from '../../dist/store/store-types.ts'
+import type { Txn } from '../../store/protocol/store-types.ts'
 import { asEtcdError, refuseIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { hasLeader } from './leader-wanted.ts'

@@ -1,8 +1,8 @@
 /** The history as etcd keeps it: an entry for each change, by its revision and its place in that. */
 import { crc32c } from '../../base/crc32c.ts'
 import { Budget, type Steps, sortInSteps } from '../../base/steps.ts'
-import { exists, type History } from '../../dist/store/history.ts'
-import type { KeyValue } from '../../dist/store/store-types.ts'
+import type { KeyValue } from '../../store/protocol/store-types.ts'
+import { exists, type History } from '../../store/state/history.ts'
 import { Encoder } from '../protobuf/encode.ts'
 import { messageOf } from './answers.ts'
 import type { BoltBucket, BoltEntry } from './bolt-file.ts'

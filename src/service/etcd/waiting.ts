@@ -1,7 +1,7 @@
 /** Keys of one prefix that wait for each other, the oldest first: what locks and elections are made of. */
 
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import { EVERYTHING } from '../../dist/store/requests.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
+import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
   CompareTarget,
   Comparison,
@@ -11,7 +11,7 @@ import {
   SortTarget,
   type Txn,
   type TxnDone,
-} from '../../dist/store/store-types.ts'
+} from '../../store/protocol/store-types.ts'
 import type { CallContext } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import type { EtcdStore } from './etcd-store.ts'

@@ -3,10 +3,10 @@
  * The changes of one revision are never split over answers, except into fragments: a client that reconnects goes on with the next revision.
  */
 import type { Budget, Steps } from '../../base/steps.ts'
-import type { Change } from '../../dist/store/history.ts'
-import { refuseCompacted, StoreRefusal } from '../../dist/store/refusal.ts'
-import { rangeTest } from '../../dist/store/watches.ts'
-import { weightOf } from '../../dist/store/weight.ts'
+import { refuseCompacted, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { weightOf } from '../../store/protocol/weight.ts'
+import { rangeTest } from '../../store/server/watches.ts'
+import type { Change } from '../../store/state/history.ts'
 import { eventOf, headerOf } from './answers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'

@@ -1,8 +1,8 @@
 /** The jobs of a cluster and the room that nodes have for them, as the store has it, change by change. */
-import { textOfKey } from '../../dist/member/names.ts'
-import { keyOf } from '../../dist/store/bytes.ts'
-import type { ChangesOfRevision, KeyValue } from '../../dist/store/store-types.ts'
+import { textOfKey } from '../../cluster/names.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { keyOf } from '../../store/protocol/bytes.ts'
+import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import { isOver } from './job.ts'
 import { jobXdr, offerXdr } from './jobs-codecs.ts'
 import type { Job, Offer } from './jobs-types.ts'

@@ -1,10 +1,10 @@
 /** A node that takes jobs: answers whoever may ask, and runs its part of them. */
 import { StackError } from '../../base/errors.ts'
-import { pause } from '../../dist/member/again.ts'
-import type { Member } from '../../dist/member/member.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { pause } from '../../cluster/again.ts'
+import type { Member } from '../../cluster/member.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import { addressOf, isOwnHost, mayRun } from './access.ts'
 import { checkOrder } from './check-order.ts'
 import { JobFiles } from './files.ts'

@@ -1,5 +1,5 @@
 /** Where the store has a job, and how its outputs are called. */
-import { keyOf } from '../../dist/store/bytes.ts'
+import { keyOf } from '../../store/protocol/bytes.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 
 /** Of work in the cluster: each job is a piece of it, and whoever has that is the job's master. */

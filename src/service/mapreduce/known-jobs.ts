@@ -1,8 +1,8 @@
 /** What the store knows of a cluster's jobs: those that wait or run, and those that ended in the last ten minutes. */
-import { textOfKey } from '../../dist/member/names.ts'
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { textOfKey } from '../../cluster/names.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { jobKey, jobsOf } from './job-keys.ts'
 import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'
 import type { JobSpec, JobState } from './mapreduce-types.ts'

@@ -1,10 +1,10 @@
 /** Leads a job from its input to its output. Whoever takes over after its death goes on from what the store has. */
-import { pause } from '../../dist/member/again.ts'
-import type { Piece } from '../../dist/member/piece.ts'
-import { doIf, put, unchanged } from '../../dist/member/steps.ts'
-import type { KeyValue } from '../../dist/store/store-types.ts'
+import { pause } from '../../cluster/again.ts'
+import type { Piece } from '../../cluster/piece.ts'
+import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { RpcError } from '../../rpc/outcome.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { draftOf, draftPart, partName, specKey, stateKey } from './job-keys.ts'
 import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'
 import {

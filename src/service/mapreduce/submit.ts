@@ -1,12 +1,12 @@
 /** Gives a job to a cluster, and tells how it goes. */
 
 import { StackError } from '../../base/errors.ts'
-import { pieceXdr } from '../../dist/member/member-codecs.ts'
-import { keysOf } from '../../dist/member/names.ts'
-import { put, unchanged } from '../../dist/member/steps.ts'
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { pieceXdr } from '../../cluster/member-codecs.ts'
+import { keysOf } from '../../cluster/names.ts'
+import { put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { GROUP, jobKey, specKey, stateKey } from './job-keys.ts'
 import { REDUCES_MAX } from './limits.ts'
 import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'

@@ -1,8 +1,8 @@
 /** Declares the service `member`: a node as a member of a cluster. */
 
 import * as v from 'valibot'
-import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../dist/member/limits.ts'
-import { NAME_BYTES } from '../../dist/member/member-types.ts'
+import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../cluster/limits.ts'
+import { NAME_BYTES } from '../../cluster/member-types.ts'
 import { declareService } from '../declaration.ts'
 import { storeAddresses, storePort } from '../options.ts'
 import type { MemberConfig } from './start.ts'

@@ -1,8 +1,8 @@
 /** A node as a member of a cluster: it joins as soon as the cluster's store can be reached, and leaves before the node ends. */
 
-import { lateStore } from '../../dist/member/late-store.ts'
-import { Member } from '../../dist/member/member.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { lateStore } from '../../cluster/late-store.ts'
+import { Member } from '../../cluster/member.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import type { ServiceContext } from '../declaration.ts'
 
 /** Which cluster a node belongs to, and where the store of that is. */

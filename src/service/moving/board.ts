@@ -1,7 +1,7 @@
 /** Where a service is and could be, as the store has it, and what a node has to do about that. */
-import type { Mirrored } from '../../dist/member/mirror.ts'
-import type { ChangesOfRevision, KeyValue } from '../../dist/store/store-types.ts'
+import type { Mirrored } from '../../cluster/mirror.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import type { Place } from './moving-types.ts'
 import { readPlace, type ServiceKeys } from './stored.ts'
 

@@ -1,9 +1,9 @@
 /** Services as a person sees them: where they run, and where they are to run. */
 import { StackError } from '../../base/errors.ts'
-import { doIf, put, unchanged } from '../../dist/member/steps.ts'
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { Board } from './board.ts'
 import { keysOf, PLACES, storedPlace } from './stored.ts'
 

@@ -1,7 +1,8 @@
 /** A service as its author writes it: once, for whatever stack and node it runs on. */
-import type { StoreClient } from '../../dist/store/client.ts'
+
 import type { SocketHost } from '../../rpc/index.ts'
 import type { Awaitable, RpcService } from '../../rpc/stub-types.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import type { Names } from '../naming/names.ts'
 
 /** What a service gets when it starts. */

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
-import type { KeyValue } from '../../dist/store/store-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { Book, keyOfInstance } from './book.ts'
 import { storedInstance } from './instance.ts'
 

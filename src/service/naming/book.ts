@@ -1,7 +1,7 @@
 /** All instances as the store has them, change by change. */
 
-import type { KeyValue } from '../../dist/store/store-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { type Instance, isLabel, readInstance } from './instance.ts'
 
 /** Of all keys: an instance is at name/SERVICE/INSTANCE. */

@@ -4,11 +4,11 @@
  */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import type { LeaseTime } from '../../dist/lease/lease.ts'
-import { pause } from '../../dist/member/again.ts'
-import { prefixEnd } from '../../dist/store/bytes.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { pause } from '../../cluster/again.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import type { LeaseTime } from '../../store/lease/lease.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Keepalive } from '../../streams/runtime.ts'
 import { Book, PREFIX } from './book.ts'
 

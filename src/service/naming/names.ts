@@ -1,8 +1,8 @@
 /** Services by name: who registers an instance is found by all others, as long as it lives. */
 import { StackError } from '../../base/errors.ts'
-import { within } from '../../dist/member/again.ts'
-import { checkOptions, need } from '../../dist/store/arguments.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { within } from '../../cluster/again.ts'
+import { checkOptions, need } from '../../store/client/arguments.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import { NameCache, type NamesTime } from './cache.ts'
 import { checkDescribed, checkLabel, type Described, type Instance } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'

@@ -1,11 +1,11 @@
 /** An instance that this program has registered: it is in the store as long as its lease, and again if that was lost. */
 import { StackError } from '../../base/errors.ts'
-import { KeptLease, type LeaseTime } from '../../dist/lease/lease.ts'
-import { anyAborted, pause } from '../../dist/member/again.ts'
-import { doIf, madeAt, put, remove, unchanged } from '../../dist/member/steps.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
+import { anyAborted, pause } from '../../cluster/again.ts'
+import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { KeptLease, type LeaseTime } from '../../store/lease/lease.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { keyOfInstance } from './book.ts'
 import { checkDescribed, type Described, type Instance, storedInstance } from './instance.ts'
 

@@ -1,8 +1,8 @@
 /** Services by name, for programs on a node: they are known as soon as their store can be reached. */
 
-import { pause } from '../../dist/member/again.ts'
-import { lateStore } from '../../dist/member/late-store.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { pause } from '../../cluster/again.ts'
+import { lateStore } from '../../cluster/late-store.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { Names } from './names.ts'

@@ -2,10 +2,10 @@
 import { formatAddress, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
-import type { Lease, LeaseTime } from '../../dist/lease/lease.ts'
-import { type LeaseOptions, Leases } from '../../dist/lease/leases.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
+import { type LeaseOptions, Leases } from '../../store/lease/leases.ts'
 import { LOCK_CALLERS, LOCKS } from '../nfs/file-locks.ts'
 import { storedCallersXdr, storedLockXdr } from '../nfs/locks-codecs.ts'
 

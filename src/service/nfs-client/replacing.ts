@@ -1,6 +1,6 @@
 /** A file that appears whole or not at all. */
 import { StackError } from '../../base/errors.ts'
-import { pause } from '../../dist/member/again.ts'
+import { pause } from '../../cluster/again.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { betweenHoles } from '../nfs/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { parsePrefix } from '../../base/address.ts'
-import { STORE_PORT } from '../../dist/store/port.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
 import { ipAddress, portNumber } from '../options.ts'

@@ -2,14 +2,15 @@
  * Locks of files, as the server checks them. NFS has no field in which a client could show its lease. So who locks a file says in the store from where he
  * will call, and the server refuses all others.
  */
-import type { LeaseTime } from '../../dist/lease/lease.ts'
-import { pause } from '../../dist/member/again.ts'
-import { Mirror, type Mirrored } from '../../dist/member/mirror.ts'
-import { doIf, put, unchanged } from '../../dist/member/steps.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
-import type { ChangesOfRevision, KeyValue } from '../../dist/store/store-types.ts'
+
+import { pause } from '../../cluster/again.ts'
+import { Mirror, type Mirrored } from '../../cluster/mirror.ts'
+import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import type { LeaseTime } from '../../store/lease/lease.ts'
+import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import type { Exported } from './exported.ts'
 import { NfsFailure } from './failure.ts'
 import { addressOf } from './former-clients.ts'

@@ -4,10 +4,10 @@
  */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { type Lease, Leases } from '../../dist/lease/index.ts'
-import { anyAborted, pause } from '../../dist/member/again.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { anyAborted, pause } from '../../cluster/again.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { type Lease, Leases } from '../../store/lease/index.ts'
 import { NfsFailure } from './failure.ts'
 import { FileLocks } from './file-locks.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'

@@ -1,7 +1,7 @@
 /** What all procedures share: the exports, who may come to them, and what a call's handle leads to. */
 import { type BigIntStats, closeSync, constants } from 'node:fs'
 import { type IpAddress, parseAddress } from '../../base/address.ts'
-import { pause } from '../../dist/member/again.ts'
+import { pause } from '../../cluster/again.ts'
 import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'

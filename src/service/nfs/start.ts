@@ -1,9 +1,9 @@
 /** The file server of a node: started with it, or when its turn comes, and entered in the node's rpcbind. */
 
 import { StackError } from '../../base/errors.ts'
-import { lateStore } from '../../dist/member/late-store.ts'
-import type { StoreClient } from '../../dist/store/client.ts'
+import { lateStore } from '../../cluster/late-store.ts'
 import { RpcbindClient, RpcRegistration, type SocketHost } from '../../rpc/index.ts'
+import type { StoreClient } from '../../store/client/client.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { rpcbind } from '../rpcbind/declaration.ts'
 import type { ExportOptions } from './exported.ts'

@@ -1,8 +1,8 @@
 /** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
 
 import * as v from 'valibot'
-import { CLIENT_LIMITS, type ClientLimits } from '../../dist/store/client-limits.ts'
-import { STORE_PORT } from '../../dist/store/port.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
+import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
@@ -148,7 +148,7 @@ async function open(
 ) {
   if ('url' in given)
     return (await import('../etcd-client/store-server.ts')).EtcdStoreServer.start(host, given)
-  const { StoreServer } = await import('../../dist/store/server.ts')
+  const { StoreServer } = await import('../../store/server/server.ts')
   const { replicated, electionMs, ...rest } = given
   const member = replicated === true ? { replicated: { address: address() ?? '127.0.0.1', electionMs } } : {}
   return StoreServer.start(host, {

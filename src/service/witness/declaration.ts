@@ -1,7 +1,7 @@
 /** Declares the service `witness`: a third vote for other nodes' stores. */
 
 import * as v from 'valibot'
-import { WITNESS_PORT } from '../../dist/device/port.ts'
+import { WITNESS_PORT } from '../../store/device/port.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
 import { portOption } from '../options.ts'
@@ -43,7 +43,7 @@ export const witness = declareService({
   hasOwnDirectory: true,
   ports: onTcp,
   async start(given, { host, disk, path }) {
-    const { WitnessServer } = await import('../../dist/device/server.ts')
+    const { WitnessServer } = await import('../../store/device/server.ts')
     const server = await WitnessServer.start(host, { ...given, directory: path(given.directory), disk })
     const close = (): void => void server.close()
     return { close, abandon: close }

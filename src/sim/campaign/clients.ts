@@ -1,11 +1,11 @@
 /** Programs on the nodes of a simulated lab, which use its stores until they are told to finish. */
 import type { Random } from '../../base/prng.ts'
-import { StoreClient } from '../../dist/store/client.ts'
-import { Group } from '../../dist/store/group.ts'
-import type { Place } from '../../dist/store/leader-link.ts'
-import { StoreRefusal } from '../../dist/store/refusal.ts'
-import { connectStore } from '../../dist/store/remote.ts'
 import type { SocketHost } from '../../rpc/index.ts'
+import { StoreClient } from '../../store/client/client.ts'
+import { Group } from '../../store/client/group.ts'
+import type { Place } from '../../store/client/leader-link.ts'
+import { connectStore } from '../../store/client/remote.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Recorder } from '../checkers/recorder.ts'
 import { changeLists, count, pause, readLists, Shared, useLease, useRegister, type Worker } from './work.ts'
 

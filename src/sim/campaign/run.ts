@@ -1,10 +1,10 @@
 /** One run of a campaign: a lab with faults, clients that use its stores, a quiet time in which all has to recover, and what is to be said of it. */
 import { Prng } from '../../base/prng.ts'
-import type { Place } from '../../dist/store/leader-link.ts'
-import { STORE_PORT } from '../../dist/store/port.ts'
 import { hostOf } from '../../lab/addressing.ts'
 import type { LabEvent, LabNode, Topology } from '../../lab/topology.ts'
 import type { Node } from '../../node/node.ts'
+import type { Place } from '../../store/client/leader-link.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
 import type { HistoryEvent } from '../checkers/history.ts'
 import { Recorder } from '../checkers/recorder.ts'
 import { Simulation } from '../lab.ts'

@@ -1,6 +1,6 @@
-import type { StoreClient } from '../../dist/store/client.ts'
-import { connectStore } from '../../dist/store/remote.ts'
 import type { Node } from '../../node/node.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { connectStore } from '../../store/client/remote.ts'
 import { pause } from '../lab-programs.ts'
 import type { Ending, Fallacy, Scene } from './scene.ts'
 

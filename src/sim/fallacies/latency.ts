@@ -1,5 +1,5 @@
-import type { StoreClient } from '../../dist/store/client.ts'
-import { connectStore } from '../../dist/store/remote.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { connectStore } from '../../store/client/remote.ts'
 import { type Ending, type Fallacy, type Scene, seconds } from './scene.ts'
 
 const TIMES = 40

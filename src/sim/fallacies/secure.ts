@@ -1,8 +1,8 @@
-import { Leases } from '../../dist/lease/index.ts'
-import { connectStore } from '../../dist/store/remote.ts'
 import type { Node } from '../../node/node.ts'
 import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrBool, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
+import { connectStore } from '../../store/client/remote.ts'
+import { Leases } from '../../store/lease/index.ts'
 import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './scene.ts'
 
 const LOCK = procedure('LOCK', 1, xdrVoid, xdrInt)

@@ -1,8 +1,8 @@
-import { connectStore } from '../../dist/store/remote.ts'
 import type { Node } from '../../node/node.ts'
 import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrVoid } from '../../rpc/xdr/index.ts'
 import { Names } from '../../service/naming/names.ts'
+import { connectStore } from '../../store/client/remote.ts'
 import { at, type Ending, type Fallacy, PORT, procedure, type Scene, serve, sleep } from './scene.ts'
 
 const ASK = procedure('ASK', 1, xdrVoid, xdrVoid)

@@ -1,7 +1,7 @@
 /** The link of the script door: a driver that keeps every packet sent, with its time, and brings those that the script injects. */
 import type { Clock } from '../../base/time.ts'
 import { driverControl } from '../../driver/driver-control.ts'
-import { completeChecksum } from '../../driver/impair-packet.ts'
+import { completeChecksum } from '../../module/impair-packet.ts'
 import {
   allocb,
   type DriverInfo,

@@ -1,5 +1,5 @@
 /** What a script sees of a connection without touching it: the events of poll(2), and what waits in its queues as the ioctls of tcp(7) tell. */
-import type { Listening } from '../../inet/tcp/listening.ts'
+import type { Listening } from '../../inet/tcp/stream/listening.ts'
 import type { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { M_DATA, type Mblk, messageBytes } from '../../streams/index.ts'
 

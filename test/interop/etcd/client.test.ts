@@ -1,11 +1,11 @@
 /** Our client of a cluster of etcd, when answers get lost and members are silent. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { EVERYTHING } from '../../../src/dist/store/requests.ts'
-import { type Operation, OperationKind, type Request } from '../../../src/dist/store/store-types.ts'
 import { findProgram } from '../../../src/host/privilege.ts'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/kernel/index.ts'
 import { connectEtcd, EtcdApi } from '../../../src/service/etcd-client/connect.ts'
+import { EVERYTHING } from '../../../src/store/protocol/requests.ts'
+import { type Operation, OperationKind, type Request } from '../../../src/store/protocol/store-types.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
 

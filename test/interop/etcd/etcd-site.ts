@@ -1,10 +1,10 @@
 /** A node with a store and the interface of etcd, a kernel that reaches it through a TUN device, and etcd itself beside that. */
 import { join } from 'node:path'
-import { Store } from '../../../src/dist/store/store.ts'
 import { HostMachine } from '../../../src/machine/host.ts'
 import { SingleStore } from '../../../src/service/etcd/etcd-store.ts'
 import { EtcdServer } from '../../../src/service/etcd/server.ts'
 import { ETCD_PORT } from '../../../src/service/etcd/settings.ts'
+import { Store } from '../../../src/store/server/store.ts'
 import { STACK4, TcpSite } from '../tcp/site.ts'
 
 export class EtcdSite {

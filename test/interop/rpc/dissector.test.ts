@@ -9,7 +9,7 @@ import {
   PACKET_HEADER_BYTES,
   putPacketBlock,
   sectionBlock,
-} from '../../../src/driver/pcapng.ts'
+} from '../../../src/module/capture/pcapng.ts'
 import { analyze } from '../../../src/rpc/idl/analyze.ts'
 import { generate } from '../../../src/rpc/idl/generate.ts'
 

@@ -7,7 +7,7 @@ import {
 } from '../../../src/cli/command.ts'
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts'
 import { optionForm, optionText, usageLine } from '../../../src/cli/help.ts'
-import { amountText, rangeText } from '../../../src/cli/plumb-settings.ts'
+import { amountText, rangeText } from '../../../src/cli/plumb/plumb-settings.ts'
 import { TCP_SETTING_RANGES } from '../../../src/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../../src/transport/settings.ts'
 

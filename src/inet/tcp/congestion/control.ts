@@ -1,8 +1,8 @@
 /** What recovery and output ask of the congestion control, whichever it is. */
 
 import { CONGESTION_CONTROLS } from '../../../transport/congestion/controls.ts'
-import type { Flight } from '../flight.ts'
-import { initialWindow } from '../start.ts'
+import { initialWindow } from '../open/start.ts'
+import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { hystart, slowStartAcked } from './slow-start.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { CUBIC_BETA, CUBIC_C, cubic, cubicK, cubicWindow } from '../../../transport/congestion/cubic.ts'
 import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
-import { Flight } from '../flight.ts'
+import { Flight } from '../send/flight.ts'
 import { Tcb } from '../tcb.ts'
 
 const MSS = 1_000

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { newreno } from '../../../transport/congestion/newreno.ts'
 import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
-import { Flight } from '../flight.ts'
+import { Flight } from '../send/flight.ts'
 import { Tcb } from '../tcb.ts'
 import { ABC_LIMIT_BYTES, CSS_ROUNDS, hystart, slowStartAcked } from './slow-start.ts'
 

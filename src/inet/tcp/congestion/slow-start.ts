@@ -1,5 +1,5 @@
 /** Slow start (RFC 5681 §3.1), counted in bytes (RFC 3465), left by what the round trip shows: HyStart++ (RFC 9406). */
-import type { Flight } from '../flight.ts'
+import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 
 /**

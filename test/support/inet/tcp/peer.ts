@@ -1,10 +1,10 @@
 /** The other end of a connection, as a test plays it: keeps the numbers, so that a test says only what is special. */
 
 import type { IpAddress } from '../../../../src/base/address.ts'
-import { shutdown } from '../../../../src/inet/tcp/close.ts'
-import { acceptNext } from '../../../../src/inet/tcp/listen.ts'
-import type { Listener } from '../../../../src/inet/tcp/listener.ts'
-import { connect } from '../../../../src/inet/tcp/open.ts'
+import { shutdown } from '../../../../src/inet/tcp/close/close.ts'
+import { acceptNext } from '../../../../src/inet/tcp/open/listen.ts'
+import type { Listener } from '../../../../src/inet/tcp/open/listener.ts'
+import { connect } from '../../../../src/inet/tcp/open/open.ts'
 import type { Tcb } from '../../../../src/inet/tcp/tcb.ts'
 import type { ConnectionSettings } from '../../../../src/transport/settings.ts'
 import { type StateName, stateName } from '../../../../src/transport/states.ts'

@@ -1,0 +1,264 @@
+/** The measurements, as data; see {@link CommandSpec}. */
+import type { CommandSpec, OptionSpec } from '../command.ts'
+
+const CHECK: OptionSpec = { type: 'flag', summary: 'exit code 3 if a figure misses its limit' }
+const ROUNDS: OptionSpec = {
+  type: 'integer',
+  value: 'N',
+  min: 1,
+  max: 1_000,
+  summary: 'rounds, each with all candidates',
+  fallback: '5',
+}
+
+/** @param fallback - how long without it */
+function seconds(fallback: string): OptionSpec {
+  return { type: 'number', value: 'N', min: 0.1, max: 3_600, summary: 'length of each load', fallback }
+}
+
+const benchUdp: CommandSpec = {
+  name: 'bench udp',
+  summary: 'UDP, compared with a minimal C program and the kernel',
+  description:
+    'UDP echo through a TUN device, in a window and in turns, against a C program on the same device and against the kernel, candidates in turn each round. ' +
+    'Needs root; --inproc measures two stacks in one process instead.',
+  options: {
+    rounds: ROUNDS,
+    seconds: seconds('3'),
+    bytes: {
+      type: 'integer',
+      value: 'N',
+      min: 8,
+      max: 1_400,
+      summary: 'size of each datagram',
+      fallback: '64',
+    },
+    window: {
+      type: 'integer',
+      value: 'N',
+      min: 1,
+      max: 1_024,
+      summary: 'datagrams in flight',
+      fallback: '64',
+    },
+    pings: {
+      type: 'integer',
+      value: 'N',
+      min: 0,
+      summary: 'requests of ping -f, in both families',
+      fallback: '10000',
+    },
+    ipv6: { type: 'flag', short: '6', summary: 'over IPv6' },
+    inproc: { type: 'flag', summary: 'without devices and kernel' },
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench udp', text: 'about four minutes, as root' },
+    { command: 'bench udp --inproc --rounds 3 --json', text: 'anywhere' },
+  ],
+  load: async () => (await import('./bench.ts')).benchUdp,
+}
+
+const benchTcp: CommandSpec = {
+  name: 'bench tcp',
+  summary: 'TCP, compared with a minimal C program and the kernel',
+  description:
+    'TCP through a TUN device and between two, against a C program on the same devices, the kernel and node:net, candidates in turn each round. ' +
+    'Scenarios: bulk, plain (without offload), pair (namespace to namespace), churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (100,000 connections) when it is named. Needs root.',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: {
+    rounds: ROUNDS,
+    seconds: seconds('2'),
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench tcp', text: 'everything but hold, as root' },
+    { command: 'bench tcp bulk pair --rounds 7', text: 'two scenarios' },
+  ],
+  load: async () => (await import('./bench.ts')).benchTcp,
+}
+
+const benchRpc: CommandSpec = {
+  name: 'bench rpc',
+  summary: 'remote calls, compared with libtirpc, gRPC and a local call',
+  description:
+    "From namespace to namespace over TCP: ours on its own stack and on the kernel's sockets, libtirpc in C, @grpc/grpc-js (where it is installed), bare frames echoed over node:net and a local function, candidates in turn each round. " +
+    'Scenarios: turns (null calls one at a time), flight (32 in flight), blobs (replies of 1 MiB). Needs root.',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: {
+    rounds: ROUNDS,
+    seconds: seconds('1.5'),
+    quick: { type: 'flag', summary: 'two rounds of shorter loads: within two minutes, and decides nothing' },
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench rpc', text: 'about eight minutes, as root' },
+    { command: 'bench rpc flight --rounds 7', text: 'one scenario' },
+  ],
+  load: async () => (await import('./bench.ts')).benchRpc,
+}
+
+const benchHttp: CommandSpec = {
+  name: 'bench http',
+  summary: "Node's HTTP servers on a node, compared with the kernel's sockets",
+  description:
+    "The same server on a node's stack and on the kernel's sockets, in turn each round; the requests come from another namespace over veth. " +
+    'Scenarios: http1 (node:http, called by wrk), http2 (node:http2), grpc (@grpc/grpc-js, where it is installed). Needs root.',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: {
+    rounds: ROUNDS,
+    seconds: seconds('2'),
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench http', text: 'about five minutes, as root' },
+    { command: 'bench http http1 --rounds 7', text: 'one scenario' },
+  ],
+  load: async () => (await import('./bench.ts')).benchHttp,
+}
+
+const benchMapreduce: CommandSpec = {
+  name: 'bench mapreduce',
+  summary: 'words of 64 MiB counted by three nodes, compared with sort and mawk',
+  description:
+    'A job on the nodes of a lab, against "tr | sort | uniq -c" and "tr | mawk" on the same processors, candidates in turn each round. Each is timed as a whole command, and all counts must be the same. Needs root, and no lab called wordcount.',
+  options: { rounds: ROUNDS, check: CHECK },
+  examples: [{ command: 'bench mapreduce', text: 'about two minutes, as root' }],
+  load: async () => (await import('./bench.ts')).benchMapreduce,
+}
+
+const benchStore: CommandSpec = {
+  name: 'bench store',
+  summary: 'the store, compared with SQLite and with what its disk and network allow',
+  description:
+    'Durable transactions against SQLite on the same disk (where its headers are installed), candidates in turn each round; lease renewals and two-phase commit from node to node. ' +
+    'Scenarios: commits, renewals, together (two nodes), size (ten times the data); when they are named: members (commits on three nodes), failover (their leader is killed) and keys (1,000,000 of them), all against etcd where that is installed; return (a member comes back to 1 GB); hold (1,000,000 leases, three minutes a round). Needs root, and TMPDIR on a disk.',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: {
+    rounds: ROUNDS,
+    seconds: seconds('2'),
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench store', text: 'everything but hold, as root' },
+    { command: 'bench store commits --rounds 7', text: 'one scenario' },
+  ],
+  load: async () => (await import('./bench.ts')).benchStore,
+}
+
+const benchNames: CommandSpec = {
+  name: 'bench names',
+  summary: 'services by name: DNS compared with dnsmasq, and how soon clients know of a change',
+  description:
+    'A node that keeps names and answers DNS, over a pair of Ethernet devices. ' +
+    'Scenarios: queries (of dnsperf, in turn each round with dnsmasq, where that is installed), watchers (an entry changes, and 100 clients watch it). Needs root.',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: { rounds: ROUNDS, seconds: seconds('2'), check: CHECK },
+  examples: [{ command: 'bench names', text: 'about two minutes, as root' }],
+  load: async () => (await import('./bench.ts')).benchNames,
+}
+
+const benchNfs: CommandSpec = {
+  name: 'bench nfs',
+  summary: 'the file server, compared with nfs-ganesha',
+  description:
+    'nfs-cp copies a file to each server and back, in turn each round; the files are in memory. Shows the processor time of both ends, and what the node copies. Needs root, and libnfs-utils, nfs-ganesha and nfs-ganesha-vfs of Debian.',
+  options: {
+    rounds: ROUNDS,
+    bytes: {
+      type: 'integer',
+      value: 'N',
+      min: 1_000_000,
+      max: 8_000_000_000,
+      summary: 'size of the file',
+      fallback: '1000000000',
+    },
+    check: CHECK,
+  },
+  examples: [{ command: 'bench nfs', text: 'in a minute or two, as root' }],
+  load: async () => (await import('./bench.ts')).benchNfs,
+}
+
+const benchFarm: CommandSpec = {
+  name: 'bench farm',
+  summary: 'a balancer, compared with a node that only forwards; and what 1 to 100 servers serve',
+  description:
+    'In one process, without a device. Scenarios: packets (small segments of 4,096 connections to 100 backends, with direct return and with translation, in turn each round with packets that are merely forwarded), ' +
+    'capacity (requests that 1 to 100 servers answer in virtual time, where each has its own processor, and what holds them back; once, whatever the rounds).',
+  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
+  examples: [
+    { command: 'bench farm', text: 'anywhere, in a minute' },
+    { command: 'bench farm capacity', text: 'one scenario' },
+  ],
+  load: async () => (await import('./bench.ts')).benchFarm,
+}
+
+const benchModules: CommandSpec = {
+  name: 'bench modules',
+  summary: 'the cost of a module, and of the calls on messages',
+  description:
+    'In one process, without a device: streams with 0 to 16 modules that do nothing, and the slope of the price.',
+  options: {
+    rounds: { ...ROUNDS, fallback: '7' },
+    seconds: {
+      type: 'number',
+      value: 'N',
+      min: 0.01,
+      max: 3_600,
+      summary: 'of each point in a round',
+      fallback: '0.2',
+    },
+    check: CHECK,
+  },
+  examples: [{ command: 'bench modules', text: 'anywhere, in less than a minute' }],
+  load: async () => (await import('./bench.ts')).benchModules,
+}
+
+const benchCopies: CommandSpec = {
+  name: 'bench copies',
+  arguments: [
+    { name: 'KEY=VALUE', summary: 'settings of the module of --module', optional: true, repeat: true },
+  ],
+  summary: 'what copies, layers and processes cost, and what offload saves',
+  description:
+    'The same transfer in arms that differ by one thing each: a copy at every boundary, one copy, chains without copies, checksum and segmentation offload, a control with one copy more; ' +
+    'beside them kernel sockets, node:net and C on a raw TUN device. Against the size of messages, with round trips, heap and calls. ' +
+    'As root over TUN devices; else, or with --inproc, between two stacks of one process.',
+  options: {
+    rounds: ROUNDS,
+    quick: { type: 'flag', summary: 'within 90 seconds: fewer sizes, shorter loads' },
+    inproc: { type: 'flag', summary: 'without devices' },
+    module: {
+      type: 'string',
+      short: 'm',
+      value: 'FILE',
+      summary: 'one more arm, with your module on the link (with --inproc on both ends)',
+    },
+    output: { type: 'string', short: 'o', value: 'FILE', summary: 'also write the report, one HTML file' },
+    check: CHECK,
+  },
+  examples: [
+    {
+      command: 'bench copies --quick --inproc --module hop/hop.mjs',
+      text: 'what a module of your own costs',
+    },
+    { command: 'bench copies --quick -o copies.html', text: 'then open it in a browser' },
+    { command: 'bench copies --json > copies.json', text: 'about ten minutes, as root' },
+  ],
+  load: async () => (await import('./bench.ts')).benchCopies,
+}
+
+export const BENCH_COMMANDS: readonly CommandSpec[] = [
+  benchUdp,
+  benchTcp,
+  benchRpc,
+  benchHttp,
+  benchStore,
+  benchNames,
+  benchFarm,
+  benchMapreduce,
+  benchNfs,
+  benchModules,
+  benchCopies,
+]

@@ -1,0 +1,80 @@
+/** The commands about what several nodes have together, as data; see {@link CommandSpec}. */
+import { type CommandSpec, NODE, portOption } from '../command.ts'
+
+const options = { port: portOption("the stores' port", '7379') }
+
+const found: CommandSpec = {
+  name: 'cluster found',
+  summary: 'make one store of nodes that wait for that',
+  description:
+    'Their configurations have services: {store: {directory: DIRECTORY, replicated: true}}. The first node founds the store, the others get its log and a vote, one by one. From then on a majority decides: three nodes go on without one of them, five without two.',
+  arguments: [
+    {
+      name: 'NODE',
+      summary: 'by name, the first one first; on other machines by address',
+      repeat: true,
+      names: 'nodes',
+    },
+  ],
+  options,
+  examples: [
+    { command: 'cluster found n1 n2 n3', text: 'one store, which survives the loss of a node' },
+    { command: 'cluster found n1 192.168.7.22 192.168.7.23', text: 'the same on three machines' },
+  ],
+  load: async () => (await import('./cluster-store.ts')).clusterFound,
+}
+
+const add: CommandSpec = {
+  name: 'cluster add',
+  summary: 'take a node into the store that others have',
+  description:
+    'It gets the whole store, then a vote. If its disk is new, it takes the place of the former member of its name.',
+  arguments: [
+    NODE,
+    { name: 'NEW', summary: 'the node that waits to be added; on another machine its address' },
+  ],
+  options,
+  examples: [{ command: 'cluster add n1 n4', text: 'n4 joins the store that n1 has' }],
+  load: async () => (await import('./cluster-store.ts')).clusterAdd,
+}
+
+const remove: CommandSpec = {
+  name: 'cluster remove',
+  summary: 'take a node out of the store that it has with others',
+  description: 'Also one that is down, or gone for ever.',
+  arguments: [NODE, { name: 'MEMBER', summary: 'the name of its store, as "cluster members" shows it' }],
+  options,
+  examples: [{ command: 'cluster remove n1 n3', text: 'n3 has no vote any more' }],
+  load: async () => (await import('./cluster-store.ts')).clusterRemove,
+}
+
+const transfer: CommandSpec = {
+  name: 'cluster transfer',
+  summary: 'let another node lead, before the one that does is stopped',
+  arguments: [NODE, { name: 'MEMBER', summary: 'who is to lead' }],
+  options,
+  examples: [{ command: 'cluster transfer n1 n2', text: 'clients wait some milliseconds' }],
+  load: async () => (await import('./cluster-store.ts')).clusterTransfer,
+}
+
+const witness: CommandSpec = {
+  name: 'cluster witness',
+  summary: 'give two nodes, or four, a quorum device: half of them go on with its vote',
+  description:
+    'PLACE is a node with services: {witness: {directory: DIRECTORY}}, by name or by address, as 10.0.0.3 or 10.0.0.3:7382; or the path of a folder on storage that all nodes reach; or "none".',
+  arguments: [NODE, { name: 'PLACE', summary: 'a node, an address, a folder, or none' }],
+  options,
+  examples: [{ command: 'cluster witness n1 n3', text: 'n1 and n2 go on without each other' }],
+  load: async () => (await import('./cluster-store.ts')).clusterWitness,
+}
+
+const members: CommandSpec = {
+  name: 'cluster members',
+  summary: 'show which nodes have a store, who leads, and who lacks something of it',
+  arguments: [NODE],
+  options,
+  examples: [{ command: 'cluster members n1', text: 'as the leader sees them, if there is one' }],
+  load: async () => (await import('./cluster-store.ts')).clusterMembers,
+}
+
+export const CLUSTER_COMMANDS: readonly CommandSpec[] = [found, members, add, remove, transfer, witness]

@@ -1,0 +1,47 @@
+/** Whether nodes can get a store together. */
+import { StackError } from '../../base/errors.ts'
+import { MemberStage, type MembersTold } from '../../store/protocol/store-types.ts'
+
+/**
+ * @param first - the node that would found the store
+ * @throws StackError `ERR_NOT_SUPPORTED` it has a store alone; `ERR_ALREADY` it has one with others
+ */
+export function checkWaits(node: string, { stage }: MembersTold, first: string): void {
+  if (stage === MemberStage.ALONE) throw hasItAlone(node)
+  if (stage === MemberStage.WAITING) return
+  const hint =
+    node === first
+      ? `"putnext cluster add ${node} NEW" adds a node to that store`
+      : `to join it, type "putnext cluster add ${node} ${first}"; or stop ${node}, remove its directory, if what it has may go, and start it again`
+  throw new StackError('ERR_ALREADY', `${node} belongs to a store already; nothing was founded`, { hint })
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` the same node, or one of the same name, was given before */
+export function checkIsNew(node: string, told: MembersTold, before: readonly MembersTold[]): void {
+  const same = before.find(({ name }) => name === told.name)
+  if (same === undefined) return
+  if (same.self === told.self)
+    throw new StackError('ERR_BAD_ARGUMENT', `${node} is named twice; nothing was founded`, {
+      hint: 'name each node once',
+    })
+  throw new StackError('ERR_BAD_ARGUMENT', `two of these nodes call their store "${told.name}"`, {
+    hint: `give ${node} another "name" in services.store, and start it again`,
+  })
+}
+
+export const hasItAlone = (node: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${node} has its store alone`, {
+    hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',
+  })
+
+/** What an even number of votes means without a quorum device, and an odd one with it; null if all is well. */
+export function ofVotes(votes: number, hasDevice: boolean): string | null {
+  if (votes % 2 === 1 && hasDevice)
+    return `a store with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps an even number of them. "putnext cluster witness NODE none" takes it away`
+  if (votes % 2 === 1 || votes === 0 || hasDevice) return null
+  const more = 'add a member, or a quorum device with "putnext cluster witness"'
+  if (votes === 2)
+    return `two members need each other: if one is down, the store waits. To go on then, ${more}`
+  const down = votes / 2 - 1
+  return `${votes} members go on without ${down}, as ${votes - 1} do. To go on without ${down + 1}, ${more}`
+}

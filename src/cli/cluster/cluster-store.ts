@@ -1,0 +1,122 @@
+/** `putnext cluster`: which nodes have a store together. */
+import { isIP } from 'node:net'
+import { ETCD_CLUSTER } from '../../service/etcd-client/store-server.ts'
+import { Group } from '../../store/client/group.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
+import { MemberStage, type MembersTold } from '../../store/protocol/store-types.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { callerOf } from '../remote/node-store.ts'
+import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
+import { placeOfDevice, refusedAt } from './quorum-device.ts'
+
+const STAGES: Readonly<Record<MemberStage, string>> = {
+  [MemberStage.ALONE]: 'has its store alone',
+  [MemberStage.WAITING]: 'waits to be founded or added',
+  [MemberStage.FOLLOWING]: 'follows',
+  [MemberStage.LEADING]: 'leads',
+}
+
+function groupOf(invocation: Invocation, node?: string): Group {
+  const { out, signal } = invocation
+  return new Group(callerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
+}
+
+/** Whoever is on another machine is named by its address, and asked through a node of this one. */
+function groupAt(invocation: Invocation, node: string, via: string): Group {
+  if (isIP(node) === 0) return groupOf(invocation, node)
+  const { args, out, signal } = invocation
+  const place = { addresses: [node], port: args.number('port') ?? STORE_PORT, hint: OTHER_HINT }
+  const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
+  return new Group(way, { signal, say: text => out.note(text) })
+}
+
+const OTHER_HINT =
+  'a node there waits for others if its file has services: {store: {directory: DIRECTORY, replicated: true}}'
+
+export const clusterFound: CommandRun = async invocation => {
+  const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
+  const places: MembersTold[] = []
+  // A store that is founded stays so: all that can be wrong is looked at before.
+  const told = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
+  for (const [index, node] of [first, ...others].entries()) {
+    const place = told[index]!
+    checkWaits(node, place, first)
+    checkIsNew(node, place, places)
+    places.push(place)
+  }
+  const group = groupOf(invocation, first)
+  await group.found()
+  for (const place of places.slice(1)) await group.add(place)
+  report(invocation, await group.members())
+}
+
+export const clusterAdd: CommandRun = async invocation => {
+  const node = invocation.args.required('NEW')
+  const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
+  if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
+  await changed(invocation, group => group.add(place))
+}
+
+export const clusterRemove: CommandRun = invocation =>
+  changed(invocation, group => group.remove(memberOf(invocation)))
+
+export const clusterTransfer: CommandRun = invocation =>
+  changed(invocation, group => group.lead(memberOf(invocation)))
+
+/** Who names a node of a lab as LAB/NODE does so for its member, too. */
+function memberOf({ args }: Invocation): string {
+  const node = args.required('NODE')
+  const member = args.required('MEMBER')
+  const lab = node.slice(0, node.lastIndexOf('/') + 1)
+  return member.startsWith(lab) ? member.slice(lab.length) : member
+}
+
+export const clusterWitness: CommandRun = async invocation => {
+  const statusOf = (node: string) => nodeClient(invocation, node).status()
+  const place = await placeOfDevice(invocation.args.required('PLACE'), statusOf)
+  await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
+}
+
+export const clusterMembers: CommandRun = invocation => changed(invocation, async () => {})
+
+async function changed(invocation: Invocation, act: (group: Group) => Promise<void>): Promise<void> {
+  const group = groupOf(invocation)
+  await act(group)
+  report(invocation, await group.members())
+}
+
+function report({ out }: Invocation, told: MembersTold): void {
+  const { name, stage, term, cluster, members, witness, witnessSilent } = told
+  const shown = members.map(({ id: _, ...member }) => member)
+  const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
+  const state =
+    name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
+  const isLed = shown.some(({ leads }) => leads)
+  out.report({ cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }, () =>
+    shown.length === 0
+      ? `${name} ${state}`
+      : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),
+  )
+  if (shown.length === 0) return
+  if (isLed) {
+    const text = ofVotes(shown.filter(({ votes }) => votes).length, witness !== '')
+    if (text !== null) out.note(text)
+    return
+  }
+  if (shown.some(one => one.name === name))
+    out.warn('nobody leads: that takes a majority of the members, which reach each other')
+  else out.warn(`${name} is no member any more: ask one of these`)
+}
+
+function lineOf(
+  { name, address, port, votes, leads, behind, silent }: Omit<MembersTold['members'][number], 'id'>,
+  isLed: boolean,
+): string {
+  // Only a leader knows who answers.
+  const answering = !votes ? 'gets the log, and has no vote yet' : isLed ? 'follows' : 'has a vote'
+  const what = leads ? 'leads' : silent ? 'does not answer' : answering
+  const lag = behind > 0 ? `, ${behind} entries behind` : ''
+  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${what}${lag}`
+}

@@ -1,0 +1,34 @@
+/** The commands about members that share work, as data; see {@link CommandSpec}. */
+import { type CommandSpec, NODE, type OptionSpec, portOption } from '../command.ts'
+
+const cluster: OptionSpec = {
+  type: 'string',
+  short: 'c',
+  value: 'NAME',
+  summary: 'which cluster',
+  fallback: "the node's own, or the only one in its store",
+}
+const options = { cluster, port: portOption("the store's port", '7379') }
+
+const status: CommandSpec = {
+  name: 'cluster status',
+  summary: 'show the members of a cluster, its master, and who does what',
+  description:
+    "NODE is a member, or has the cluster's store. The latency of a member is how long its heartbeats take, as it last told: it tells a change to twice or half of that.",
+  arguments: [NODE],
+  options,
+  examples: [{ command: 'cluster status n1', text: 'a line for each member' }],
+  load: async () => (await import('./cluster-work.ts')).clusterStatus,
+}
+
+const watch: CommandSpec = {
+  name: 'cluster watch',
+  summary: 'show the members of a cluster again whenever something changes',
+  arguments: [NODE],
+  options,
+  examples: [{ command: 'cluster watch n1', text: 'until Ctrl-C' }],
+  streams: true,
+  load: async () => (await import('./cluster-work.ts')).clusterWatch,
+}
+
+export const CLUSTER_WORK_COMMANDS: readonly CommandSpec[] = [status, watch]

@@ -1,0 +1,49 @@
+/** Where a quorum device is, as a command line names it. */
+import { isIP } from 'node:net'
+import { StackError } from '../../base/errors.ts'
+import { isReachable } from '../../node/live-addresses.ts'
+import type { NodeStatus } from '../../node/node.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+
+const PORT_MAX = 65_535
+/** `n3` or `LAB/n3`; what has only digits and dots is a wrong address. */
+const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
+
+/**
+ * @param statusOf - asks a node of this machine
+ * @returns empty for none. @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_FOUND` no such node, or it has no witness
+ */
+export async function placeOfDevice(
+  place: string,
+  statusOf: (node: string) => Promise<Pick<NodeStatus, 'links' | 'services'>>,
+): Promise<string> {
+  if (place === 'none') return ''
+  const [, address = place, port = '1'] =
+    /^\[(.+)\](?::(\d+))?$/.exec(place) ?? /^([^:]+):(\d+)$/.exec(place) ?? []
+  const isPort = Number(port) > 0 && Number(port) <= PORT_MAX
+  if (place.startsWith('/') || (isIP(address) !== 0 && isPort)) return place
+  if (NODE_NAME.test(place)) return placeOfWitness(place, await statusOf(place))
+  throw new StackError('ERR_BAD_ARGUMENT', `"${place}" is no place of a quorum device`, {
+    hint: 'write a node, an address as 10.0.0.3 or 10.0.0.3:7382, the whole path of a folder, or none',
+  })
+}
+
+function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'links' | 'services'>): string {
+  const [address] = links.flatMap(({ addresses }) => addresses).filter(isReachable)
+  if (services.witness == null || address === undefined)
+    throw new StackError('ERR_NOT_FOUND', `${node} is no quorum device`, {
+      hint: 'write services: {witness: {directory: DIRECTORY}} in its configuration, and start it again',
+    })
+  const host = address.replace(/\/.*$/, '')
+  return `${host.includes(':') ? `[${host}]` : host}:${services.witness.port}`
+}
+
+/** The members know why a place is no quorum device, and do not name it. */
+export function refusedAt(place: string, error: unknown): never {
+  if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
+  const { code, message, hint } = error
+  throw new StackError(code, `${place}: ${message}`, {
+    cause: error,
+    ...(hint === undefined ? {} : { hint }),
+  })
+}

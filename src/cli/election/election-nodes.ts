@@ -1,0 +1,135 @@
+/** An election between nodes that run: each is asked for what it did, through its own control port. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../base/errors.ts'
+import { ElectionV1Client } from '../../lecture/election/election-client.ts'
+import type { Progress, Step } from '../../lecture/election/election-types.ts'
+import { ELECTION_PORT } from '../../lecture/election/settings.ts'
+import { stepDocument, stepText } from '../../lecture/election/telling.ts'
+import { Timeline } from '../../lecture/election/timeline.ts'
+import { NOBODY } from '../../lecture/election/votes.ts'
+import { ControlClient } from '../../node/control-client.ts'
+import { resolveNode } from '../../node/state-dir.ts'
+import type { Invocation } from '../command.ts'
+import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
+import { throughNode } from '../remote/node-calls.ts'
+
+const WAIT_MS = 30_000
+const LOOK_MS = 100
+/** A node that stands still does not answer for longer. */
+const ANSWER_MS = 1_000
+/** Once there is a winner, members have so long to hear of it. */
+const NEWS_MS = 2_000
+const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
+
+type Answers = ReadonlyMap<string, Progress>
+
+export async function electAmongNodes(invocation: Invocation): Promise<number> {
+  const { args, out, host, signal } = invocation
+  const path = resolveNode(args.required('WHERE'), host.env)
+  const port = args.number('port') ?? ELECTION_PORT
+  const memberAt = (socket: string): ElectionV1Client => {
+    const service = { name: 'member of elections', port, hint: HINT, timeoutMs: () => ANSWER_MS }
+    return new ElectionV1Client(throughNode(new ControlClient(socket, ANSWER_MS), service, signal))
+  }
+  const first = memberAt(path)
+  const number = args.flag('last') ? null : await first.call()
+  const { names, election } = await first.progress({ time: 0, after: Number.MAX_SAFE_INTEGER })
+  if (number === null && election === 0)
+    throw new StackError('ERR_NOT_FOUND', 'there was no election yet', { hint: 'begin one: without --last' })
+  // The nodes of a lab have their sockets side by side.
+  const sockets = names.map(name => [name, join(dirname(path), `${name}.sock`)] as const)
+  const watch = new Watch(new Map(sockets.map(([name, socket]) => [name, [socket, memberAt(socket)]])))
+  const wanted = number ?? election
+  const steps: Step[] = []
+  const answers = await watch.until(wanted, args.number('wait') ?? WAIT_MS, signal, step => {
+    steps.push(step)
+    out.line(stepText(step, names))
+  })
+  return tell(invocation, wanted, names, answers, steps)
+}
+
+class Watch {
+  private readonly members: ReadonlyMap<string, readonly [socket: string, ElectionV1Client]>
+  private readonly timeline = new Timeline()
+
+  constructor(members: Watch['members']) {
+    this.members = members
+  }
+
+  /** Until all who answer know the winner, or the time is over. @returns the last answers */
+  async until(
+    election: number,
+    waitMs: number,
+    signal: AbortSignal,
+    onStep: (step: Step) => void,
+  ): Promise<Answers> {
+    let endsAt = performance.now() + waitMs
+    for (let isWon = false; ; ) {
+      const answers = await this.look()
+      for (const step of this.timeline.take(answers)) if (step.election === election) onStep(step)
+      const all = [...answers.values()]
+      const knows = (one: Progress): boolean => one.election > election || one.winner !== NOBODY
+      const isKnown = all.some(one => one.election >= election && knows(one))
+      if (isKnown && !isWon) endsAt = Math.min(endsAt, performance.now() + NEWS_MS)
+      isWon ||= isKnown
+      const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
+      const lateMs = performance.now() - endsAt
+      // What was told last waits for one more round of questions.
+      const isTold = !this.timeline.isWaiting || lateMs >= NEWS_MS
+      if (signal.aborted || ((isOver || lateMs >= 0) && isTold)) return answers
+      if (!isOver) await delay(LOOK_MS, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  private async look(): Promise<Answers> {
+    const question = this.timeline.ask()
+    const answers = new Map<string, Progress>()
+    await Promise.all(
+      [...this.members].map(async ([name, [socket, member]]) => {
+        if (!existsSync(socket)) return
+        try {
+          answers.set(name, await member.progress(question(name)))
+        } catch {
+          // It is down, or stands still: the others go on.
+        }
+      }),
+    )
+    return answers
+  }
+}
+
+function tell(
+  { out }: Invocation,
+  election: number,
+  names: readonly string[],
+  answers: Answers,
+  steps: readonly Step[],
+): number {
+  const stateOf = (name: string): string => {
+    const answer = answers.get(name)
+    if (answer === undefined) return 'does not answer'
+    return answer.election === election && answer.winner !== NOBODY
+      ? 'knows the winner'
+      : 'does not know the winner'
+  }
+  const winners = [...answers.values()].filter(one => one.election === election && one.winner !== NOBODY)
+  const winner = names[winners[0]?.winner ?? NOBODY] ?? null
+  const members = names.map(name => ({ name, state: stateOf(name) }))
+  const others = members.filter(({ state }) => state !== 'knows the winner')
+  const lines = [
+    out.style(
+      'bold',
+      `election ${election}: ${winner === null ? 'nobody is elected' : `${winner} is elected`}`,
+    ),
+    ...others.map(({ name, state }) => `${name} ${state}`),
+  ]
+  out.report(
+    { election, winner, members, steps: steps.map(step => stepDocument(step, names)) },
+    lines.join('\n'),
+  )
+  if (winner !== null) return EXIT_DONE
+  out.failed({ code: 'ERR_TIMED_OUT', message: 'nobody was elected in time; the members go on trying' })
+  return EXIT_FAILED
+}

@@ -1,0 +1,41 @@
+/** `putnext farm`, as data; see {@link CommandSpec}. */
+import { type CommandSpec, NODE } from '../command.ts'
+
+export const FARM: CommandSpec = {
+  name: 'farm',
+  summary: 'show and change who serves behind a virtual address',
+  description:
+    'Actions: status; drain BACKEND, which finishes what it has and gets nothing new; undrain BACKEND; add BACKEND; remove BACKEND, whose connections end. ' +
+    'BACKEND is an address, or a name that the node knows, perhaps with a port: 10.0.0.3, w3, 10.0.0.3:8080 or [fd00::3]:8080. ' +
+    'The node is a balancer if its file has services: {balancer: {address: ADDRESS, port: 80, backends: [ADDRESS]}}. A change lasts until the node ends. ' +
+    'If two balancers take turns, tell it both.',
+  arguments: [
+    NODE,
+    { name: 'ACTION', summary: 'status, drain, undrain, add, remove', optional: true },
+    { name: 'BACKEND', summary: 'whom it is about', optional: true },
+  ],
+  options: {
+    of: {
+      type: 'string',
+      value: 'ADDRESS',
+      summary: 'the virtual address, perhaps with a port, if the node has several',
+    },
+    weight: {
+      type: 'integer',
+      value: 'N',
+      min: 1,
+      max: 1_000,
+      summary: 'add: how much it gets, against others',
+      fallback: '1',
+    },
+    spare: { type: 'flag', summary: 'add: it serves when no other one is well' },
+    watch: { type: 'flag', short: 'w', summary: 'status: again every second, until Ctrl-C' },
+  },
+  examples: [
+    { command: 'farm farm/front', text: 'shares, connections and health' },
+    { command: 'farm farm/front drain 10.0.0.3', text: 'before you stop a server' },
+    { command: 'farm farm/front add 10.0.0.7 --weight 2', text: 'one more, twice as strong' },
+  ],
+  streams: true,
+  load: async () => (await import('./farm.ts')).farm,
+}

@@ -1,0 +1,104 @@
+/** The file servers that a command line names, reached by a node's stack or the kernel's. */
+import { StackError } from '../../base/errors.ts'
+import { attach } from '../../ipc/index.ts'
+import { kernelHost } from '../../kernel/index.ts'
+import { portPathBeside } from '../../node/state-dir.ts'
+import { Files, type FilesPlace, readPlace, type WaitReason } from '../../service/nfs-client/index.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import type { Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { addressFrom, addressOf } from '../remote/host-port.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+const WAIT_MS = 120_000
+
+/** Ends with the command, which has several if it copies from one server to another. */
+export class FileServers {
+  private readonly invocation: Invocation
+  private readonly host: SocketHost & { close(): Promise<void> }
+  private readonly open = new Map<string, Files>()
+
+  private constructor(invocation: Invocation, host: SocketHost & { close(): Promise<void> }) {
+    this.invocation = invocation
+    this.host = host
+  }
+
+  /** Does something with them, until the command is interrupted. */
+  static async use<R>(
+    invocation: Invocation,
+    act: (servers: FileServers) => Promise<R>,
+  ): Promise<R | undefined> {
+    const node = invocation.args.string('node')
+    const servers = new FileServers(
+      invocation,
+      node === undefined ? kernelHost({}) : await attachTo(invocation, node),
+    )
+    try {
+      return await act(servers)
+    } catch (error) {
+      if (!invocation.signal.aborted) throw error
+      return undefined
+    } finally {
+      for (const files of servers.open.values()) files.close()
+      await servers.host.close()
+    }
+  }
+
+  /** @param url - `nfs://HOST/EXPORT/PATH` */
+  async files(url: string): Promise<{ readonly files: Files; readonly path: string }> {
+    const place = placeOf(url)
+    const key = `${place.host} ${place.port}`
+    let files = this.open.get(key)
+    if (files === undefined) {
+      files = await this.connect(place)
+      this.open.set(key, files)
+    }
+    return { files, path: place.path }
+  }
+
+  private async connect({ host: name, port }: FilesPlace): Promise<Files> {
+    const { args, out, signal } = this.invocation
+    const node = args.string('node')
+    const host = await (node === undefined
+      ? addressOf(name)
+      : addressFrom(nodeClient(this.invocation, node), name))
+    const patienceMs = args.number('wait') ?? WAIT_MS
+    const given = { uid: args.number('uid'), gid: args.number('gid'), mountPort: args.number('mount-port') }
+    const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
+    const atMost = `${patienceMs / 1_000} s at most (--wait)`
+    const waitingFor = {
+      away: `waiting for the file server at ${name} to answer: ${atMost}`,
+      busy: `waiting, since somebody has locked the file or the server is busy with it: ${atMost}`,
+    }
+    const onWaiting = (reason: WaitReason | null): void =>
+      reason === null ? out.progressDone() : out.progress(waitingFor[reason], true)
+    const work = Files.connect(
+      this.host,
+      { host, port, path: '/' },
+      { ...known, patienceMs, onWaiting, signal },
+    )
+    const connected = out.waitFor(`connecting to the file server at ${name}`, work)
+    return node === undefined ? connected.catch(pointAtNode) : connected
+  }
+}
+
+/** The addresses of a lab are out of reach from outside. */
+function pointAtNode(error: unknown): never {
+  if (!(error instanceof StackError) || error.hint === undefined) throw error
+  const hint = `${error.hint}. In a lab, add --node LAB/NODE`
+  throw new StackError(error.code, error.message, { cause: error.cause, hint })
+}
+
+function placeOf(url: string): FilesPlace {
+  try {
+    return readPlace(url)
+  } catch (error) {
+    throw new UsageError((error as Error).message, (error as { hint?: string }).hint)
+  }
+}
+
+/** Any node lets programs in when it is asked to. */
+async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
+  const client = nodeClient(invocation, node)
+  return attach(await client.programs(portPathBeside(client.path)))
+}

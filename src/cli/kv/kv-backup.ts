@@ -1,0 +1,77 @@
+/** What `putnext kv load` reads: a folder of `kv save`, or a snapshot of etcd. */
+import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
+import { StackError } from '../../base/errors.ts'
+import { BoltFault } from '../../service/etcd/bolt-reader.ts'
+import { SnapshotReader } from '../../service/etcd/snapshot-reader.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { isOfJournal } from '../../store/journal/files.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
+import { KEY_BYTES, type KeyValue, type Range, VALUE_BYTES } from '../../store/protocol/store-types.ts'
+import { openStore } from '../../store/server/open.ts'
+
+export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
+
+export interface Backup {
+  readonly revision: bigint
+  keys(): AsyncIterable<SavedKey> | Iterable<SavedKey>
+  close(): Promise<void> | void
+}
+
+/** Read at once. With a limit of keys instead, the store would count all that follow for each page. */
+const PAGE_BYTES = 512 * 1024
+const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
+
+/** All keys of one moment. */
+export async function* keysOf(store: StoreClient, more: Partial<Range> = {}): AsyncGenerator<KeyValue> {
+  const end = prefixEnd('')
+  let revision = 0n
+  for (let key = ''; ; ) {
+    const found = await store.look({ ...more, key, end, revision, bytes: PAGE_BYTES })
+    revision ||= found.revision
+    const { values } = found.range
+    yield* values
+    if (!found.range.more || values.length === 0) return
+    key = `${values.at(-1)!.key}\0`
+  }
+}
+
+/** @throws StackError it is none, is damaged, or has a key that no store takes */
+export async function openBackup(path: string): Promise<Backup> {
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no ${path}`)
+  if (found.isFile()) return openSnapshot(path)
+  // A store would begin in any other folder, and pass for an empty copy.
+  if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
+    throw new StackError('ERR_NOT_FOUND', `${path} is no copy of a store`, { hint: HINT })
+  const copy = await openStore(path)
+  const { revision } = await copy.api.status()
+  return { revision, keys: () => keysOf(copy), close: () => copy.close() }
+}
+
+function openSnapshot(path: string): Backup {
+  const fd = openSync(path, 'r')
+  const read = (position: number, length: number): Buffer => {
+    const bytes = Buffer.allocUnsafe(length)
+    if (readSync(fd, bytes, 0, length, position) < length) throw new BoltFault('it is cut off')
+    return bytes
+  }
+  try {
+    const snapshot = new SnapshotReader({ size: fstatSync(fd).size, read })
+    for (const { key, value, lease } of snapshot.values())
+      if (lease === 0n && (key.length > KEY_BYTES || value.length > VALUE_BYTES))
+        throw new StackError(
+          'ERR_MSG_TOO_LONG',
+          `${path} has a key or value that is too long: ${JSON.stringify(key.slice(0, 200))}`,
+          {
+            hint: `keys have ${KEY_BYTES} bytes at most, and values ${VALUE_BYTES}: remove it in etcd, and save again`,
+          },
+        )
+    return { revision: snapshot.revision, keys: () => snapshot.values(), close: () => closeSync(fd) }
+  } catch (error) {
+    closeSync(fd)
+    if (!(error instanceof BoltFault)) throw error
+    throw new StackError('ERR_DAMAGED', `${path} is no whole snapshot of etcd: ${error.message}`, {
+      hint: HINT,
+    })
+  }
+}

@@ -1,0 +1,81 @@
+/** A store is copied to a folder, and from there to another store. */
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { StoreNode } from '../../../test/support/cli/store-node.ts'
+import { HostMachine } from '../../machine/host.ts'
+import { timersOf } from '../../machine/timers.ts'
+import { Leases } from '../../store/lease/leases.ts'
+import { mayBegin } from '../../store/server/beginning.ts'
+import { openStore } from '../../store/server/open.ts'
+
+const node = new StoreNode()
+const run = node.run.bind(node)
+beforeAll(() => node.start())
+afterAll(() => node.end())
+
+it('kv save and load: thousands of keys, and large ones, but none of a lease', async () => {
+  const folder = join(node.directory, 'copy')
+  const own = await openStore(join(node.directory, 'source'))
+  for (let i = 0; i < 1_234; i += 100)
+    await own.transact(txn => {
+      for (let j = i; j < Math.min(i + 100, 1_234); j++) txn.put(`k${j}`, `${j}`)
+    })
+  for (let i = 0; i < 5; i++)
+    await own.put(`large${i}`, new Uint8Array(i === 3 ? 1_572_864 : 700_000).fill(i))
+  const machine = new HostMachine()
+  const lease = await new Leases(own, { clock: machine.clock, timers: timersOf(machine) }).acquire('held')
+  await own.put('of the lease', 'x', { lease: lease.holder.lease })
+  await own.close()
+  expect((await run(['kv', 'load', 'n1', join(node.directory, 'source')])).stdout).toContain(
+    '1239 keys loaded',
+  )
+  expect(await run(['kv', 'load', 'n1', join(node.directory, 'source')])).toMatchObject({ code: 1 })
+  expect((await run(['kv', 'save', 'n1', folder])).stdout).toBe(`1239 keys saved in ${folder}\n`)
+  expect((await run(['kv', 'save', 'n1', folder])).stderr).toContain('there already')
+  const copy = await openStore(folder)
+  expect((await copy.get('k1233'))!.value).toEqual(new TextEncoder().encode('1233'))
+  expect((await copy.get('large4'))!.value).toEqual(new Uint8Array(700_000).fill(4))
+  await copy.close()
+})
+
+it('kv load --replace: only the keys of the copy are left, far above all earlier revisions, each time', async () => {
+  const folder = join(node.directory, 'small')
+  const own = await openStore(folder)
+  await own.put('k1', 'saved')
+  await own.close()
+  const load = async (): Promise<number> =>
+    JSON.parse((await run(['kv', 'load', 'n1', folder, '--replace', '--json'])).stdout).result.revision
+  const first = await load()
+  expect(first).toBeGreaterThan(1e15)
+  expect((await load()) - first).toBeGreaterThanOrEqual(1e6)
+  const { entries } = JSON.parse((await run('kv list n1 --json')).stdout).result
+  expect(entries).toMatchObject([{ key: 'k1', value: 'saved' }])
+})
+
+it('kv load refuses a folder that is no copy and a file that is no snapshot', async () => {
+  const empty = join(node.directory, 'empty')
+  mkdirSync(empty)
+  expect((await run(['kv', 'load', 'n1', empty, '--replace'])).stderr).toContain('is no copy of a store')
+  expect(readdirSync(empty)).toEqual([])
+  expect((await run(['kv', 'load', 'n1', join(node.directory, 'n1.yaml'), '--replace'])).stderr).toContain(
+    'is no whole snapshot of etcd',
+  )
+})
+
+it('kv init lets a store begin in a folder that exists, and leaves a store alone', async () => {
+  const folder = join(node.directory, 'disk')
+  expect(await run(['kv', 'init', folder])).toMatchObject({ code: 1 })
+  expect(existsSync(folder)).toBe(false)
+  mkdirSync(folder)
+  const { disk } = new HostMachine().beginLife()
+  await expect(mayBegin(disk, folder)).rejects.toMatchObject({
+    hint: expect.stringContaining(`putnext kv init ${folder}`),
+  })
+  expect(await run(['kv', 'init', folder])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('same file system'),
+  })
+  expect(await mayBegin(disk, folder)).toBe(true)
+  expect((await run(['kv', 'init', node.folder])).stderr).toContain('has a store already')
+})

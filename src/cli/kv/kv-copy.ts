@@ -1,0 +1,163 @@
+/** `putnext kv save` and `kv load`: a copy of a store in a folder, which is a store as well. */
+import { existsSync } from 'node:fs'
+import { counted } from '../../base/counted.ts'
+import { StackError } from '../../base/errors.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import {
+  CompareTarget,
+  Comparison,
+  type KeyValue,
+  type Operation,
+  OperationKind,
+} from '../../store/protocol/store-types.ts'
+import { weightOf } from '../../store/protocol/weight.ts'
+import { openStore } from '../../store/server/open.ts'
+import type { CommandRun } from '../command.ts'
+import type { Output } from '../output.ts'
+import { storeOf } from '../remote/node-store.ts'
+import { type Backup, keysOf, openBackup, type SavedKey } from './kv-backup.ts'
+
+/** A copy that takes longer shows its progress. */
+const SHOWN_MS = 1_000
+/** Limits of one transaction, which an etcd behind the store takes, too. A larger value goes alone. */
+const TXN_KEYS = 100
+const TXN_BYTES = 1024 * 1024
+/** Least distance of a jump from the revisions that are known. */
+const JUMP_MIN = 1_000_000
+
+export const kvSave: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const folder = args.required('FOLDER')
+  if (existsSync(folder))
+    throw new StackError('ERR_ALREADY', `${folder} is there already`, {
+      hint: 'name a new folder for each copy',
+    })
+  const copy = await openStore(folder)
+  try {
+    const keys = await copyKeys(keysOf(storeOf(invocation)), copy, out)
+    out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
+  } finally {
+    await copy.close()
+  }
+}
+
+export const kvLoad: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const folder = args.required('FOLDER')
+  const backup = await openBackup(folder)
+  try {
+    const store = storeOf(invocation)
+    const replaces = args.flag('replace')
+    if (!replaces) await refuseIfUsed(store)
+    const start = await jump(store, backup, out)
+    const keys = await copyKeys(backup.keys(), store, out)
+    if (replaces) await removeOlder(store, start)
+    // Clients must not take a revision of the half loaded store for one that ever held.
+    const revision = await revisionOf(store)
+    const refusal = await store.api.compact(revision)
+    if (refusal !== '' && new StoreRefusal(refusal).reason !== 'compacted') throw new StoreRefusal(refusal)
+    out.report({ folder, keys, revision: Number(revision) }, `${counted(keys, 'key')} loaded from ${folder}`)
+  } finally {
+    await backup.close()
+  }
+}
+
+const revisionOf = async (store: StoreClient): Promise<bigint> =>
+  (await store.look({ key: '\0', keysOnly: true })).revision
+
+async function refuseIfUsed(store: StoreClient): Promise<void> {
+  for await (const { lease } of keysOf(store, { keysOnly: true }))
+    if (lease === 0n)
+      throw new StackError('ERR_ALREADY', 'the store has keys already, and nothing was loaded', {
+        hint: 'load the copy into a new store, or give up these keys with --replace',
+      })
+}
+
+/**
+ * Takes the store beyond every revision that a client may know. No copy says how far its store went afterwards, or whether it was loaded before. So the
+ * revision becomes the time in microseconds: no store makes more than one revision in each.
+ * @returns the revision before the first key is loaded
+ */
+async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bigint> {
+  const own = await revisionOf(store)
+  const known = Math.max(Number(own), Number(backup.revision))
+  const revision = BigInt(Math.max(Date.now() * 1_000, known + JUMP_MIN))
+  let why: string
+  try {
+    const refusal = await store.api.jump!(revision)
+    if (refusal === '') return revision
+    if (refusal !== 'upgrade-needed' && refusal !== 'etcd-jump') throw new StoreRefusal(refusal)
+    why = new StoreRefusal(refusal).message
+  } catch (error) {
+    if (!(error instanceof StackError && error.message.includes('PROC_UNAVAIL'))) throw error
+    why = 'the store runs an older version'
+  }
+  out.warn(
+    `revisions may be lower than those that clients know, so restart programs that watch this store: ${why}`,
+  )
+  return own
+}
+
+/** Removes the keys without a lease that were not written since a revision. */
+async function removeOlder(store: StoreClient, revision: bigint): Promise<void> {
+  const removal = ({ key, modRevision }: KeyValue) => ({
+    compares: [
+      {
+        key,
+        end: '',
+        result: Comparison.EQUAL,
+        target: CompareTarget.COMPARE_MOD,
+        number: modRevision,
+        value: new Uint8Array(0),
+      },
+    ],
+    success: [{ kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } } as const],
+    failure: [],
+  })
+  const older: KeyValue[] = []
+  for await (const found of keysOf(store, { keysOnly: true }))
+    if (found.lease === 0n && found.modRevision <= revision) older.push(found)
+  for (let at = 0; at < older.length; at += TXN_KEYS)
+    await change(
+      store,
+      older.slice(at, at + TXN_KEYS).map(found => ({ kind: OperationKind.TXN, txn: removal(found) })),
+    )
+}
+
+const change = (store: StoreClient, success: readonly Operation[]): Promise<unknown> =>
+  store.txn({ compares: [], success, failure: [] })
+
+/** Leaves out keys that end with a lease: its holder is not in the copy. @returns how many were copied */
+async function copyKeys(
+  from: AsyncIterable<SavedKey> | Iterable<SavedKey>,
+  to: StoreClient,
+  out: Output,
+): Promise<number> {
+  const start = performance.now()
+  const waiting: Operation[] = []
+  let [count, leased, bytes] = [0, 0, 0]
+  const write = async (): Promise<void> => {
+    count += waiting.length
+    bytes = 0
+    await change(to, waiting.splice(0))
+    if (performance.now() - start > SHOWN_MS) out.progress(counted(count, 'key'))
+  }
+  for await (const { key, value, lease } of from) {
+    if (lease !== 0n) {
+      leased++
+      continue
+    }
+    const weight = weightOf({ key, value })
+    if (waiting.length === TXN_KEYS || (waiting.length > 0 && bytes + weight > TXN_BYTES)) await write()
+    waiting.push({
+      kind: OperationKind.PUT,
+      put: { key, value, lease, previous: false, keepValue: false, keepLease: false },
+    })
+    bytes += weight
+  }
+  if (waiting.length > 0) await write()
+  out.progressDone()
+  if (leased > 0) out.note(`left out: ${counted(leased, 'key')} with a lease`)
+  return count
+}

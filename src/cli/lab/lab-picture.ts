@@ -1,0 +1,114 @@
+/** `lab new`, `lab draw`, `lab ping`: a first file, a picture, and who reaches whom. */
+import { existsSync } from 'node:fs'
+import { counted } from '../../base/counted.ts'
+import { StackError } from '../../base/errors.ts'
+import { loadShim } from '../../host/shim.ts'
+import { similarFileHint } from '../../host/text-file.ts'
+import { type AskedLab, pingAllPairs, type Reached } from '../../lab/all-pairs.ts'
+import { drawLab } from '../../lab/drawing.ts'
+import { LabDirectory } from '../../lab/lab-directory.ts'
+import { readLab } from '../../lab/lab-file.ts'
+import { askLab } from '../../lab/lab-port.ts'
+import { runInLab } from '../../lab/privileges.ts'
+import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
+import { labNameOf } from '../../lab/targets.ts'
+import { isInOneProcess } from '../../lab/topology.ts'
+import { writePage } from '../bench/bench-report.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { tableText } from '../output.ts'
+
+/** Wider tables are hard to read: larger labs tell only what does not work. */
+const TABLE_NODES = 12
+
+const firstLab = (name: string): string => `version: 1
+name: ${name}
+
+nodes:
+  a: { services: [echo] }
+  b: { services: [echo], ports: ["8080:80"] }   # "putnext serve ${name}/b ." is at http://localhost:8080
+  c: { kind: linux }                            # a host of the kernel's stack
+
+links:
+  - a -- b
+  - { endpoints: [b, c], impair: { delay: 5ms } }
+`
+
+export const labNew: CommandRun = async ({ args, out }) => {
+  const name = args.required('NAME')
+  if (!/^[a-z0-9]([a-z0-9-]{0,13}[a-z0-9])?$/.test(name))
+    throw new UsageError(
+      `"${name}" is no name for a lab`,
+      '1 to 15 lower-case letters, digits and inner dashes',
+    )
+  const file = `${name}.yaml`
+  if (existsSync(file) && !args.flag('force'))
+    throw new StackError('ERR_ALREADY', `${file} is there already`, { hint: '--force overwrites it' })
+  await writePage(file, firstLab(name))
+  out.report({ name, file }, file)
+  out.note(`next: putnext lab up ${file}; putnext lab ping ${name}`)
+}
+
+export const labDraw: CommandRun = async ({ args, out }) => {
+  const word = args.required('LAB')
+  const topology =
+    new LabDirectory(labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
+  if (topology === null) {
+    const similar = similarFileHint(word)
+    if (similar.hint === undefined) throw noSuchLab(word)
+    throw new StackError('ERR_NOT_FOUND', `there is no lab or file ${word}`, similar)
+  }
+  const picture = drawLab(topology)
+  const file = args.string('output')
+  if (file === undefined) return out.report({ name: topology.name, picture }, picture.trimEnd())
+  await writePage(file, picture)
+  out.report({ name: topology.name, file }, file)
+}
+
+/** @returns null for any other lab @throws StackError if its process does not answer */
+async function labInOneProcess(name: string): Promise<AskedLab | null> {
+  const directory = new LabDirectory(name)
+  const topology = directory.readTopology()
+  if (topology === null || !isInOneProcess(topology)) return null
+  await askLab(directory)
+  return { topology, directory, site: null }
+}
+
+export const labPing: CommandRun = async ({ args, out, signal }) => {
+  const name = labNameOf(args.required('LAB'))
+  const inLab = runInLab(name, signal)
+  if (inLab !== null) {
+    out.handOver()
+    return await inLab
+  }
+  const lab = (await labInOneProcess(name)) ?? new RunningLab(name, loadShim())
+  const results = await out.waitFor(`the nodes of ${name} to ask each other`, pingAllPairs(lab, signal))
+  const lost = results.filter(({ isReached }) => !isReached)
+  const names = lab.topology.nodes.filter(({ kind }) => kind !== 'switch').map(node => node.name)
+  const stopped = [...new Set(lost.flatMap(one => one.stopped ?? []))]
+  const again = results.reduce((sum, one) => sum + (one.isReached ? one.lost : 0), 0)
+  out.report({ name, asked: results.length, lost: lost.length, results }, () => {
+    const table = names.length > TABLE_NODES ? [] : [tableOf(names, results)]
+    const silent = stopped.map(node => `${node} is not running`)
+    const missing = lost
+      .filter(one => one.stopped === null)
+      .map(({ from, to, address }) => `${from} does not reach ${to} at ${address}`)
+    const resent =
+      again === 0 ? [] : [`${counted(again, 'ping')} got lost on the way; later ones were answered`]
+    const answered = `${results.length - lost.length} of ${results.length} pings answered`
+    const sum = `${answered}: each node asked each other one at all its addresses`
+    return [...table, ...silent, ...missing, ...resent, sum].join('\n')
+  })
+  return lost.length === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
+}
+
+/** Milliseconds from the node of the row to that of the column, at its first address. */
+function tableOf(names: readonly string[], results: readonly Reached[]): string {
+  const cell = (from: string, to: string): string => {
+    const found = results.find(one => one.from === from && one.to === to)
+    if (found === undefined) return '.'
+    if (!found.isReached) return '-'
+    return found.milliseconds!.toFixed(1)
+  }
+  return tableText([['ms', ...names], ...names.map(from => [from, ...names.map(to => cell(from, to))])])
+}

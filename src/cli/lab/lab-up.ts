@@ -1,0 +1,215 @@
+/** `lab up`, `lab down`, `lab prune`. */
+import { counted } from '../../base/counted.ts'
+import { StackError } from '../../base/errors.ts'
+import { loadShim, tryShim } from '../../host/shim.ts'
+import { readJournal, summarize } from '../../lab/journal.ts'
+import { LabDirectory } from '../../lab/lab-directory.ts'
+import { readLab } from '../../lab/lab-file.ts'
+import { isAlive, signalProcess } from '../../lab/marks.ts'
+import { checkModuleFiles } from '../../lab/module-files.ts'
+import { namespacesOf } from '../../lab/namespaces.ts'
+import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../lab/privileges.ts'
+import { pruneLabs } from '../../lab/prune.ts'
+import { previewChange, reconfigure } from '../../lab/reconfigure.ts'
+import { removeLab } from '../../lab/remove.ts'
+import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
+import { isHealthy, labStatus } from '../../lab/status.ts'
+import { labNameOf } from '../../lab/targets.ts'
+import type { Topology } from '../../lab/topology.ts'
+import { bringUp } from '../../lab/up.ts'
+import type { CommitReport } from '../../sim/lab-commits.ts'
+import type { BeliefReport } from '../../sim/lab-fallacies.ts'
+import type { CountReport } from '../../sim/lab-groups.ts'
+import type { IperfReport } from '../../sim/lab-iperf.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+import { bytesText, rateText } from '../traffic/iperf-text.ts'
+
+/** How long a command that is bringing a lab up may take to undo it. */
+const ROLL_BACK_MS = 10_000
+
+/** Progress with the time since the start. */
+function timed(out: Output): (text: string) => void {
+  const start = performance.now()
+  return text => out.note(`[${((performance.now() - start) / 1_000).toFixed(2).padStart(6)} s] ${text}`)
+}
+
+function describe(topology: Topology): unknown {
+  const nodes = topology.nodes.map(({ name, kind, addresses }) => ({ name, kind, addresses }))
+  return { name: topology.name, mode: topology.mode, namespaces: namespacesOf(topology), nodes }
+}
+
+export const labUp: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const file = args.required('FILE')
+  const mode = args.string('mode')
+  const seed = args.number('seed')
+  const topology = readLab(file, {
+    // Addresses that the file leaves open stay as they are there.
+    running: name => new LabDirectory(name).readTopology(),
+    // Inside, the same command has told it already.
+    ...(isInside() ? {} : { warn: text => out.warn(text) }),
+    ...(mode === undefined ? {} : { mode }),
+    ...(seed === undefined ? {} : { seed }),
+  })
+  if (args.flag('dry-run')) {
+    await checkModuleFiles(topology, topology.nodes)
+    const isChange = args.flag('reconfigure') && topology.mode === 'netns'
+    const isUp = isChange && new LabDirectory(topology.name).exists
+    const change = isUp ? previewChange(new RunningLab(topology.name, loadShim()), topology) : null
+    const result = { ...(describe(topology) as object), ...(change === null ? {} : { change: change.nodes }) }
+    out.report(result, () => JSON.stringify(result, null, 2))
+    if (isChange)
+      for (const line of change?.lines ?? [`the lab ${topology.name} is not up: all its nodes are new`])
+        out.note(`dry run: ${line}`)
+    return
+  }
+  if (topology.mode !== 'sim' && topology.events !== undefined)
+    out.note(`the events of ${topology.name} do not happen: they need virtual time, as with --mode sim`)
+  if (topology.mode === 'inproc') {
+    const { runInForeground } = await import('../../lab/inproc-foreground.ts')
+    await runInForeground(topology, { say: timed(out), signal })
+    out.report({ ...(describe(topology) as object), result: 'ended' })
+    return EXIT_DONE
+  }
+  if (topology.mode === 'sim') return await simulate(topology, invocation)
+  const isThere = new LabDirectory(topology.name).exists
+  const changes = args.flag('reconfigure') && isThere
+  // A lab of an ordinary user has its namespaces in a user namespace of its own.
+  const inLab = changes ? runInLab(topology.name, signal) : null
+  if (inLab !== null) {
+    out.handOver()
+    return await inLab
+  }
+  const access = accessFor(topology)
+  if (access.way === 'user-namespace') {
+    out.note(
+      'not root: the lab comes up in a user namespace of its own (its namespaces are seen by "lab exec" only)',
+    )
+    out.handOver()
+    return await runInNewUserNamespace(signal)
+  }
+  const say = timed(out)
+  const shim = loadShim()
+  const options = { shim, inUserNamespace: isInside(), say, signal }
+  const result = await (changes ? reconfigure(topology, options) : bringUp(topology, options))
+  out.report({ ...(describe(topology) as object), result })
+  if (result !== 'already') {
+    say(`the lab ${topology.name} is up`)
+    return
+  }
+  say(`the lab ${topology.name} is up already, nothing was done`)
+  if (isHealthy(await labStatus(new RunningLab(topology.name, shim)))) return
+  out.note(
+    `but not all of it is well: "lab status ${topology.name}" tells, "lab fault start NODE" starts a node`,
+  )
+  return EXIT_FAILED
+}
+
+async function simulate(topology: Topology, { args, out, signal }: Invocation): Promise<number> {
+  const { simulateLab } = await import('../../sim/lab.ts')
+  const { withSite } = await import('../../lab/inproc-foreground.ts')
+  // Virtual time has nothing to wait for: what happens in it is the result.
+  const say = (text: string): void => (out.json || out.quiet ? out.note(text) : out.line(text))
+  const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
+  const options = { say, ...(seconds === undefined ? {} : { seconds }) }
+  const report =
+    secondsPerSecond === undefined
+      ? await simulateLab(topology, options)
+      : await withSite(topology, { say }, site =>
+          simulateLab(topology, { ...options, pace: { secondsPerSecond, signal, site } }),
+        )
+  const lines = report.traffic.map(
+    ({ kind, from, to, sent, answered, meanMs, maxMs }) =>
+      `${kind} ${from} -> ${to}: ${answered} of ${sent} answered` +
+      (answered === 0 ? '' : `, ${meanMs.toFixed(3)} ms on average, ${maxMs.toFixed(3)} ms at most`),
+  )
+  lines.push(
+    ...report.iperf.map(iperfText),
+    ...report.commits.map(commitText),
+    ...report.counts.map(countText),
+    ...report.beliefs.map(beliefText),
+  )
+  if (report.commands.length > 0)
+    lines.push('the commands, as events of the lab file:', ...report.commands.map(event => `  - ${event}`))
+  out.report(
+    { name: topology.name, mode: topology.mode, ...report },
+    [...lines, `${report.packets} packets in ${report.seconds} s, trace ${report.trace}`].join('\n'),
+  )
+  return EXIT_DONE
+}
+
+/** A lab that is coming up, or being changed, is told to stop that first. */
+async function interruptOwner(directory: LabDirectory, out: Output): Promise<void> {
+  const summary = summarize(readJournal(directory.journal))
+  const owner = summary.up ? summary.changer : summary.owner
+  if (owner === null || !isAlive(owner)) return
+  out.note(
+    `process ${owner.pid} is ${summary.up ? 'changing the lab' : 'bringing the lab up'}; interrupting it`,
+  )
+  signalProcess(owner, 'SIGINT')
+  const deadline = performance.now() + ROLL_BACK_MS
+  while (isAlive(owner) && performance.now() < deadline) await new Promise(resolve => setTimeout(resolve, 20))
+  if (isAlive(owner))
+    throw new StackError('ERR_BUSY', `process ${owner.pid} is still at work on ${directory.lab}`)
+}
+
+export const labDown: CommandRun = async ({ args, out }) => {
+  const name = labNameOf(args.required('LAB'))
+  const directory = new LabDirectory(name)
+  if (!directory.exists) throw noSuchLab(name)
+  const say = timed(out)
+  await interruptOwner(directory, out)
+  const removal = await removeLab(directory, tryShim(), say)
+  for (const foreign of removal.foreign)
+    out.warn(`the namespace ${foreign} was made anew by somebody else and stays`)
+  say(
+    `the lab ${name} is gone: ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
+  )
+  out.report({ name, ...removal })
+}
+
+export const labPrune: CommandRun = async ({ args, out }) => {
+  const labs = await pruneLabs({ shim: tryShim(), all: args.flag('all'), say: timed(out) })
+  const failed = labs.some(lab => lab.error !== '')
+  for (const { name, condition, removal, error } of labs) {
+    if (error !== '') out.warn(`${name} (${condition}) cannot be removed: ${error}`)
+    else if (removal === null) out.note(`${name}: ${condition}, left alone`)
+    else
+      out.note(
+        `${name}: ${condition}, removed ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
+      )
+  }
+  if (labs.length === 0) out.note('no lab has left anything')
+  out.report({ labs })
+  return failed ? EXIT_FAILED : undefined
+}
+
+function iperfText({ from, to, seconds, received, bitsPerSecond, retransmits, failed }: IperfReport): string {
+  const result =
+    failed ??
+    `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}, ${counted(retransmits, 'segment')} sent again`
+  return `iperf ${from} -> ${to}: ${result}`
+}
+
+function commitText({ number, protocol, done, undone, unknown }: CommitReport): string {
+  const parts = [
+    ...(done.length > 0 ? [`done on ${done.join(', ')}`] : []),
+    ...(undone.length > 0 ? [`not on ${undone.join(', ')}`] : []),
+    ...(unknown.length > 0 ? [`nobody knows on ${unknown.join(', ')}`] : []),
+  ]
+  const isHalf = done.length > 0 && undone.length > 0
+  return `commit ${number} by ${protocol}: ${parts.join('; ')}${isHalf ? ' (half done!)' : ''}`
+}
+
+function countText({ by, stores, counted, twice }: CountReport): string {
+  const wrong =
+    twice.length === 0 ? 'none of them twice' : `${twice.length} of them twice: ${twice.join(', ')}`
+  return `${by.join(', ')} counted in ${stores.join(', ')}: ${counted} numbers, ${wrong}`
+}
+
+function beliefText({ sentence, naive, ours }: BeliefReport): string {
+  const verdict = (isWell: boolean | undefined): string => (isWell === true ? 'did its work' : 'broke')
+  return `${sentence}? The naive program ${verdict(naive?.isWell)}, ours ${verdict(ours?.isWell)}.`
+}

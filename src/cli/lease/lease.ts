@@ -1,0 +1,44 @@
+/** `putnext lease list` and `revoke`. */
+import { RUNNING_ROOT } from '../../store/lease/running-leases.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import type { LeaseTold } from '../../store/protocol/store-types.ts'
+import type { CommandRun } from '../command.ts'
+import { chosen, inLine, leaderApi, nameOf } from '../remote/node-store.ts'
+
+const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
+
+/** Not the second lease of `lease run`: that one goes with the first. */
+const isListed = ({ keys }: LeaseTold): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
+
+export const leaseList: CommandRun = async invocation => {
+  const told = await (await leaderApi(invocation)).leases()
+  const leases = told.leases.filter(isListed).map(lease => ({
+    id: idOf(lease),
+    ttlSeconds: lease.ttlMs / 1_000,
+    leftSeconds: lease.leftMs / 1_000,
+    keys: lease.keys.map(nameOf),
+    keyCount: lease.keyCount,
+  }))
+  invocation.out.report({ leases, others: told.others }, () => {
+    const lines = leases.map(({ id, ttlSeconds, leftSeconds, keys, keyCount }) => {
+      const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : ''
+      return `${id} ${leftSeconds.toFixed(1)} of ${ttlSeconds} s left: ${keys.map(key => inLine(key, ', ')).join(', ')}${more}`
+    })
+    return [...lines, `${told.others} without keys`].join('\n')
+  })
+}
+
+export const leaseRevoke: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const store = await leaderApi(invocation)
+  const { leases } = await store.leases()
+  const lease = chosen(
+    leases.filter(isListed),
+    idOf,
+    args.required('ID'),
+    `lease list ${args.required('NODE')}`,
+  )
+  const refusal = await store.revoke(lease.lease)
+  if (refusal !== '') throw new StoreRefusal(refusal)
+  out.report({ id: idOf(lease) }, `ended ${idOf(lease)}`)
+}

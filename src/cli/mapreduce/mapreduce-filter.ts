@@ -1,0 +1,89 @@
+/** `putnext mapreduce-filter`: functions of a module between standard input and output. */
+import { readSync, writeSync } from 'node:fs'
+import { StackError } from '../../base/errors.ts'
+import type { Sink, Source } from '../../service/mapreduce/bytes-source.ts'
+import { stepWith } from '../../service/mapreduce/given-job.ts'
+import { linesOf } from '../../service/mapreduce/lines.ts'
+import { loadSteps } from '../../service/mapreduce/load-steps.ts'
+import { type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
+import { Merge } from '../../service/mapreduce/merge.ts'
+import { Output } from '../../service/mapreduce/output.ts'
+import { chunksOf } from '../../service/mapreduce/program-steps.ts'
+import { placeOf, RecordFailure } from '../../service/mapreduce/record-failure.ts'
+import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+
+const NOTHING = { kind: StepKind.NOTHING, what: '' }
+const STDIN = 0
+const STDOUT = 1
+
+const PAUSE_MS = 1
+const clock = new Int32Array(new SharedArrayBuffer(4))
+
+/** Waits where a pipe that does not block has nothing, or no room. */
+function patiently(act: () => number): number {
+  for (;;)
+    try {
+      return act()
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
+      Atomics.wait(clock, 0, 0, PAUSE_MS)
+    }
+}
+
+/** Standard input, which is read once, in order. */
+const INPUT: Source = {
+  size: Number.POSITIVE_INFINITY,
+  read: into => patiently(() => readSync(STDIN, into, 0, into.length, null)),
+  close: () => {},
+}
+
+/** The same for reduce, which needs an LF after each line, also after the last one. */
+function withPlainLines(input: Source): Source {
+  const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
+  let rest: Buffer = Buffer.alloc(0)
+  const read = (into: Uint8Array): number => {
+    if (rest.length === 0) rest = chunks.next().value ?? rest
+    const count = rest.copy(into)
+    rest = rest.subarray(count)
+    return count
+  }
+  return { ...input, read }
+}
+
+const OUTPUT: Sink = {
+  write: bytes => {
+    for (let done = 0; done < bytes.length; ) done += patiently(() => writeSync(STDOUT, bytes, done))
+  },
+}
+
+export const mapreduceFilter: CommandRun = async ({ args, host }) => {
+  const kind = args.required('KIND')
+  if (!['map', 'combine', 'reduce'].includes(kind))
+    throw new UsageError(`${kind} is not map, combine or reduce`)
+  const step = stepWith(args.required('WHAT'))
+  const output = new Output(OUTPUT)
+  try {
+    await filterBy(kind, step, output, host.env)
+  } catch (error) {
+    if (!(error instanceof RecordFailure)) throw error
+    throw new StackError('ERR_HOST', `${kind} fails${placeOf(error)}: ${error.message}`)
+  }
+  output.flush()
+}
+
+async function filterBy(
+  kind: string,
+  step: Step,
+  output: Output,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<void> {
+  if (kind === 'map') {
+    const { mapper } = await loadSteps({ map: step, combine: NOTHING, reduce: NOTHING, folder: '.' })
+    const file = env['mapreduce_map_input_file'] ?? env['map_input_file'] ?? ''
+    await mapper(linesOf(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
+  } else {
+    const { reducer } = await loadSteps({ map: NOTHING, combine: NOTHING, reduce: step, folder: '.' })
+    await reducer(new Merge([withPlainLines(INPUT)]), output, new Set())
+  }
+}

@@ -1,0 +1,109 @@
+/** The same job on a Slurm cluster: an array of map tasks, then one of reduce tasks, over a folder that all its machines see. */
+
+import { randomBytes } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { counted } from '../../base/counted.ts'
+import { StackError } from '../../base/errors.ts'
+import { spawnPiped, whenClosed } from '../../host/pipes.ts'
+import { FolderJob } from '../../service/mapreduce/folder-job.ts'
+import type { LeftOut } from '../../service/mapreduce/inputs.ts'
+import type { JobSpec } from '../../service/mapreduce/mapreduce-types.ts'
+import type { Invocation } from '../command.ts'
+
+const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
+const ERROR_SHOWN = 2_000
+
+const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
+
+/** @throws StackError `ERR_NOT_FOUND` there is no Slurm here; `ERR_HOST` the job failed */
+export async function runOnSlurm(
+  { args, out, signal }: Invocation,
+  spec: JobSpec,
+  leftOut: readonly LeftOut[],
+): Promise<void> {
+  const shared = args.string('shared')
+  const name = `mapreduce-${randomBytes(6).toString('hex')}`
+  const folder = shared === undefined ? `${spec.output}.${name}` : join(resolve(shared), name)
+  const job = FolderJob.make(folder, spec)
+  const jobs: string[] = []
+  const submit = async (
+    kind: string,
+    count: number | null,
+    more: readonly string[] = [],
+  ): Promise<string> => {
+    const after =
+      jobs.length === 0 ? [] : [`--dependency=afterok:${jobs.at(-1)}`, '--kill-on-invalid-dep=yes']
+    const array = count === null ? [] : [`--array=0-${count - 1}`]
+    const task = count === null ? '' : ' "$SLURM_ARRAY_TASK_ID"'
+    const command = `${quoted(process.execPath)} ${quoted(MAIN)} mapreduce-task ${quoted(folder)} ${kind}${task}`
+    const log = `--output=${join(folder, `${kind}-%a.log`)}`
+    const text = await run('sbatch', [
+      ...['--parsable', `--job-name=${name}-${kind}`, log, ...array, ...after, ...more],
+      ...['--wrap', command],
+    ])
+    const id = text.trim().split(/[;\n]/)[0]!
+    jobs.push(id)
+    return id
+  }
+  if (spec.skips > 0) out.warn('Slurm leaves out no records: --skip has no effect')
+  const cancel = (): void => void run('scancel', jobs).catch(() => {})
+  signal.addEventListener('abort', cancel, { once: true })
+  const began = performance.now()
+  try {
+    out.progress(`map: ${job.maps} tasks at Slurm`)
+    // An empty folder has no files.
+    if (job.maps > 0) await submit('map', job.maps)
+    if (spec.reduces > 0) await submit('reduce', spec.reduces)
+    // It waits for all, and ends as the last one does.
+    await submit('end', null, ['--wait'])
+    // It ends well, too, when Slurm has removed it because a task failed.
+    if (!existsSync(spec.output)) throw new StackError('ERR_HOST', 'a task failed at Slurm')
+  } catch (error) {
+    cancel()
+    const told = logsOf(folder)
+    rmSync(folder, { recursive: true, force: true })
+    throw told === '' ? error : new StackError('ERR_HOST', told)
+  } finally {
+    signal.removeEventListener('abort', cancel)
+  }
+  rmSync(folder, { recursive: true, force: true })
+  const seconds = Math.round(performance.now() - began) / 1_000
+  const { output, reduces } = spec
+  out.report(
+    { output, seconds, maps: job.maps, reduces, jobs, leftOut },
+    `${output}: ${seconds.toFixed(2)} s, ${counted(job.maps, 'map')}, ${counted(reduces, 'reduce')} at Slurm`,
+  )
+}
+
+/** What tasks said that failed. */
+function logsOf(folder: string): string {
+  const logs = readdirSync(folder).filter(name => name.endsWith('.log'))
+  return logs
+    .map(name => readFileSync(join(folder, name), 'utf8').trim())
+    .filter(text => text !== '')
+    .join('\n')
+    .slice(-ERROR_SHOWN)
+}
+
+async function run(command: string, args: readonly string[]): Promise<string> {
+  const child = spawnPiped(command, args)
+  let [output, error] = ['', '']
+  child.stdout.on('data', text => (output += text))
+  child.stderr.on('data', text => (error += text))
+  try {
+    const [code] = await whenClosed(child)
+    if (code === 0) return output
+  } catch {
+    throw new StackError('ERR_NOT_FOUND', `there is no ${command} here`, {
+      hint: 'run this on a machine that submits jobs to Slurm, or leave out --engine',
+    })
+  }
+  const isTooLarge = error.includes('Invalid job array')
+  throw new StackError(
+    'ERR_HOST',
+    `${command} failed: ${error.trim()}`,
+    isTooLarge ? { hint: 'fewer tasks may do: --maps 1000; "scontrol show config" has MaxArraySize' } : {},
+  )
+}

@@ -1,0 +1,25 @@
+/** One task of a job in a shared folder, as a batch engine starts it. */
+import { randomBytes } from 'node:crypto'
+import { StackError } from '../../base/errors.ts'
+import { FolderJob } from '../../service/mapreduce/folder-job.ts'
+import { placeOf, RecordFailure } from '../../service/mapreduce/record-failure.ts'
+import type { CommandRun } from '../command.ts'
+
+export const mapreduceTask: CommandRun = async ({ args, out }) => {
+  const job = FolderJob.open(args.required('DIR'))
+  const kind = args.required('KIND')
+  const task = Number(args.optional('TASK') ?? 0)
+  if (kind === 'end') return job.end()
+  for (let tries = 1; ; tries++)
+    try {
+      const attempt = randomBytes(6).toString('hex')
+      const isLast = tries >= job.spec.tries
+      return await (kind === 'map' ? job.map(task, attempt, isLast) : job.reduce(task, attempt, isLast))
+    } catch (error) {
+      const { message } = error as Error
+      const where = error instanceof RecordFailure ? placeOf(error) : ''
+      const problem = `${kind} ${task} fails${where}: ${message}`
+      if (tries >= job.spec.tries) throw new StackError('ERR_HOST', problem)
+      out.warn(problem)
+    }
+}

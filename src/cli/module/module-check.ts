@@ -1,0 +1,102 @@
+/** `putnext module check`: the compliance suite on a module file. */
+
+import { runInNewContext } from 'node:vm'
+import { StackError } from '../../base/errors.ts'
+import { jsonProblem, parseJson } from '../../base/json.ts'
+import { didYouMean } from '../../node/did-you-mean.ts'
+import { loadModuleFile } from '../../node/module-loader.ts'
+import { type AnyModule, isDriver } from '../../streams/module.ts'
+import { moduleCompliance } from '../../streams/testing/compliance.ts'
+import type { ComplianceOptions } from '../../streams/testing/compliance-bench.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+
+/** What "compliance" may have. */
+const KNOWN: readonly string[] = [
+  'open',
+  'bad',
+  'message',
+  'transparent',
+  'patience',
+] satisfies (keyof ComplianceOptions)[]
+
+/** For a rule that holds as soon as the number and the bytes of messages do not count. */
+const CHANGES =
+  'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }'
+
+/** Longest time for one rule, by default. Most need a few milliseconds. */
+const RULE_MS = 10_000
+
+/** What became of one rule. */
+interface CaseResult {
+  readonly module: string
+  readonly rule: string
+  readonly ok: boolean
+  /** What was wrong; '' if nothing. */
+  readonly problem: string
+  /** What to do if the module is meant to be so; '' if it cannot be. */
+  readonly hint: string
+}
+
+export const moduleCheck: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const file = args.required('FILE')
+  const { modules, exported } = await loadModuleFile(file)
+  const options = complianceOptions(exported['compliance'], args.string('options'))
+  for (const key of Object.keys(options))
+    if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
+  const pushable = modules.filter(info => !isDriver(info))
+  if (pushable.length === 0)
+    throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
+  const results = pushable.flatMap(info => checkModule(invocation, info, options))
+  const broken = results.filter(({ ok }) => !ok).length
+  const verdict =
+    broken === 0 ? `all ${results.length} rules kept` : `${broken} of ${results.length} rules broken`
+  out.report({ file, results, broken }, verdict)
+  return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
+}
+
+function checkModule({ args, out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
+  out.line(`${info.name}:`)
+  const timeoutMs = args.number('timeout') ?? RULE_MS
+  const lenient = moduleCompliance(() => info, { ...options, transparent: false })
+  const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
+  const results: CaseResult[] = []
+  for (const [i, { name: rule, run }] of moduleCompliance(() => info, options).entries()) {
+    const found = problemOf(run, timeoutMs)
+    const problem = found ?? endless
+    const hint = found !== null && found !== '' && problemOf(lenient[i]!.run, timeoutMs) === '' ? CHANGES : ''
+    const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
+    out.line(`  ${mark} ${rule}`)
+    if (problem !== '') out.line(`       ${problem}`)
+    if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
+    results.push({ module: info.name, rule, ok: problem === '', problem, hint })
+    // It was stopped in the middle of its code, and would probably loop again.
+    if (found === null) break
+  }
+  return results
+}
+
+/** @returns '' if the rule is kept; null if its check had to be stopped */
+function problemOf(run: () => void, timeout: number): string | null {
+  try {
+    // V8 ends whatever the script has called, and no `catch` within can prevent that.
+    runInNewContext('run()', { run }, { timeout })
+    return ''
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null
+    return error instanceof Error ? error.message : String(error)
+  }
+}
+
+function complianceOptions(exported: unknown, given: string | undefined): ComplianceOptions {
+  if (exported !== undefined && (typeof exported !== 'object' || exported === null))
+    throw new StackError('ERR_BAD_CONFIG', `the export "compliance" must be an object: {${KNOWN.join(', ')}}`)
+  const options = (exported ?? {}) as ComplianceOptions
+  if (given === undefined) return options
+  try {
+    return { ...options, open: parseJson(given) }
+  } catch (error) {
+    throw new UsageError(`--options is ${jsonProblem(error)}`)
+  }
+}

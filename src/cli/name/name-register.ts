@@ -1,0 +1,109 @@
+/** `putnext name register`: keeps the entry of a service that knows nothing of us, and looks after its health. */
+
+import { addressesOfHost } from '../../base/hosts.ts'
+import { spawnPiped, whenClosed } from '../../host/pipes.ts'
+import { sendSignal } from '../../host/processes.ts'
+import { isAlive } from '../../host/socket-file.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { whenGone } from '../remote/node-gone.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { namesOf, namesStore } from './name-store.ts'
+
+const EVERY_MS = 5_000
+/** A check that takes longer has failed. */
+const CHECK_MS = 5_000
+
+export const nameRegister: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const [node, service, addresses] = [args.required('NODE'), args.required('SERVICE'), args.list('ADDRESS')]
+  const port = args.number('at')
+  if (port === undefined) throw new UsageError('the port of the service is missing', 'add --at PORT')
+  const text = Object.fromEntries(args.strings('text').map(pair => pairOf(pair)))
+  const protocol = args.flag('udp') ? 'udp' : 'tcp'
+  const client = nodeClient(invocation)
+  const command = args.string('check')
+  const check =
+    command !== undefined
+      ? () => succeeds(command, signal)
+      : () => (protocol === 'udp' ? Promise.resolve(true) : answers(client, addresses[0]!, port))
+  // Fails at once if there is no store; a registration would wait for it.
+  await (await namesStore(invocation)).api.status()
+  let health: 'well' | 'ill' = (await check()) ? 'well' : 'ill'
+  const names = await namesOf(invocation, { onEvent: (_, __, event) => out.note(event) })
+  const over = new AbortController()
+  const gone = whenGone(client, over.signal)
+  try {
+    const made = await names.register(service, {
+      ...{ name: args.string('name') ?? node.replace(/^.*\//, ''), addresses, port, protocol, text, health },
+      ...{ weight: args.number('weight') ?? 1, priority: args.number('priority') ?? 0 },
+    })
+    const { name } = made.instance
+    out.record({ service, name, health }, `${service}/${name} is registered, and ${health}`)
+    if (addressesOfHost((await client.status()).hosts ?? {}, service).length > 0)
+      out.note(`${service} is also a host, which hides the service in DNS: give the service another name`)
+    const end = AbortSignal.any([signal, made.signal, gone])
+    while (!end.aborted) {
+      await pause(args.number('every') ?? EVERY_MS, end)
+      if (end.aborted) break
+      const now = (await check()) ? 'well' : 'ill'
+      // A node that is just starting again says nothing of the service.
+      if (now === health || end.aborted || !(await isAlive(client.path))) continue
+      health = now
+      await made.update({ health })
+      out.record({ service, name, health }, `${service}/${name} is ${health}`)
+    }
+    if (signal.aborted) return
+    gone.throwIfAborted()
+    made.signal.throwIfAborted()
+  } finally {
+    over.abort()
+    await names.close()
+  }
+}
+
+function pairOf(pair: string): [string, string] {
+  const at = pair.indexOf('=')
+  if (at < 1) throw new UsageError(`"${pair}" is no text`, 'write --text KEY=VALUE')
+  return [pair.slice(0, at), pair.slice(at + 1)]
+}
+
+/** A check that takes too long is ended with all that it started. */
+async function succeeds(command: string, interrupt: AbortSignal): Promise<boolean> {
+  const check = spawnPiped('sh', ['-c', command], { detached: true })
+  const { child, stdout, stderr } = check
+  const end = (): void => {
+    if (child.pid !== undefined) sendSignal(-child.pid, 'SIGKILL')
+    for (const output of [stdout, stderr]) output.destroy()
+  }
+  const timer = setTimeout(end, CHECK_MS)
+  interrupt.addEventListener('abort', end)
+  for (const output of [stdout, stderr]) output.resume()
+  const [code] = await whenClosed(check).catch(() => [null])
+  clearTimeout(timer)
+  interrupt.removeEventListener('abort', end)
+  return code === 0
+}
+
+/** Whether somebody listens there, as seen from the node. */
+async function answers(client: ControlClient, to: string, toPort: number): Promise<boolean> {
+  try {
+    const { socket } = await client.openStream({ to, toPort, timeoutMs: CHECK_MS })
+    socket.destroy()
+    return true
+  } catch {
+    return false
+  }
+}
+
+const pause = (ms: number, signal: AbortSignal): Promise<void> =>
+  new Promise(resolve => {
+    const done = (): void => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', done)
+      resolve()
+    }
+    const timer = setTimeout(done, ms)
+    signal.addEventListener('abort', done)
+  })

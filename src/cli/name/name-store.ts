@@ -1,0 +1,47 @@
+/** The store where a node's names are, asked through the node's own stack. */
+
+import { HostMachine } from '../../machine/host.ts'
+import { timersOf } from '../../machine/timers.ts'
+import { Names, type NamesOptions } from '../../service/naming/names.ts'
+import { isAway } from '../../store/client/away.ts'
+import { StoreClient } from '../../store/client/client.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
+import { StoreV1Client } from '../../store/protocol/store-client.ts'
+import type { Invocation } from '../command.ts'
+import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+const WITHOUT_NAMES =
+  'ask a node that uses the names, or let this one use them, too: services: {names: {store: ADDRESS}} in its file'
+
+/** @param signal - gives calls up; that of the command by default */
+export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
+  const node = invocation.args.required('NODE')
+  const client = nodeClient(invocation)
+  const given = invocation.args.number('port')
+  const { names } = (await client.status()).services
+  const elsewhere = names === null || names === undefined || given !== undefined ? null : names
+  const place =
+    elsewhere === null
+      ? { node, port: given ?? STORE_PORT, hint: WITHOUT_NAMES }
+      : {
+          ...{ addresses: elsewhere.store, port: elsewhere.port },
+          hint: `the file of ${node} says that names are there: services.names.store`,
+        }
+  const api = new StoreV1Client(new NodeStoreCaller(client, place, signal))
+  return new StoreClient(Object.assign(api, { isAway }))
+}
+
+export async function namesOf(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {
+  const machine = new HostMachine()
+  // What it registered is taken back after Ctrl-C.
+  const store = await namesStore(invocation, new AbortController().signal)
+  return new Names(store, { clock: machine.clock, timers: timersOf(machine) }, options)
+}
+
+/** Until Ctrl-C. */
+export const interrupted = (signal: AbortSignal): Promise<void> =>
+  new Promise(resolve => {
+    if (signal.aborted) resolve()
+    signal.addEventListener('abort', () => resolve(), { once: true })
+  })

@@ -1,0 +1,67 @@
+/** `putnext name list`, `find` and `watch`. */
+import { StackError } from '../../base/errors.ts'
+import { Book, PREFIX } from '../../service/naming/book.ts'
+import { checkLabel, type Instance } from '../../service/naming/instance.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { whenGone } from '../remote/node-gone.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { findSoon } from '../remote/young-node.ts'
+import { interrupted, namesOf, namesStore } from './name-store.ts'
+
+async function bookOf(invocation: Invocation): Promise<Book> {
+  const book = new Book()
+  const { revision, range } = await (await namesStore(invocation)).look({
+    key: PREFIX,
+    end: `${PREFIX.slice(0, -1)}0`,
+  })
+  book.load(range.values, revision)
+  return book
+}
+
+const told = (instance: Instance): object => ({ ...instance, number: `${instance.number}` })
+
+function lineOf(instance: Instance): string {
+  const { service, name, addresses, port, protocol, health, weight, priority, text } = instance
+  const more = [
+    ...(weight === 1 ? [] : [`weight ${weight}`]),
+    ...(priority === 0 ? [] : [`priority ${priority}`]),
+    ...Object.entries(text).map(([key, value]) => `${key}=${value}`),
+  ]
+  return [`${service}/${name}`, health, `${addresses.join(' ')} port ${port}/${protocol}`, ...more].join(', ')
+}
+
+export const nameList: CommandRun = async invocation => {
+  const { services } = await bookOf(invocation)
+  const all = [...services.keys()].sort().flatMap(service => services.get(service)!)
+  invocation.out.report(all.map(told), all.map(lineOf).join('\n') || 'no services')
+}
+
+export const nameFind: CommandRun = async invocation => {
+  const service = invocation.args.required('SERVICE')
+  checkLabel(service, 'a service')
+  const { uptimeSeconds } = await nodeClient(invocation).status()
+  const instances = await findSoon({ uptimeSeconds, signal: invocation.signal }, async () => {
+    const found = (await bookOf(invocation)).of(service)
+    if (found.length > 0) return found
+    throw new StackError('ERR_NOT_FOUND', `there is no service ${service}`, {
+      hint: `"putnext name list ${invocation.args.required('NODE')}" lists all`,
+    })
+  })
+  invocation.out.report(instances.map(told), instances.map(lineOf).join('\n'))
+}
+
+export const nameWatch: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const service = args.required('SERVICE')
+  checkLabel(service, 'a service')
+  // The first question fails at once if there is no store; a watch would wait for it.
+  await bookOf(invocation)
+  const names = await namesOf(invocation, { onEvent: (_, __, text) => out.note(text) })
+  names.watch(service, instances =>
+    out.record(instances.map(told), instances.map(lineOf).join('\n') || `no ${service}`),
+  )
+  const gone = whenGone(nodeClient(invocation), signal)
+  await interrupted(AbortSignal.any([signal, gone]))
+  await names.close()
+  if (!signal.aborted) gone.throwIfAborted()
+}

@@ -1,0 +1,94 @@
+/** What `putnext inject` sends: packets of a capture, in the form that the joint takes. */
+import { readFileSync, statSync } from 'node:fs'
+import { StackError } from '../../base/errors.ts'
+import { isPcap, readPcap } from '../../module/capture/pcap-reader.ts'
+import { FLAG_INBOUND, FLAG_OUTBOUND, LINKTYPE_ETHERNET, LINKTYPE_RAW } from '../../module/capture/pcapng.ts'
+import { isPcapng, readPcapng } from '../../module/capture/pcapng-reader.ts'
+
+const FILE_BYTES_MAX = 64 * 1024 * 1024
+/** Raw IP, as other systems number it. */
+const RAW_TYPES = [LINKTYPE_RAW, 12, 14, 228, 229]
+const ETHERNET_BYTES = 14
+const IP_TYPES = [0x0800, 0x86dd]
+
+export interface Joint {
+  readonly direction: 'up' | 'down'
+  /** Whether Ethernet frames pass there, not packets. */
+  readonly hasFrames: boolean
+}
+
+interface Recorded {
+  readonly linkType: number
+  readonly original: number
+  readonly bytes: Uint8Array
+  /** 0 where the capture does not tell. */
+  readonly flags: number
+}
+
+/** What can be sent of a capture. */
+export interface Sendable {
+  /** Those that are whole, and did not go the other way when they were recorded. */
+  readonly packets: readonly Uint8Array[]
+  /** The file ends in the middle of a packet. */
+  readonly isCut: boolean
+}
+
+/**
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_PROTOCOL` for what is no capture, `ERR_NOT_SUPPORTED` for another kind of link
+ */
+export function packetsOf(file: string, joint: Joint): Sendable {
+  const other = joint.direction === 'up' ? FLAG_OUTBOUND : FLAG_INBOUND
+  const { recorded, isCut } = recordedIn(file, readBytes(file))
+  const packets = recorded.flatMap(({ linkType, original, bytes, flags }) => {
+    if (bytes.length < original || (flags & 3) === other) return []
+    const packet = asJointHas(bytes, linkType, joint.hasFrames)
+    return packet === null || packet.length === 0 ? [] : [packet]
+  })
+  return { packets, isCut }
+}
+
+function readBytes(file: string): Uint8Array {
+  try {
+    if (statSync(file).size <= FILE_BYTES_MAX) return readFileSync(file)
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException
+    if (code === 'EISDIR') throw new StackError('ERR_NOT_FOUND', `${file} is a directory`, { cause })
+    if (code === 'ENOENT' || code === 'ENOTDIR')
+      throw new StackError('ERR_NOT_FOUND', `there is no file ${file}`, { cause })
+    throw new StackError('ERR_ACCESS', `cannot read ${file} (${code})`, { cause })
+  }
+  throw new StackError('ERR_MSG_TOO_LONG', `${file} has more than ${FILE_BYTES_MAX} bytes`, {
+    hint: 'take a part of it: editcap -r FILE PART 1-10000',
+  })
+}
+
+function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; isCut: boolean } {
+  if (isPcap(bytes)) {
+    const { linkType, packets, isCut } = readPcap(bytes)
+    return { recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })), isCut }
+  }
+  if (!isPcapng(bytes))
+    throw new StackError('ERR_PROTOCOL', `${file} is ${bytes.length === 0 ? 'empty' : 'no capture'}`, {
+      hint: 'name a pcapng or pcap file, not compressed, as "putnext capture NODE -w FILE" and "tcpdump -w FILE" write it',
+    })
+  const { interfaces, packets, isCut } = readPcapng(bytes)
+  const linkTypeOf = (id: number): number => interfaces[id]?.linkType ?? -1
+  return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), isCut }
+}
+
+/** @returns null for a frame without IP, where packets pass */
+function asJointHas(bytes: Uint8Array, linkType: number, hasFrames: boolean): Uint8Array | null {
+  const isFrame = linkType === LINKTYPE_ETHERNET
+  if (!isFrame && !RAW_TYPES.includes(linkType))
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `the capture is of link type ${linkType}: only IP and Ethernet can be injected`,
+    )
+  if (isFrame === hasFrames) return bytes
+  if (hasFrames)
+    throw new StackError('ERR_NOT_SUPPORTED', 'the capture has IP packets, and Ethernet frames pass there', {
+      hint: 'inject them above the module "ether": --at LINK/head',
+    })
+  const type = bytes.length < ETHERNET_BYTES ? 0 : bytes[12]! * 256 + bytes[13]!
+  return IP_TYPES.includes(type) ? bytes.subarray(ETHERNET_BYTES) : null
+}

@@ -1,0 +1,89 @@
+/** `putnext node status` and `putnext node stop`. */
+import { existsSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../base/errors.ts'
+import { servicesText } from '../../node/config-services.ts'
+import { ControlClient } from '../../node/control-client.ts'
+import type { NodeStatus } from '../../node/node.ts'
+import { knownNodes, resolveNode } from '../../node/state-dir.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+/** What asking a node ends with that is no more. */
+const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
+const STOP_POLL_MS = 50
+const STOP_TIMEOUT_MS = 10_000
+
+export const nodeStatus: CommandRun = async invocation => {
+  const { args, out } = invocation
+  if (args.optional('NODE') === undefined) return allNodes(invocation)
+  const client = nodeClient(invocation)
+  const status = await out.waitFor(`waiting for the node at ${client.path}`, client.status())
+  const events = args.flag('events') ? await client.events() : undefined
+  out.report(events === undefined ? status : { ...status, events }, () => {
+    const lines = statusLines(status)
+    for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
+    return lines.join('\n')
+  })
+}
+
+function statusLines(status: NodeStatus): string[] {
+  const { name, version, pid, uptimeSeconds, arena, services } = status
+  // A node of an earlier version does not say.
+  const { dns = { servers: [], search: [] } } = status
+  return [
+    `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
+    ...status.links.map(
+      ({ name: link, driver, addresses, modules, state }) =>
+        `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
+    ),
+    ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
+    `  services: ${servicesText(services)}`,
+    `  arena: ${arena.blocksInUse} blocks in use, ${Math.round(arena.bytes / 1024 / 1024)} MiB`,
+  ]
+}
+
+const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
+  servers.join(', ') + (search.length === 0 ? '' : `; search ${search.join(', ')}`)
+
+async function allNodes({ out, host }: Invocation): Promise<void> {
+  const asked = knownNodes(host.env).map(async name => {
+    try {
+      const status = await new ControlClient(resolveNode(name, host.env)).status()
+      return { name, alive: true, status, trouble: null }
+    } catch (error) {
+      // Busy, paused, or another user's: only one that nobody listens for is dead.
+      const alive = !DEAD.includes((error as StackError).code)
+      return { name, alive, status: null, trouble: (error as Error).message }
+    }
+  })
+  const found = await out.waitFor('waiting for nodes to answer', Promise.all(asked))
+  const nodes = found.map(({ name, alive, status }) => ({ name, alive, status }))
+  out.report({ nodes }, () => {
+    if (nodes.length === 0) return 'no node is running'
+    return found
+      .map(({ name, alive, status, trouble }) =>
+        status === null
+          ? `${name}: ${alive ? trouble : 'dead'}`
+          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s`,
+      )
+      .join('\n')
+  })
+}
+
+export const nodeStop: CommandRun = async invocation => {
+  const { out, signal } = invocation
+  const client = nodeClient(invocation)
+  const { name } = await client.status()
+  await client.shutdown()
+  await out.waitFor(`waiting for ${name} to end`, ended(client.path, name, signal))
+  out.report({ name, ended: true }, `${name} ended`)
+}
+
+/** The socket goes when the node has ended. @throws StackError `ERR_TIMED_OUT` */
+async function ended(path: string, name: string, signal: AbortSignal): Promise<void> {
+  for (let waited = 0; existsSync(path); waited += STOP_POLL_MS) {
+    if (waited > STOP_TIMEOUT_MS) throw new StackError('ERR_TIMED_OUT', `${name} does not end`)
+    await delay(STOP_POLL_MS, undefined, { signal })
+  }
+}

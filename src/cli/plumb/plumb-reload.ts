@@ -1,0 +1,94 @@
+/** `putnext plumb NODE reload FILE`: an edited module takes the place of what runs of it, once or after each change. */
+import { statSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { counted } from '../../base/counted.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import { findModuleFile } from '../../node/module-path.ts'
+import type { Reloaded } from '../../node/reload.ts'
+import type { Invocation } from '../command.ts'
+
+/** How often the file is looked at. */
+const LOOK_MS = 200
+
+export async function reload(
+  { args, out, signal }: Invocation,
+  client: ControlClient,
+  name: string,
+): Promise<void> {
+  const file = findModuleFile(name, '.') ?? resolve(name)
+  const once = async (): Promise<readonly Reloaded[]> => {
+    const { reloaded = [] } = await client.change({ op: 'reload', file })
+    return reloaded
+  }
+  if (!args.flag('watch')) {
+    const reloaded = await once()
+    return out.report({ reloaded }, () => reloaded.map(reloadedText).join('\n'))
+  }
+  out.note(`watching ${file}: Ctrl-C ends it`)
+  const faults = new Faults(client, file)
+  await faults.news()
+  let seen: number | undefined
+  let reloads = 0
+  while (!signal.aborted) {
+    // An editor may remove the file for a moment.
+    const changed = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? seen
+    if (changed !== seen || seen === undefined) {
+      seen = changed ?? 0
+      try {
+        for (const one of await once()) out.line(reloadedText(one))
+        reloads++
+      } catch (error) {
+        // What is wrong with the file can be mended. If the node is gone, this throws.
+        await client.status()
+        out.warn((error as Error).message)
+      }
+    }
+    for (const fault of await faults.news()) out.warn(fault)
+    await delay(LOOK_MS, undefined, { signal }).catch(() => {})
+  }
+  out.report({ reloads })
+}
+
+function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {
+  const done = [
+    instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
+    // A node of an earlier version does not tell of these.
+    restored > 0 ? `${counted(restored, 'instance')} put back, with the options that it had` : '',
+  ].filter(Boolean)
+  if (done.length > 0) return `${module}: ${done.join(', ')}`
+  if (current > 0) return `${module}: this version runs already`
+  if (fallen > 0) return `${module}: this version threw, and the node took it off; a mended one goes back`
+  return `${module}: loaded; none of it runs`
+}
+
+/** What the node says of modules that threw, as far as the file is to blame. */
+class Faults {
+  private readonly client: ControlClient
+  private readonly file: string
+  private last = 0
+
+  constructor(client: ControlClient, file: string) {
+    this.client = client
+    this.file = file
+  }
+
+  /** Since the last time. */
+  async news(): Promise<string[]> {
+    // A node that starts anew counts from 1 again.
+    const events = await this.client.events(this.last).catch(() => null)
+    this.last = events === null ? 0 : (events.at(-1)?.number ?? this.last)
+    return (events ?? [])
+      .filter(({ name }) => name === 'stream.module-fault')
+      .flatMap(({ text }) => this.told(text))
+  }
+
+  /** The first line says what happened; of the others, the first in the file says where. */
+  private told(text: string): string[] {
+    const [what, ...stack] = text.split('\n')
+    const name = `/${basename(this.file)}?changed=`
+    const at = stack.find(line => line.includes(name))
+    const line = at?.slice(at.indexOf(name) + name.length).match(/^\d+:(\d+)/)?.[1]
+    return line === undefined ? [] : [`${what}\n  at ${this.file}:${line}`]
+  }
+}

@@ -1,0 +1,95 @@
+/** Hosts and ports as people write them. */
+
+import { lookup } from 'node:dns/promises'
+import { isIP } from 'node:net'
+import { StackError } from '../../base/errors.ts'
+import { addressesOfHost } from '../../base/hosts.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import { nearest } from '../../node/did-you-mean.ts'
+import { UsageError } from '../exit-codes.ts'
+
+const PORT_MAX = 65_535
+/** Ports that one command asks at the most. */
+const PORTS_MAX = 1_024
+
+/** @throws UsageError */
+export function portOf(text: string | undefined): number {
+  const number = /^[0-9]+$/.test(text ?? '') ? Number(text) : 0
+  if (number >= 1 && number <= PORT_MAX) return number
+  throw new UsageError(`"${text ?? ''}" is no port`)
+}
+
+/** `80`, or `20-25`. @throws UsageError */
+export function portsOf(text: string | undefined): number[] {
+  const [from, to, more] = (text ?? '').split('-')
+  if (to === undefined) return [portOf(from)]
+  const [first, last] = [portOf(from), portOf(to)]
+  if (more !== undefined || last < first)
+    throw new UsageError(`"${text}" is no range of ports`, 'write 20-25')
+  if (last - first >= PORTS_MAX) throw new UsageError(`"${text}": at most ${PORTS_MAX} ports at once`)
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i)
+}
+
+/** The same for who uses a node: it may know a name, as the nodes of a lab know each other. @throws StackError `ERR_NOT_FOUND` */
+export async function addressFrom(
+  client: ControlClient,
+  name: string,
+  family: 0 | 4 | 6 = 0,
+): Promise<string> {
+  const bare = unbracketed(name)
+  if (isIP(bare.replace(/%.*$/, '')) !== 0) return bare
+  const { hosts, dns } = await client.status()
+  const known = addressesOfHost(hosts ?? {}, name)
+  const [own] = known.filter(address => family === 0 || isIP(address) === family)
+  if (own !== undefined) return own
+  // A node of an earlier version has none that it asks itself.
+  const asks = dns !== undefined && dns.servers.length > 0
+  const found = asks ? foundBy(client, name, family, dns.servers) : addressOf(name, family)
+  return await found.catch((error: StackError) => {
+    const near = error.code === 'ERR_NOT_FOUND' ? nearest(name, Object.keys(hosts ?? {})) : null
+    if (near === null && asks) throw error
+    const hint =
+      near === null
+        ? 'give an IP address, or a name that the node knows: it has no DNS server'
+        : `did you mean "${near}"?`
+    throw new StackError('ERR_NOT_FOUND', error.message, { cause: error, hint })
+  })
+}
+
+const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
+
+/** What the node's own sockets would find: nobody else is asked. */
+async function foundBy(
+  client: ControlClient,
+  name: string,
+  family: 0 | 4 | 6,
+  servers: readonly string[],
+): Promise<string> {
+  const found = await client.findName(name, family)
+  if (found?.[0] !== undefined) return found[0]
+  const asked = servers.join(', ')
+  throw found === null
+    ? new StackError('ERR_TIMED_OUT', `the node's DNS servers do not answer for ${name}: ${asked}`, {
+        hint: 'give an IP address, or look whether they run',
+      })
+    : new StackError('ERR_NOT_FOUND', `the node finds no address for the name ${name}`, {
+        hint: `it looks in its hosts, and asks ${asked}`,
+      })
+}
+
+/**
+ * The address of a host, as this host's own resolver has it.
+ * @throws StackError `ERR_NOT_FOUND`
+ */
+export async function addressOf(name: string, family: 0 | 4 | 6 = 0): Promise<string> {
+  const bare = unbracketed(name)
+  if (isIP(bare) !== 0) return bare
+  try {
+    return (await lookup(bare, { family })).address
+  } catch (cause) {
+    throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
+      cause,
+      hint: 'give an IP address; names are looked up by the host that this command runs on',
+    })
+  }
+}

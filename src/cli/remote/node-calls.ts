@@ -1,0 +1,72 @@
+/** Remote calls of a service that a node has, made by the node on its own stack. */
+import { setMaxListeners } from 'node:events'
+import { StackError } from '../../base/errors.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import type { RpcCallLine } from '../../node/rpc-calls.ts'
+import type { RpcCaller } from '../../rpc/stub-types.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { addressFrom } from './host-port.ts'
+
+/** The node itself, inside its stack. */
+const HERE = '127.0.0.1'
+/** Longest wait for an answer, in ms. */
+export const CALL_MS = 10_000
+
+export interface NodeService {
+  /** `store`. */
+  readonly name: string
+  /** The node that is asked, as its user calls it. */
+  readonly node?: string
+  /** The node itself by default. */
+  readonly address?: string
+  readonly port: number
+  /** What somebody can do if there is none. */
+  readonly hint: string
+  /** Of calls that wait on purpose. */
+  readonly timeoutMs?: (procedure: string) => number | undefined
+}
+
+/** @param signal - gives calls up */
+export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
+  // Each call that is under way listens.
+  setMaxListeners(0, signal)
+  const xdr = new XdrBytes()
+  return {
+    call: async ({ program, version, procedure, argument, result, name }, value) => {
+      const request = {
+        ...{
+          address: await addressFrom(control, service.address ?? HERE),
+          port: service.port,
+          transport: 'tcp' as const,
+        },
+        ...{ program, version, procedure },
+        ...{ count: 1, intervalMs: 0, timeoutMs: service.timeoutMs?.(name) ?? CALL_MS },
+        args: Buffer.from(xdr.encode(argument, value)).toString('base64'),
+      }
+      let line: RpcCallLine | null = null
+      try {
+        for await (const told of control.rpc(request, signal)) line = told
+      } catch (error) {
+        throw service.address === undefined ? withoutService(error, service) : error
+      }
+      if (line?.kind === 'answer') return xdr.decode(result, Buffer.from(line.result, 'base64'))
+      throw refused(line, service)
+    },
+  }
+}
+
+/** One that was sent, and may have run. */
+export class UnansweredCall extends StackError {}
+
+function withoutService(error: unknown, { name, node = 'this node', port, hint }: NodeService): unknown {
+  if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
+  return new StackError(error.code, `${node} has no ${name} on port ${port}`, { cause: error, hint })
+}
+
+function refused(
+  line: Extract<RpcCallLine, { kind: 'failed' }> | null,
+  { name, hint }: NodeService,
+): StackError {
+  if (line === null) return new StackError('ERR_CONN_ABORTED', 'the call was given up')
+  return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, { hint })
+}

@@ -1,0 +1,28 @@
+/** For commands that go on until Ctrl-C: their node may end meanwhile. One that starts again is there again soon. */
+import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { StackError } from '../../base/errors.ts'
+import { isAlive } from '../../host/socket-file.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+
+const LOOK_MS = 500
+/** Others do not find what a node has registered for longer than that, either. */
+const GONE_MS = 10_000
+
+/**
+ * Aborted when the node is gone for good: with its lab, or because nobody has started it again.
+ * @param enough - when nobody wants to know any more
+ */
+export function whenGone({ path }: ControlClient, enough: AbortSignal, goneMs = GONE_MS): AbortSignal {
+  const gone = new AbortController()
+  let seenAt = performance.now()
+  const look = async (): Promise<void> => {
+    if (await isAlive(path)) seenAt = performance.now()
+    else if (!existsSync(dirname(path)) || performance.now() - seenAt >= goneMs)
+      gone.abort(new StackError('ERR_NOT_FOUND', `the node at ${path} has ended`))
+  }
+  const looking = setInterval(() => void look(), LOOK_MS)
+  for (const end of [enough, gone.signal])
+    end.addEventListener('abort', () => clearInterval(looking), { once: true })
+  return gone.signal
+}

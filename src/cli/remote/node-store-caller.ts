@@ -1,0 +1,185 @@
+/** Calls of commands, which a node makes on its own stack, or this machine: to a store, or to the member that leads that store, if several nodes have it. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../base/errors.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import type { RpcCaller, RpcProcedure } from '../../rpc/stub-types.ts'
+import { isAway, isNotLeading } from '../../store/client/away.ts'
+import type { WayToLeader } from '../../store/client/group.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { StoreV1Client } from '../../store/protocol/store-client.ts'
+import { storeV1Procedures } from '../../store/protocol/store-procedures.ts'
+import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
+import { type StoreAddress, throughKernel } from './store-address.ts'
+
+/** What an answer may take beyond the time that a watch waits. */
+const WATCH_MS = 45_000
+/** Between two questions who leads, and how long they go on. */
+const PAUSE_MS = 100
+const LEADERLESS_MS = 5_000
+/** So often nobody leads before a change of the members is given up: longer than "cluster members" looks for a leader. */
+const LEADERLESS_LOOKS = 60
+/** Between two questions who leads, while a watch waits for changes, and how long an answer may take. */
+const LOOK_MS = 1_000
+const SILENT_MS = 3_000
+/** The same for a renewal, if other members are known: a lease of ten seconds must outlast the change to one of them. */
+const SILENT_RENEWAL_MS = 1_000
+/** The next member is asked, too, if those before it have said nothing for so long. */
+const STAGGER_MS = 300
+
+const STORE = {
+  name: 'store',
+  hint: 'a node has a store if its file has services: {store: {directory: DIRECTORY}}; with "replicated: true" there, several nodes have one together',
+  timeoutMs: (procedure: string) => (procedure === storeV1Procedures.changes.name ? WATCH_MS : undefined),
+}
+
+/** Where the store is asked: at the node, as its user calls it, or at the addresses of members, of which some may be gone. */
+export type StorePlace = { readonly port: number } & (
+  | { readonly node: string; readonly hint?: string }
+  | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
+)
+
+export class NodeStoreCaller implements RpcCaller {
+  private readonly control: ControlClient | null
+  private readonly signal: AbortSignal
+  private readonly places: readonly NodeService[]
+  /** Who is asked first: the node itself, or a member that it knows. */
+  private home: NodeService
+  /** Of several, one that has answered. */
+  private isFound: boolean
+  /** Who led when that was last asked; null: whoever is asked first. */
+  private leader: NodeService | null = null
+
+  /** @param control - of the node that makes the calls; null: the sockets of this machine do */
+  constructor(control: ControlClient | null, place: StorePlace, signal: AbortSignal) {
+    this.control = control
+    this.signal = signal
+    this.places =
+      'addresses' in place
+        ? place.addresses.map(one => ({
+            ...STORE,
+            port: place.port,
+            hint: place.hint,
+            ...(typeof one === 'string' ? { address: one } : one),
+          }))
+        : [{ ...STORE, ...place }]
+    this.home = this.places[0]!
+    this.isFound = this.places.length === 1
+  }
+
+  async call<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
+    for (let end: number | null = null, left = this.places.length; ; left--) {
+      try {
+        const answer = await this.once(procedure, value)
+        end ??= performance.now() + LEADERLESS_MS
+        if (!isNotLeading(answer) || performance.now() >= end) return answer
+      } catch (error) {
+        this.goOn(error, isRepeatable(procedure), left > 0)
+      }
+      await this.back()
+    }
+  }
+
+  /**
+   * Somebody else leads by now, if the one that did was not reached.
+   * @param mayRepeat - also what was sent
+   * @param mayMove - to another one that is asked first
+   * @throws the error of any other call
+   */
+  private goOn(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
+    const isFinal = error instanceof UnansweredCall && !mayRepeat
+    if (isFinal || !isAway(error) || this.signal.aborted) throw error
+    if (this.leader === null) {
+      if (!mayMove || this.places.length === 1) throw error
+      this.isFound = false
+    }
+    this.leader = null
+  }
+
+  /** For who follows the leader itself. */
+  get way(): WayToLeader {
+    const api = new StoreV1Client({ call: this.once.bind(this) })
+    let leaderless = 0
+    const back = async (): Promise<void> => {
+      await this.back()
+      leaderless = this.leader === null ? leaderless + 1 : 0
+      if (leaderless > LEADERLESS_LOOKS) throw new StoreRefusal('not-leader')
+    }
+    return { call: (_, act) => act(api), back, close: () => {} }
+  }
+
+  private async back(): Promise<void> {
+    const leader = () => this.once(storeV1Procedures.leader, undefined)
+    const { address, port } = await leader().catch(error => {
+      this.goOn(error, true, true)
+      return leader()
+    })
+    if (address !== '' && address !== this.leader?.address) {
+      this.leader = { ...STORE, address, port }
+      return
+    }
+    // One that was removed never hears who leads.
+    if (address === '') this.leader = null
+    await delay(PAUSE_MS)
+  }
+
+  private at(place: NodeService, until: AbortSignal): RpcCaller {
+    const signal = AbortSignal.any([this.signal, until])
+    return this.control === null ? throughKernel(place, signal) : throughNode(this.control, place, signal)
+  }
+
+  /** One that is gone would be waited for: the first one that answers is asked from now on. */
+  private async find(): Promise<void> {
+    const found = new AbortController()
+    const answers = this.places.map(async (place, index) => {
+      await delay(index * STAGGER_MS, undefined, { signal: found.signal })
+      await this.at(place, found.signal).call(storeV1Procedures.leader, undefined)
+      return place
+    })
+    try {
+      this.home = await Promise.any(answers)
+      this.isFound = true
+    } catch (error) {
+      throw (error as AggregateError).errors[0]
+    } finally {
+      found.abort()
+    }
+  }
+
+  private async once<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
+    if (!this.isFound) await this.find()
+    const place = this.leader ?? this.home
+    const leave = new AbortController()
+    const caller = this.at(place, leave.signal)
+    if (!isRepeatable(procedure) || place.address === undefined) return caller.call(procedure, value)
+    const isRenewal = procedure.name === storeV1Procedures.renew.name
+    const looking = setInterval(() => void this.look(place, leave, isRenewal), LOOK_MS)
+    try {
+      return await caller.call(procedure, value)
+    } catch (error) {
+      throw leave.signal.aborted ? leave.signal.reason : error
+    } finally {
+      clearInterval(looking)
+    }
+  }
+
+  /** Who is gone or cut off says nothing, as one does where nothing happens. Whoever is asked first knows whether another one leads. */
+  private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
+    const { home } = this
+    const isAlone = this.places.length === 1
+    const told = await this.at(
+      home,
+      AbortSignal.timeout(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS),
+    )
+      .call(storeV1Procedures.leader, undefined)
+      .catch(() => null)
+    if (told === null && !isAlone) this.isFound = false
+    if (told === null && (home === place || !isAlone))
+      leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))
+    else if (told !== null && home !== place && told.address !== place.address)
+      leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
+  }
+}
+
+/** These calls leave a member that is silent or no longer leads, and go to the next one. */
+const isRepeatable = ({ name }: { readonly name: string }): boolean =>
+  name === storeV1Procedures.changes.name || name === storeV1Procedures.renew.name

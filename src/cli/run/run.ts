@@ -1,0 +1,63 @@
+/** `putnext run`: a program of Node's whose sockets are those of a node. */
+import type { StdioOptions } from 'node:child_process'
+import { basename, dirname } from 'node:path'
+import { loadShim } from '../../host/shim.ts'
+import { dropsPreload, withPreload } from '../../ipc/program/environment.ts'
+import { execInNode, kernelAdvice } from '../../lab/exec.ts'
+import { LabDirectory } from '../../lab/lab-directory.ts'
+import { runInLab } from '../../lab/privileges.ts'
+import { RunningLab } from '../../lab/running-lab.ts'
+import { isInOneProcess } from '../../lab/topology.ts'
+import { portPathBeside } from '../../node/state-dir.ts'
+import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { runChild } from './child.ts'
+import { isForNode, type OtherSockets, runAdvice } from './run-advice.ts'
+
+export const run: CommandRun = async invocation => {
+  const { args, out, signal, host } = invocation
+  const node = args.required('NODE')
+  if (args.rest.length === 0)
+    throw new UsageError('the command is missing', `write: putnext run ${node} -- node app.js`)
+  const client = nodeClient(invocation)
+  const lab = labOf(client.path)
+  const again = lab === null ? null : runInLab(lab, signal)
+  if (again !== null) {
+    out.handOver()
+    return await again
+  }
+  const inside =
+    lab === null ? null : { lab: new RunningLab(lab, loadShim()), name: basename(client.path, '.sock') }
+  const [program] = args.rest
+  if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(inside)))
+  const advice = dropsPreload(args.rest)
+  if (advice !== null) out.warn(advice)
+  const path = await client.programs(portPathBeside(client.path))
+  // Programs that this one starts get it, too.
+  const NODE_OPTIONS = withPreload(host.env['NODE_OPTIONS'])
+  const env = { NODE_OPTIONS, PUTNEXT_PORT: path, PUTNEXT_CONTROL: client.path }
+  const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
+  const exitCode =
+    inside === null
+      ? await runChild(args.rest, { env, isJson: out.json, interrupt: signal })
+      : await execInNode(inside.lab, inside.name, args.rest, signal, {
+          stdio: stdio as StdioOptions,
+          env,
+        })
+  out.report({ node, command: args.rest, exitCode })
+  return exitCode
+}
+
+/** Those of programs that Node does not run. */
+function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } | null): OtherSockets {
+  if (inside === null) return 'host'
+  return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'
+}
+
+/** In a lab with namespaces the program runs in that of the node, where it knows the others by their names. */
+function labOf(socket: string): string | null {
+  const folder = dirname(socket)
+  const topology = new LabDirectory(basename(folder), dirname(folder)).readTopology()
+  return topology === null || isInOneProcess(topology) ? null : topology.name
+}

@@ -1,0 +1,74 @@
+/** `putnext socks`: a proxy port, for SOCKS5 and HTTP, on this host whose connections leave from a node. */
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { StackError } from '../../base/errors.ts'
+import { serveProxy } from '../../service/socks/proxy.ts'
+import type { CommandRun } from '../command.ts'
+import { addressFrom } from '../remote/host-port.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { runChild } from './child.ts'
+import { socksAdvice, throughSocks } from './socks-programs.ts'
+
+/** Until a program has said where it wants to go. */
+const PATIENCE_MS = 10_000
+/** At the same time. */
+const CONNECTIONS_MAX = 1_024
+const LOCAL = '127.0.0.1'
+
+export const socks: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const client = nodeClient(invocation)
+  // A node that is not there is named at once.
+  const { name } = await client.status()
+  const sockets = new Set<Socket>()
+  let asked = 0
+  let connections = 0
+  const server = createServer({ allowHalfOpen: true }, socket => {
+    sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)))
+    socket.setTimeout(PATIENCE_MS, () => socket.destroy())
+    void serveProxy(socket, async ({ host, port }) => {
+      socket.setTimeout(0)
+      asked++
+      const opened = await client.openStream({ to: await addressFrom(client, host), toPort: port }, signal)
+      connections++
+      out.detail(`connected to ${host} port ${port}`)
+      return opened.socket
+    })
+  })
+  server.maxConnections = CONNECTIONS_MAX
+  server.listen({ host: LOCAL, port: args.number('port') ?? (args.rest.length > 0 ? 0 : 1_080) })
+  await once(server, 'listening').catch((error: NodeJS.ErrnoException) => {
+    throw new StackError('ERR_ADDR_IN_USE', `cannot listen on ${LOCAL}: ${error.code}`, {
+      hint: 'choose another port with --port',
+    })
+  })
+  const { port } = server.address() as AddressInfo
+  const proxy = `socks5h://${LOCAL}:${port}`
+  const httpProxy = `http://${LOCAL}:${port}`
+  try {
+    const [program] = args.rest
+    if (program !== undefined) {
+      const advice = socksAdvice(program, args.required('NODE'))
+      if (advice !== null) out.warn(advice)
+      const { words, env, isSshFound, end } = throughSocks(args.rest, port)
+      if (!isSshFound)
+        out.warn(
+          'an ssh that the command starts connects from this host: set TMPDIR to a folder where programs may run',
+        )
+      const exitCode = await runChild(words, { env, isJson: out.json, interrupt: signal }).finally(end)
+      if (asked === 0 && advice === null)
+        out.note(
+          `${program} asked for no connection through ${name}. If it made one, it ignores ALL_PROXY and http_proxy`,
+        )
+      out.report({ node: name, proxy, httpProxy, connections, command: args.rest, exitCode })
+      return exitCode
+    }
+    out.note(`${proxy} leads to ${name}, and so does ${httpProxy} as an HTTP proxy; Ctrl-C ends it`)
+    if (!signal.aborted) await once(signal, 'abort')
+    out.report({ node: name, proxy, httpProxy, connections })
+    return undefined
+  } finally {
+    server.close()
+    for (const socket of sockets) socket.destroy()
+  }
+}

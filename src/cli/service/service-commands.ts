@@ -1,0 +1,30 @@
+/** The commands about services that move between nodes, as data; see {@link CommandSpec}. */
+import { type CommandSpec, NODE, portOption } from '../command.ts'
+
+const options = { port: portOption("the store's port", '7379') }
+
+const list: CommandSpec = {
+  name: 'service list',
+  summary: 'show which node runs which service, and which others could',
+  description: 'Of services that are in services.programs of node files.',
+  arguments: [NODE],
+  options,
+  examples: [{ command: 'service list n1', text: 'a line for each' }],
+  load: async () => (await import('./service.ts')).serviceList,
+}
+
+const move: CommandSpec = {
+  name: 'service move',
+  summary: 'move a running service to another node, with its state',
+  description:
+    'Ends when the service runs there. Its clients follow its name. If it cannot start there, another node goes on with it, and the exit code is 1.',
+  arguments: [
+    { name: 'SERVICE', summary: 'its name' },
+    { ...NODE, summary: 'where it is to run' },
+  ],
+  options,
+  examples: [{ command: 'service move counter n2', text: 'calls in flight run once' }],
+  load: async () => (await import('./service.ts')).serviceMove,
+}
+
+export const SERVICE_COMMANDS: readonly CommandSpec[] = [list, move]

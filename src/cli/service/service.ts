@@ -1,0 +1,30 @@
+/** `putnext service`: services that one of several nodes runs. */
+
+import { listServices, moveService, type ServiceView } from '../../service/moving/move.ts'
+import { labelOf } from '../../service/naming/start.ts'
+import type { CommandRun } from '../command.ts'
+import { namesStore } from '../name/name-store.ts'
+import { tableText } from '../output.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { findSoon } from '../remote/young-node.ts'
+
+export const serviceList: CommandRun = async invocation => {
+  const found = await listServices(await namesStore(invocation))
+  invocation.out.report(found, found.length === 0 ? 'no services' : tableText(found.map(rowOf)))
+}
+
+function rowOf({ name, node, candidates, troubles }: ServiceView): string[] {
+  const others = candidates.filter(one => one !== node && troubles[one] === undefined)
+  const failed = Object.entries(troubles).map(([one, trouble]) => `${one} could not start it: ${trouble}`)
+  const more = [...(others.length === 0 ? [] : [`also possible: ${others.join(' ')}`]), ...failed]
+  return [name, node === null ? 'does not run' : `runs on ${node}`, more.join('; ')]
+}
+
+export const serviceMove: CommandRun = async invocation => {
+  const service = invocation.args.required('SERVICE')
+  const { name, uptimeSeconds } = await nodeClient(invocation).status()
+  const node = labelOf(name)
+  const store = await namesStore(invocation)
+  await findSoon({ uptimeSeconds, signal: invocation.signal }, () => moveService(store, service, node))
+  invocation.out.report({ name: service, node }, `${service} runs on ${node}`)
+}

@@ -1,0 +1,86 @@
+/** The commands about simulations, as data; see {@link CommandSpec}. */
+import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
+
+const SECONDS: OptionSpec = {
+  type: 'number',
+  value: 'N',
+  min: 0.1,
+  max: 86_400,
+  summary: 'virtual time with faults',
+  fallback: '10',
+}
+const LAB: ArgumentSpec = { name: 'LAB', summary: 'path of the lab file' }
+const SEED: ArgumentSpec = { name: 'SEED', summary: 'as "sim run" shows it' }
+const FORMAT = 'see docs/reference/histories.md'
+
+const simRun: CommandSpec = {
+  name: 'sim run',
+  summary: 'run simulations, each from a seed',
+  description:
+    'SCENARIO is the path of a lab file, or tcp. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +
+    'On a lab, each seed stands for faults: links that lose, delay and double packets or are cut, one way too; nodes that are killed, lose their power or stand still; ' +
+    'bad clocks and disks. Clients use the stores of the lab meanwhile. After the faults everything has to work again, and checkers look at what the clients were told: ' +
+    'keys are linearizable, transactions over one or two stores serializable, changes happen once, and a lease has one holder.\n\n' +
+    'tcp is two stacks over a link that loses, delays, doubles, reorders and corrupts, with programs that send both ways and pause. ' +
+    'It fails if bytes differ, nothing goes on, a connection does not end, or memory is not freed.',
+  arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, or tcp' }],
+  options: {
+    seeds: { type: 'string', value: 'N[-M]', summary: 'one seed, or all from N to M', fallback: '1-20' },
+    seconds: { ...SECONDS, summary: 'of a lab: virtual time with faults' },
+    history: {
+      type: 'string',
+      value: 'FILE',
+      summary: `of a lab: write what clients did in the first run that fails, else in the last; ${FORMAT}`,
+    },
+    packets: { type: 'flag', summary: "of tcp: show every packet at the client's end of the link" },
+  },
+  examples: [
+    {
+      command: 'sim run docs/examples/labs/stores.yaml --seeds 1-100',
+      text: 'a hundred runs of a lab with stores',
+    },
+    { command: 'sim run tcp --seeds 1-1000', text: 'a thousand runs of TCP' },
+    { command: 'sim run tcp --seeds 89 --packets', text: 'one of them, packet by packet' },
+  ],
+  streams: true,
+  load: async () => (await import('./sim-run.ts')).simRun,
+}
+
+const simReplay: CommandSpec = {
+  name: 'sim replay',
+  summary: 'run one seed of a lab again, and show what happens',
+  description: 'Exit code 3 if it fails.',
+  arguments: [LAB, SEED],
+  options: {
+    seconds: SECONDS,
+    faults: {
+      type: 'string',
+      value: 'N,M',
+      summary: 'only these of its faults, by their numbers in the order of time',
+      fallback: 'all',
+    },
+    history: { type: 'string', value: 'FILE', summary: `write what clients did; ${FORMAT}` },
+  },
+  examples: [
+    { command: 'sim replay docs/examples/labs/stores.yaml 12', text: 'the run of seed 12' },
+    {
+      command: 'sim replay docs/examples/labs/stores.yaml 12 --faults 2,3 --history h.jsonl',
+      text: 'with two of its faults, and what clients did in a file',
+    },
+  ],
+  streams: true,
+  load: async () => (await import('./sim-lab.ts')).simReplay,
+}
+
+const simShrink: CommandSpec = {
+  name: 'sim shrink',
+  summary: 'find the fewest faults with which a seed still fails',
+  description:
+    'Runs the seed again and again, each time without some of its faults. Prints what is left as events of a lab file. Exit code 3 if the seed fails.',
+  arguments: [LAB, SEED],
+  options: { seconds: SECONDS },
+  examples: [{ command: 'sim shrink docs/examples/labs/stores.yaml 12', text: 'what seed 12 needs to fail' }],
+  load: async () => (await import('./sim-lab.ts')).simShrink,
+}
+
+export const SIM_COMMANDS: readonly CommandSpec[] = [simRun, simReplay, simShrink]

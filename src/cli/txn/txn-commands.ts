@@ -1,0 +1,35 @@
+/** The commands about transactions over several stores, as data; see {@link CommandSpec}. */
+import { type CommandSpec, STORE, STORE_OPTIONS } from '../command.ts'
+
+const options = STORE_OPTIONS
+
+const list: CommandSpec = {
+  name: 'txn list',
+  summary: "list transactions over several stores that are not over, as a node's store sees them",
+  description:
+    'For each: its age, who coordinates it, which keys it locks here, and what the coordinator said when this store asked last. A store in doubt has said yes and does not know the decision. It asks every second, and needs nobody while the coordinator comes back.',
+  arguments: [STORE],
+  options: {
+    ...options,
+    'in-doubt': { type: 'flag', summary: 'only those whose decision this store does not know' },
+  },
+  examples: [{ command: 'txn list n2 --in-doubt', text: 'what waits for another store' }],
+  load: async () => (await import('./txn.ts')).txnList,
+}
+
+const resolve: CommandSpec = {
+  name: 'txn resolve',
+  summary: 'decide a transaction by hand, because its coordinator does not come back',
+  description:
+    'First find out what the other stores did, and decide the same: nobody else can. The log keeps that a person decided. If the coordinator comes back and says otherwise, "txn list" shows the contradiction.',
+  arguments: [
+    STORE,
+    { name: 'ID', summary: 'of "txn list"; its beginning is enough' },
+    { name: 'DECISION', summary: 'commit or abort' },
+  ],
+  options,
+  examples: [{ command: 'txn resolve n2 9f31 abort', text: 'its keys are free at once' }],
+  load: async () => (await import('./txn.ts')).txnResolve,
+}
+
+export const TXN_COMMANDS: readonly CommandSpec[] = [list, resolve]

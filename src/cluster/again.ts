@@ -1,0 +1,70 @@
+/** Work that is asked for again and again: never done twice at a time, and once more if something changed meanwhile. */
+import { after, milliseconds } from '../base/time.ts'
+import { Timer } from '../base/timers.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+
+export class Again {
+  private readonly time: LeaseTime
+  private readonly act: () => Promise<void>
+  private readonly later = new Timer(() => this.now())
+  private isRunning = false
+  private isAsked = false
+  private isOver = false
+
+  /** @param act - throws nothing */
+  constructor(time: LeaseTime, act: () => Promise<void>) {
+    this.time = time
+    this.act = act
+  }
+
+  now(): void {
+    this.isAsked = true
+    if (!this.isRunning) void this.run()
+  }
+
+  /** Unless it is asked for before. */
+  in(ms: number): void {
+    if (!this.isOver) this.time.timers.arm(this.later, after(this.time.clock.now(), milliseconds(ms)))
+  }
+
+  end(): void {
+    this.isOver = true
+    this.time.timers.cancel(this.later)
+  }
+
+  private async run(): Promise<void> {
+    this.isRunning = true
+    while (this.isAsked && !this.isOver) {
+      this.isAsked = false
+      this.time.timers.cancel(this.later)
+      await this.act()
+    }
+    this.isRunning = false
+  }
+}
+
+export const pause = ({ clock, timers }: LeaseTime, ms: number): Promise<void> =>
+  new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
+
+/** Waits for something, but no longer than that. @param work - throws nothing */
+export const within = ({ clock, timers }: LeaseTime, ms: number, work: Promise<unknown>): Promise<void> =>
+  new Promise(resolve => {
+    const late = new Timer(() => resolve())
+    timers.arm(late, after(clock.now(), milliseconds(ms)))
+    void work.then(() => {
+      timers.cancel(late)
+      resolve()
+    })
+  })
+
+/** @returns when one of them is aborted */
+export async function anyAborted(...signals: readonly AbortSignal[]): Promise<void> {
+  const done = new AbortController()
+  await new Promise<void>(resolve => {
+    for (const signal of signals) {
+      if (signal.aborted) resolve()
+      signal.addEventListener('abort', () => resolve(), { signal: done.signal })
+    }
+  })
+  done.abort()
+}

@@ -1,0 +1,148 @@
+/** Writes what a member has to decide: as master views and work, as a delegate the work of its groups, and as a successor that it takes over. */
+import { between, type Instant } from '../base/time.ts'
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+import type { Operation } from '../store/protocol/store-types.ts'
+import { Again } from './again.ts'
+import type { AssignmentRule } from './assign.ts'
+import type { Cluster } from './cluster.ts'
+import { dropsXdr, pieceXdr, viewXdr } from './member-codecs.ts'
+import type { View } from './member-types.ts'
+import type { Seat } from './seat.ts'
+import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
+import { delegated, hasMaster, nextView, successors } from './views.ts'
+import { changesOfWork, type PieceChange } from './work.ts'
+
+/** The successors after these begin together: then the first ones have died, too. */
+const TURNS_MAX = 2
+/** How long the store remembers that a member dropped out. */
+const DROPS_HEARTBEATS = 120
+
+export interface DeciderPlace {
+  readonly cluster: Cluster
+  /** For what outlasts this member. */
+  readonly store: StoreClient
+  readonly time: LeaseTime
+  readonly xdr: XdrBytes
+  readonly rule: AssignmentRule
+  readonly heartbeatMs: number
+}
+
+export class Decider {
+  private readonly place: DeciderPlace
+  private readonly seat: Seat
+  private readonly again: Again
+  private readonly counting: Again
+  /** Since when there is no master. */
+  private vacantSince: Instant | null = null
+  /** It gave the place of the master away when the view had this revision. */
+  private resignedAt = -1n
+
+  constructor(place: DeciderPlace, seat: Seat) {
+    this.place = place
+    this.seat = seat
+    this.again = new Again(place.time, () => this.decide())
+    this.counting = new Again(place.time, () => this.countDrops().catch(() => {}))
+  }
+
+  /** Something has changed. */
+  look(): void {
+    this.again.now()
+  }
+
+  end(): void {
+    this.again.end()
+    this.counting.end()
+  }
+
+  /** Whether this member may act as master now. */
+  get isMaster(): boolean {
+    const { view, viewRevision } = this.place.cluster
+    const isNamed = view?.master === this.seat.incarnation && viewRevision !== this.resignedAt
+    return isNamed && this.seat.life.remainingMs > 0
+  }
+
+  private async decide(): Promise<void> {
+    const { cluster, rule, heartbeatMs } = this.place
+    const { incarnation } = this.seat
+    if (this.seat.signal.aborted || cluster.find(incarnation) === null) return
+    const isMaster = this.isTurn()
+    const next = isMaster ? this.nextView() : null
+    const view = next ?? cluster.view
+    if (view === null) return
+    const changes = changesOfWork(cluster, view, incarnation, rule)
+    if (next !== null || changes.length > 0) {
+      // Whatever becomes of this: it is looked at again if nothing is heard of it.
+      this.again.in(heartbeatMs)
+      await this.write(next, changes).catch(() => {})
+    }
+    if (isMaster) this.counting.now()
+  }
+
+  private nextView(): View | null {
+    const { cluster } = this.place
+    const next = nextView(cluster, this.seat.incarnation)
+    const { view, viewRevision } = cluster
+    // The view in which it gave its place away may come yet, and there is no reason for that any more: only one of the two can be.
+    return next === null && viewRevision === this.resignedAt ? { ...view!, number: view!.number + 1 } : next
+  }
+
+  /** Whether it may write the next view. Without a master, the first successor does so at once, and each other one a heartbeat later. */
+  private isTurn(): boolean {
+    const { cluster, time, heartbeatMs } = this.place
+    if (hasMaster(cluster)) {
+      this.vacantSince = null
+      return cluster.view!.master === this.seat.incarnation
+    }
+    const now = time.clock.now()
+    this.vacantSince ??= now
+    const turn = successors(cluster).findIndex(({ incarnation }) => incarnation === this.seat.incarnation)
+    if (turn < 0) return false
+    const leftMs = Math.min(turn, TURNS_MAX) * heartbeatMs - between(this.vacantSince, now) / 1_000
+    if (leftMs > 0) this.again.in(leftMs)
+    return leftMs <= 0
+  }
+
+  /** All of it is done under the view that it was decided in, or nothing. */
+  private async write(next: View | null, changes: readonly PieceChange[]): Promise<boolean> {
+    const { cluster, xdr } = this.place
+    const { keys, view, viewRevision } = cluster
+    const { incarnation } = this.seat
+    const operations: Operation[] = changes.map(({ before, now }) => {
+      const key = keys.work(`${before.group}/${before.name}`)
+      const change = now === null ? remove(key) : put(key, xdr.encode(pieceXdr, now))
+      return ifUnchanged(key, before.revision, change)
+    })
+    if (next !== null) operations.push(put(keys.view, xdr.encode(viewXdr, next)))
+    // Before anybody can take the place, this member does not act in it any more.
+    if (next !== null && view?.master === incarnation && next.master !== incarnation)
+      this.resignedAt = viewRevision
+    const { result } = await doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)
+    return result.succeeded
+  }
+
+  /** Counts who dropped out. The store forgets it when the member was well for a while. */
+  private async countDrops(): Promise<void> {
+    const { cluster, store, xdr, heartbeatMs } = this.place
+    for (const [name, incarnation] of [...cluster.gone]) {
+      const before = cluster.drops.get(name)
+      if (before !== undefined && before.last >= incarnation) continue
+      const { lease } = await store.grant({ ttlMs: heartbeatMs * DROPS_HEARTBEATS, savepoint: false })
+      const key = cluster.keys.drops(name)
+      const drops = { count: (before?.count ?? 0) + 1, last: incarnation }
+      await doIf(
+        this.seat.store,
+        [unchanged(key, before?.revision ?? 0n)],
+        [put(key, xdr.encode(dropsXdr, drops), lease)],
+      )
+    }
+  }
+
+  /** @returns false if this member is not the master, or somebody else changed the view */
+  delegate(group: string, member: bigint | null): Promise<boolean> {
+    const { view } = this.place.cluster
+    if (view === null || !this.isMaster) return Promise.resolve(false)
+    return this.write(delegated(view, group, member), [])
+  }
+}

@@ -1,0 +1,352 @@
+/** A member of a cluster, as its program has it. It comes back by itself when it dropped out. */
+import { StackError } from '../base/errors.ts'
+import { XdrBytes } from '../rpc/xdr/bytes.ts'
+import { checkOptions, need } from '../store/client/arguments.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+import { anyAborted, pause } from './again.ts'
+import { type AssignmentRule, balanced } from './assign.ts'
+import { Cluster } from './cluster.ts'
+import { Decider } from './decider.ts'
+import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
+import { pieceXdr } from './member-codecs.ts'
+import type { Served, View } from './member-types.ts'
+import { Mirror } from './mirror.ts'
+import { checkName, checkPieceName, keysOf } from './names.ts'
+import { Piece } from './piece.ts'
+import { LIFE_HEARTBEATS, Seat } from './seat.ts'
+import { doIf, ifUnchanged, put } from './steps.ts'
+import { type Program, type Run, Worker } from './worker.ts'
+
+export interface MemberOptions {
+  readonly cluster: string
+  /** Of this member: no other one has it. */
+  readonly name: string
+  /** Where others reach it: for them to read, nothing here uses it. */
+  readonly address?: string
+  /** Between two signs of life; 500 by default. Who misses nine has dropped out. */
+  readonly heartbeatMs?: number
+  /** Who does what; the same on all members. Everybody gets as much as its weight says by default. */
+  readonly assign?: AssignmentRule
+  /** Told of each view, in order, none left out. */
+  readonly onView?: (view: View) => void
+  /** Told what a log should have. */
+  readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
+}
+
+const OPTIONS = ['cluster', 'name', 'address', 'heartbeatMs', 'assign', 'onView', 'onEvent'] as const
+/** In one cluster. */
+const PIECES_MAX = 10_000
+const WEIGHT_MAX = 1_000_000
+/** Attempts of a master to change a view that others change, too. */
+const ATTEMPTS_MAX = 10
+
+interface Place {
+  readonly seat: Seat
+  readonly decider: Decider
+  readonly worker: Worker
+}
+
+export class Member {
+  readonly name: string
+  private readonly store: StoreClient
+  private readonly time: LeaseTime
+  private readonly options: MemberOptions
+  private readonly heartbeatMs: number
+  private readonly xdr = new XdrBytes()
+  private readonly cluster: Cluster
+  private readonly mirror: Mirror
+  private readonly programs = new Map<string, Program>()
+  /** Another array after each change. */
+  private serves: readonly Served[] = []
+  private readonly running = new Map<string, Run>()
+  /** What it does beside pieces of work. */
+  private readonly acts = new Set<Piece>()
+  private place: Place | null = null
+  private toldView = 0
+  private leaving: Promise<void> | null = null
+  private change: (() => void) | null = null
+
+  /** @param time - a node's `runtime` */
+  constructor(store: StoreClient, time: LeaseTime, options: MemberOptions) {
+    need(time?.timers !== undefined, 'a member needs a clock', 'new Member(store, node.runtime, { ... })')
+    checkOptions('new Member()', options, OPTIONS)
+    checkName(options.cluster, 'cluster')
+    checkName(options.name, 'member')
+    const { heartbeatMs = HEARTBEAT_MS } = options
+    need(
+      Number.isInteger(heartbeatMs) && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX,
+      `heartbeatMs is a whole number from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`,
+      'leave it out for 500',
+    )
+    this.store = store
+    this.time = time
+    this.options = options
+    this.name = options.name
+    this.heartbeatMs = heartbeatMs
+    this.cluster = new Cluster(keysOf(options.cluster), this.xdr, key =>
+      this.event('error', 'member.unreadable', `no member has written the value of ${key}`),
+    )
+    this.mirror = new Mirror(store, time, this.cluster)
+    this.mirror.listen(() => this.look())
+    void this.mirror.run()
+    void this.live()
+  }
+
+  /** The latest one; null before the first. */
+  get view(): View | null {
+    return this.cluster.view
+  }
+
+  /** Who this member is since it last came; null while it is out. */
+  get incarnation(): bigint | null {
+    return this.place?.seat.incarnation ?? null
+  }
+
+  /** Whether it may act as master at this moment. */
+  get isMaster(): boolean {
+    return this.place?.decider.isMaster ?? false
+  }
+
+  /**
+   * Aborted when this member may no longer act, before others may act for it. Another one takes its place when it has come back.
+   * @throws StackError `ERR_NOT_CONNECTED` it is out
+   */
+  get signal(): AbortSignal {
+    return this.seat().signal
+  }
+
+  /**
+   * Call it right before what only a member may do: a program that was stopped and goes on learns here that others act for it.
+   * @throws StackError `ERR_TIMED_OUT`, `ERR_NOT_CONNECTED`
+   */
+  check(): void {
+    this.seat().life.check()
+  }
+
+  private seat(): Seat {
+    if (this.place !== null) return this.place.seat
+    throw new StackError('ERR_NOT_CONNECTED', `${this.name} is no member now`, {
+      hint: 'it joins by itself as soon as the store answers; onView tells when',
+    })
+  }
+
+  /**
+   * Does work of this group from now on.
+   * @param program - called for each piece that this member gets. It returns when `piece.signal` is aborted, or when there is nothing left to do
+   * @param options - `weight`: how much it gets, compared with others; 1 by default
+   */
+  async work(group: string, program: Program, options: { readonly weight?: number } = {}): Promise<void> {
+    checkName(group, 'group of work')
+    need(typeof program === 'function', 'work() needs a function', 'work("shards", async piece => { ... })')
+    checkOptions('work()', options, ['weight'])
+    const { weight = 1 } = options
+    const isWeight = Number.isInteger(weight) && weight >= 0 && weight <= WEIGHT_MAX
+    need(isWeight, `a weight is a whole number from 0 to ${WEIGHT_MAX}`, '2 gets twice as much as 1')
+    this.programs.set(group, program)
+    this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
+    await this.place?.seat.tell({ serves: this.serves })
+    this.look()
+  }
+
+  /**
+   * Does something as this member that is no piece of work. Nobody takes this incarnation for gone before `program` has returned, or its time is over:
+   * stop when `act.signal` is aborted.
+   * @param program - its argument is as that of a piece; `number` is the incarnation
+   * @throws StackError `ERR_NOT_CONNECTED`, `ERR_TIMED_OUT` it is out; and what `program` throws
+   */
+  async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
+    const seat = this.seat()
+    seat.life.check()
+    const act = new Piece(seat, '', name, seat.incarnation)
+    const stop = (): void => act.stop(seat.signal.reason)
+    seat.signal.addEventListener('abort', stop, { once: true })
+    this.acts.add(act)
+    try {
+      return await program(act)
+    } finally {
+      seat.signal.removeEventListener('abort', stop)
+      this.acts.delete(act)
+      this.change?.()
+    }
+  }
+
+  /** Adds pieces of work, which somebody does from then on. Those that are there already stay what they are. */
+  async add(group: string, names: readonly string[]): Promise<void> {
+    checkName(group, 'group of work')
+    for (const name of names) checkPieceName(name)
+    const most = PIECES_MAX - this.cluster.pieces.size
+    if (names.length > most)
+      throw new StackError('ERR_BUSY', `a cluster has at most ${PIECES_MAX} pieces of work`, {
+        hint: 'make larger pieces',
+      })
+    const value = this.xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })
+    const operations = [...new Set(names)].map(name => {
+      const key = this.cluster.keys.work(`${group}/${name}`)
+      return ifUnchanged(key, 0n, put(key, value))
+    })
+    await doIf(this.store, [], operations)
+  }
+
+  /** Removes pieces of work. Who does them stops first. */
+  async remove(group: string, names: readonly string[]): Promise<void> {
+    checkName(group, 'group of work')
+    for (const name of names) checkPieceName(name)
+    await this.store.transact(async txn => {
+      for (const name of new Set(names)) {
+        const key = Buffer.from(this.cluster.keys.work(`${group}/${name}`), 'latin1')
+        const value = await txn.get(key)
+        if (value !== null)
+          txn.put(key, this.xdr.encode(pieceXdr, { ...this.xdr.decode(pieceXdr, value), isOver: true }))
+      }
+    })
+  }
+
+  /**
+   * Lets another member decide who does the work of a group, as long as it is there. Only the master can.
+   * @param name - of the member; null: the master decides again
+   * @throws StackError `ERR_PERMISSION`, `ERR_NOT_FOUND`
+   */
+  async delegate(group: string, name: string | null): Promise<void> {
+    checkName(group, 'group of work')
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      if (!this.isMaster)
+        throw new StackError('ERR_PERMISSION', 'only the master delegates', { hint: 'see isMaster' })
+      const member = name === null ? null : this.view!.members.find(seat => seat.name === name)
+      if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is no member`)
+      if (await this.place!.decider.delegate(group, member?.incarnation ?? null)) return
+      await pause(this.time, this.heartbeatMs)
+    }
+    throw new StackError('ERR_CONFLICT', 'the view changes all the time', { hint: 'try again later' })
+  }
+
+  /** Gives its work to others, and goes. */
+  leave(): Promise<void> {
+    this.leaving ??= this.end()
+    return this.leaving
+  }
+
+  private look(): void {
+    const { view, present } = this.cluster
+    if (view !== null && view.number > this.toldView) this.tellView(view)
+    const { place } = this
+    // Somebody removed what shows that this member is there: others may act for it.
+    if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
+      if (this.cluster.revision >= place.seat.incarnation) place.seat.life.lose()
+    }
+    place?.worker.look()
+    place?.decider.look()
+    this.change?.()
+  }
+
+  private tellView(view: View): void {
+    this.toldView = view.number
+    const names = view.members.map(
+      ({ name, incarnation }) => `${name}${incarnation === view.master ? ' (master)' : ''}`,
+    )
+    this.event('info', 'member.view', `view ${view.number} of ${this.options.cluster}: ${names.join(', ')}`)
+    try {
+      this.options.onView?.(view)
+    } catch (error) {
+      this.event('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
+    }
+  }
+
+  private event(level: 'info' | 'warn' | 'error', name: string, text: string): void {
+    this.options.onEvent?.(level, name, text)
+  }
+
+  /** Takes a seat, and another one each time that it has lost its own. */
+  private async live(): Promise<void> {
+    while (this.leaving === null) {
+      const seat = await this.sit().catch(() => null)
+      if (seat === null) {
+        await this.changed()
+        continue
+      }
+      if (this.leaving !== null) return void (await seat.release().catch(() => {}))
+      const { decider, worker } = (this.place = this.placeOf(seat))
+      // It was told to work while it was on its way.
+      if (seat.presence.serves !== this.serves) void seat.tell({ serves: this.serves }).catch(() => {})
+      this.look()
+      await anyAborted(seat.signal)
+      decider.end()
+      this.place = null
+      if (this.leaving !== null) return
+      this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
+      // Once its programs have returned, others need not wait for the store's clock.
+      while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
+        await this.changed()
+      await seat.release().catch(() => {})
+    }
+  }
+
+  private async sit(): Promise<Seat | null> {
+    if (!this.mirror.isKnown || this.cluster.present.has(this.name)) return null
+    const { store, time, cluster, xdr, name, heartbeatMs } = this
+    const { address = '' } = this.options
+    const presence = {
+      address,
+      heartbeatMs,
+      latencyUs: 0,
+      isLeaving: false,
+      serves: [...this.serves.values()],
+    }
+    return Seat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
+  }
+
+  private placeOf(seat: Seat): Place {
+    const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
+    const common = { cluster, store, time, xdr, heartbeatMs }
+    const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
+    const worker = new Worker(
+      {
+        ...{ ...common, programs, running },
+        onStopped: () => this.look(),
+        onFailed: ({ group, name }, error) =>
+          this.event(
+            'error',
+            'member.work-failed',
+            `${group}/${name}: ${(error as Error)?.message ?? error}`,
+          ),
+      },
+      seat,
+    )
+    return { seat, decider, worker }
+  }
+
+  /** Resolves when the cluster has changed, or a heartbeat later. */
+  private async changed(): Promise<void> {
+    await Promise.race([
+      pause(this.time, this.heartbeatMs),
+      new Promise<void>(resolve => {
+        this.change = resolve
+      }),
+    ])
+    this.change = null
+  }
+
+  private async end(): Promise<void> {
+    const { place, time, heartbeatMs } = this
+    // If the store is away, its seat ends by itself.
+    if (place !== null)
+      await Promise.race([this.giveUp(place).catch(() => {}), pause(time, heartbeatMs * LIFE_HEARTBEATS)])
+    place?.seat.life.lose()
+    this.mirror.end()
+  }
+
+  private async giveUp({ seat, worker }: Place): Promise<void> {
+    await seat.tell({ isLeaving: true })
+    const hasOthers = (): boolean =>
+      [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
+    const hasWork = (): boolean =>
+      [...this.cluster.pieces.values()].some(({ owner }) => owner === seat.incarnation)
+    while (!seat.signal.aborted && hasWork() && hasOthers()) await this.changed()
+    // What nobody took stops here.
+    const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
+    worker.close(reason)
+    for (const act of this.acts) act.stop(reason)
+    while (worker.isBusy || this.acts.size > 0) await this.changed()
+    await seat.release()
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * One incarnation of a member, from when the store has it until nobody renews it. Two leases are renewed: the short one is the pulse, which shows others that
+ * it is well; the long one is its life. While that lasts, nobody else gets what it has.
+ */
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
+import { anyAborted, pause } from './again.ts'
+import { type Latency, measured, UNKNOWN } from './health.ts'
+import { presenceXdr } from './member-codecs.ts'
+import type { Presence } from './member-types.ts'
+import type { ClusterKeys } from './names.ts'
+import { doIf, madeAt, put, unchanged } from './steps.ts'
+
+/** Missed heartbeats until others suspect a member. A lease is renewed three times while it lasts. */
+const PULSE_HEARTBEATS = 3
+/** Missed heartbeats until it has dropped out. */
+export const LIFE_HEARTBEATS = 9
+
+export interface SeatPlace {
+  readonly store: StoreClient
+  readonly time: LeaseTime
+  readonly keys: ClusterKeys
+  readonly xdr: XdrBytes
+  readonly name: string
+}
+
+export class Seat {
+  /** Larger for who comes later. */
+  readonly incarnation: bigint
+  readonly life: KeptLease
+  /** What is changed by this client is refused once this incarnation has dropped out. */
+  readonly store: StoreClient
+  private readonly place: SeatPlace
+  /** As this member last told it. */
+  presence: Presence
+  private latency: Latency = UNKNOWN
+  private telling: Promise<unknown> = Promise.resolve()
+
+  private constructor(place: SeatPlace, life: KeptLease, incarnation: bigint, presence: Presence) {
+    this.place = place
+    this.life = life
+    this.incarnation = incarnation
+    this.presence = presence
+    this.store = place.store.under(life.grant)
+  }
+
+  /** @returns null if somebody has this name @throws StackError the store does not answer */
+  static async take(place: SeatPlace, presence: Presence): Promise<Seat | null> {
+    const { store, time, keys, xdr, name } = place
+    const askedAt = time.clock.now()
+    const grant = await store.grant({ ttlMs: presence.heartbeatMs * LIFE_HEARTBEATS, savepoint: false })
+    const life = new KeptLease(store, time, grant, askedAt, { everyMs: presence.heartbeatMs })
+    try {
+      const key = keys.here(name)
+      const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
+      const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
+      if (result.succeeded) {
+        const seat = new Seat(place, life, revision, presence)
+        void seat.beat()
+        return seat
+      }
+    } catch (error) {
+      await life.release().catch(() => {})
+      throw error
+    }
+    await life.release().catch(() => {})
+    return null
+  }
+
+  get signal(): AbortSignal {
+    return this.life.signal
+  }
+
+  /** Shows the pulse, and again if it was lost, as long as it lives. */
+  private async beat(): Promise<void> {
+    const { time, keys, name, store } = this.place
+    const { heartbeatMs } = this.presence
+    while (!this.signal.aborted)
+      try {
+        const askedAt = time.clock.now()
+        const grant = await store.grant({ ttlMs: heartbeatMs * PULSE_HEARTBEATS, savepoint: false })
+        const pulse = new KeptLease(store, time, grant, askedAt, {
+          onRenewed: us => this.measure(us),
+        })
+        try {
+          await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
+          await anyAborted(pulse.signal, this.signal)
+        } finally {
+          void pulse.release().catch(() => {})
+        }
+      } catch {
+        await pause(time, heartbeatMs)
+      }
+  }
+
+  private measure(us: number): void {
+    this.latency = measured(this.latency, us, this.presence.heartbeatMs)
+    const { toldUs: latencyUs } = this.latency
+    if (latencyUs !== this.presence.latencyUs) void this.tell({ latencyUs }).catch(() => {})
+  }
+
+  /** Changes what others see of this member. */
+  tell(more: Partial<Presence>): Promise<void> {
+    this.presence = { ...this.presence, ...more }
+    const { keys, xdr, name } = this.place
+    const told = this.telling.then(async () => {
+      const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.life.grant.lease)
+      await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
+    })
+    this.telling = told.catch(() => {})
+    return told
+  }
+
+  /** Others may have at once what it had. Call it when all that it did has stopped. */
+  async release(): Promise<void> {
+    if (!this.signal.aborted) return this.life.release()
+    // By our clock it has ended; the store's may still run.
+    await this.place.store.api.release(this.life.grant)
+  }
+}

@@ -1,0 +1,43 @@
+/** Parts of transactions: what a key has to be, and what it becomes. */
+import type { StoreClient } from '../store/client/client.ts'
+import {
+  type Compare,
+  CompareTarget,
+  Comparison,
+  type Operation,
+  OperationKind,
+  type TxnDone,
+} from '../store/protocol/store-types.ts'
+
+const NOTHING = new Uint8Array(0)
+
+/** Nobody has changed it since. @param revision - 0: it does not exist */
+export const unchanged = (key: string, revision: bigint): Compare => ({
+  ...{ key, end: '', target: CompareTarget.COMPARE_MOD, result: Comparison.EQUAL, number: revision },
+  value: NOTHING,
+})
+
+/** It was not removed since. */
+export const madeAt = (key: string, revision: bigint): Compare => ({
+  ...unchanged(key, revision),
+  target: CompareTarget.COMPARE_CREATE,
+})
+
+export const put = (key: string, value: Uint8Array, lease = 0n): Operation => ({
+  kind: OperationKind.PUT,
+  put: { key, value, lease, previous: false, keepValue: false, keepLease: false },
+})
+
+export const remove = (key: string): Operation => ({
+  kind: OperationKind.REMOVE,
+  remove: { key, end: '', previous: false },
+})
+
+/** Done if that key is unchanged, whatever becomes of the rest of its transaction. */
+export const ifUnchanged = (key: string, revision: bigint, operation: Operation): Operation => ({
+  kind: OperationKind.TXN,
+  txn: { compares: [unchanged(key, revision)], success: [operation], failure: [] },
+})
+
+export const doIf = (store: StoreClient, compares: Compare[], success: Operation[]): Promise<TxnDone> =>
+  store.txn({ compares, success, failure: [] })

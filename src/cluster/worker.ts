@@ -1,0 +1,136 @@
+/** Does the pieces of work that a member has: begins them, stops them, and gives them to the next one when they have stopped. */
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+import type { Operation } from '../store/protocol/store-types.ts'
+import { Again, pause } from './again.ts'
+import type { Cluster, KnownPiece } from './cluster.ts'
+import { pieceXdr } from './member-codecs.ts'
+import { Piece } from './piece.ts'
+import type { Seat } from './seat.ts'
+import { doIf, ifUnchanged, put, remove } from './steps.ts'
+
+/** Does one piece, until it returns: it should when `piece.signal` is aborted. */
+export type Program = (piece: Piece) => Promise<unknown> | unknown
+
+export interface WorkerPlace {
+  readonly cluster: Cluster
+  readonly time: LeaseTime
+  readonly xdr: XdrBytes
+  readonly heartbeatMs: number
+  /** By group. */
+  readonly programs: ReadonlyMap<string, Program>
+  /** What runs here, by GROUP/NAME, also of former incarnations: nothing is begun before its former run has stopped. */
+  readonly running: Map<string, Run>
+  readonly onFailed: (piece: Piece, error: unknown) => void
+  /** A program has returned: whoever has its piece now may begin. */
+  readonly onStopped: () => void
+}
+
+export interface Run {
+  readonly piece: Piece
+  readonly seat: Seat
+  /** Its program has returned. */
+  hasStopped: boolean
+}
+
+/** A program that failed begins again after so many heartbeats, then twice as many, and so on. */
+const FAILED_HEARTBEATS = 2
+const FAILURES_COUNTED = 7
+
+export class Worker {
+  private readonly place: WorkerPlace
+  private readonly seat: Seat
+  private readonly releases: Again
+  private isClosed = false
+
+  constructor(place: WorkerPlace, seat: Seat) {
+    this.place = place
+    this.seat = seat
+    this.releases = new Again(place.time, () => this.release())
+    seat.signal.addEventListener('abort', () => this.close(seat.signal.reason), { once: true })
+  }
+
+  /** Something has changed. */
+  look(): void {
+    const { cluster, running } = this.place
+    // A machine that stood still has not heard yet that its time is over.
+    if (this.isClosed || this.seat.life.remainingMs === 0) return
+    for (const [key, piece] of cluster.pieces) {
+      if (piece.owner !== this.seat.incarnation) continue
+      if (piece.next === 0n && !piece.isOver) this.begin(key, piece)
+    }
+    for (const [key, run] of running) {
+      if (run.seat === this.seat && !this.isOurs(key)) run.piece.stop()
+      if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.seat.incarnation) running.delete(key)
+    }
+    this.releases.now()
+  }
+
+  /** Whether this member is to go on with a piece. */
+  private isOurs(key: string): boolean {
+    const piece = this.place.cluster.pieces.get(key)
+    return piece?.owner === this.seat.incarnation && piece.next === 0n && !piece.isOver
+  }
+
+  private begin(key: string, { group, name, number }: KnownPiece): void {
+    const { running, programs, onStopped } = this.place
+    const before = running.get(key)
+    if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
+    // It is about to be removed.
+    if (before?.seat === this.seat && before.piece.isFinished) return
+    const program = programs.get(group)
+    if (program === undefined) return
+    const run: Run = { piece: new Piece(this.seat, group, name, number), seat: this.seat, hasStopped: false }
+    running.set(key, run)
+    void this.run(run, program).then(() => {
+      run.hasStopped = true
+      onStopped()
+    })
+  }
+
+  private async run({ piece }: Run, program: Program): Promise<void> {
+    const { time, heartbeatMs, onFailed } = this.place
+    for (let failures = 0; !piece.signal.aborted; failures++)
+      try {
+        await program(piece)
+        return
+      } catch (error) {
+        if (piece.signal.aborted) return
+        onFailed(piece, error)
+        await pause(time, heartbeatMs * FAILED_HEARTBEATS * 2 ** Math.min(failures, FAILURES_COUNTED))
+      }
+  }
+
+  /** Stops everything, and begins nothing more. */
+  close(reason: unknown): void {
+    this.isClosed = true
+    this.releases.end()
+    for (const { piece, seat } of this.place.running.values()) if (seat === this.seat) piece.stop(reason)
+  }
+
+  /** Some program has not returned yet. */
+  get isBusy(): boolean {
+    return [...this.place.running.values()].some(({ seat, hasStopped }) => seat === this.seat && !hasStopped)
+  }
+
+  /** Gives away what has stopped, and removes what is finished. */
+  private async release(): Promise<void> {
+    const { cluster, running, xdr, heartbeatMs } = this.place
+    const operations: Operation[] = []
+    for (const [key, piece] of cluster.pieces) {
+      if (piece.owner !== this.seat.incarnation) continue
+      const run = running.get(key)
+      if (run !== undefined && !run.hasStopped) continue
+      const place = cluster.keys.work(key)
+      const isFinished = run?.seat === this.seat && run.piece.isFinished
+      if (piece.isOver || isFinished) operations.push(ifUnchanged(place, piece.revision, remove(place)))
+      else if (piece.next !== 0n) {
+        const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
+        operations.push(ifUnchanged(place, piece.revision, put(place, xdr.encode(pieceXdr, now))))
+      }
+    }
+    if (operations.length === 0 || this.seat.signal.aborted) return
+    this.releases.in(heartbeatMs)
+    await doIf(this.seat.store, [], operations).catch(() => {})
+  }
+}

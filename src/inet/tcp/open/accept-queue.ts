@@ -1,0 +1,44 @@
+/** How a connection gets into the queue of its listener, and whether that has room. */
+import { assert } from '../../../base/assert.ts'
+import { FIN } from '../../wire/tcp.ts'
+import { makeRoomForOne, mayHoldOneMore } from '../close/orphans.ts'
+import { textIn } from '../receive/input-text.ts'
+import { urgentIn } from '../receive/urgent.ts'
+import type { Segment } from '../segment.ts'
+import { F_TIMESTAMPS, F_UNACCEPTED, type Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { establish } from './establish.ts'
+import type { Listener } from './listener.ts'
+
+/**
+ * What comes while the program does not accept is dropped, and the peer tries again.
+ * @param proven - the peer has answered from where it says it is: an orphan gives way to it if the table is full
+ */
+export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean {
+  if (!listener.hasRoom) {
+    tcp.counters['accept-queue-full']++
+    listener.overflowed++
+    return false
+  }
+  // An orphan that goes gives its program's memory back, and that program may do anything.
+  if (proven ? makeRoomForOne(tcp) : mayHoldOneMore(tcp)) return !listener.closed
+  tcp.counters['connections-full']++
+  return false
+}
+
+/** The connection begins (`rcvNxt`, `rcvAdv` and `sndUna` set) with the segment that completes it, which may carry data and a FIN, and goes into the listener's queue. */
+export function join(tcp: Tcp, tcb: Tcb, listener: Listener, seg: Segment, rttUs: number): void {
+  tcb.sndNxt = (tcb.sndUna + 1) | 0
+  assert(tcp.connections.add(tcb), 'two connections with one tuple')
+  tcb.flags |= F_UNACCEPTED
+  if ((tcb.flags & F_TIMESTAMPS) !== 0 && seg.seq === tcb.rcvNxt) {
+    tcb.tsRecent = seg.tsValue
+    tcb.tsRecentAt = tcp.nowMs
+  }
+  establish(tcp, tcb, seg, true, rttUs)
+  tcp.counters['passive-opens']++
+  urgentIn(tcp, tcb, seg)
+  if (seg.length > 0 || (seg.control & FIN) !== 0) textIn(tcp, tcb, seg)
+  listener.push(tcb)
+  tcp.host.acceptable(listener)
+}

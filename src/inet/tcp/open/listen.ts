@@ -1,0 +1,125 @@
+/** Passive opening (RFC 9293 §3.10.1): a program listens, takes what waits, and listens no more. */
+import {
+  formatAddress,
+  type IpAddress,
+  isMulticast,
+  isUnspecified,
+  LIMITED_BROADCAST,
+} from '../../../base/address.ts'
+import { StackError } from '../../../base/errors.ts'
+import { CLOSED } from '../../../transport/states.ts'
+import { abort, release } from '../close/close.ts'
+import { F_UNACCEPTED, type Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { forgetHalfOpen } from './handshake.ts'
+import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, Listener, type ListenRequest } from './listener.ts'
+
+/**
+ * Listens (RFC 9293 §3.10.1, passive OPEN). Every other connection, established or not, stays as it is (MUST-41).
+ * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ADDR_IN_USE`
+ */
+export function listen(tcp: Tcp, request: ListenRequest): Listener {
+  const address = request.address ?? null
+  const family = request.family ?? address?.family ?? 6
+  checkRequest(tcp, request, family)
+  const listener = new Listener(
+    tcp.nextListenerId++,
+    family,
+    request,
+    request.settings ?? tcp.connectionDefaults,
+  )
+  setLocal(listener, address)
+  listener.port = request.port
+  if (request.port === 0) {
+    listener.port = chooseListenPort(tcp, listener)
+    if (listener.port === 0) throw new StackError('ERR_ADDR_IN_USE', 'listen: every port is in use')
+  } else if (tcp.listeners.conflicts(listener)) {
+    const where = address === null ? 'any address' : formatAddress(address)
+    throw new StackError('ERR_ADDR_IN_USE', `listen: another listener has ${where} port ${request.port}`, {
+      hint: 'choose another port, or close that listener first',
+    })
+  }
+  tcp.listeners.add(listener)
+  return listener
+}
+
+/** Whether somebody listens there: a connection cannot begin at that port (bind(2), EADDRINUSE). */
+export function isListenedOn(tcp: Tcp, address: IpAddress, port: number): boolean {
+  const bound = new Listener(0, address.family, { port }, tcp.connectionDefaults)
+  setLocal(bound, address)
+  bound.port = port
+  return tcp.listeners.conflicts(bound)
+}
+
+function checkRequest(tcp: Tcp, request: ListenRequest, family: 4 | 6): void {
+  const { port } = request
+  const address = request.address ?? null
+  if (!Number.isInteger(port) || port < 0 || port > 0xffff)
+    throw new StackError('ERR_BAD_ARGUMENT', `listen: ${port} is no port`)
+  if (address === null || isUnspecified(address)) return
+  const text = formatAddress(address)
+  if (address.family === 6 && family === 4)
+    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is no IPv4 address`)
+  if (address.family === 4 && family === 6 && request.ipv6Only === true)
+    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} at a listener of IPv6 alone`)
+  if (isMulticast(address) || (address.family === 4 && address.words[3] === LIMITED_BROADCAST))
+    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is no address of one host`)
+  if (!tcp.host.paths.isLocal(address))
+    throw new StackError('ERR_ADDR_NOT_AVAILABLE', `listen: ${text} is no address of this stack`)
+}
+
+function setLocal(listener: Listener, address: IpAddress | null): void {
+  if (address === null || isUnspecified(address)) {
+    // RFC 3493 §3.7: "any" of IPv6 is any of IPv4 as well; "any" of IPv4 is its own only.
+    const only4 = listener.family === 4 || address?.family === 4
+    listener.accept4 = listener.ipv6Only ? ACCEPT_NONE : ACCEPT_ANY
+    listener.accept6 = only4 ? ACCEPT_NONE : ACCEPT_ANY
+    return
+  }
+  if (address.family === 4) listener.accept4 = ACCEPT_EXACT
+  else listener.accept6 = ACCEPT_EXACT
+  const [w0, w1, w2, w3] = address.words
+  listener.local0 = w0
+  listener.local1 = w1
+  listener.local2 = w2
+  listener.local3 = w3
+}
+
+/** A free one, from a random place on; 0 if there is none. */
+function chooseListenPort(tcp: Tcp, listener: Listener): number {
+  const { portFirst, portLast } = tcp.settings
+  const count = portLast - portFirst + 1
+  const from = tcp.random.below(count)
+  for (let i = 0; i < count; i++) {
+    listener.port = portFirst + ((from + i) % count)
+    if (!tcp.listeners.conflicts(listener)) return listener.port
+  }
+  return 0
+}
+
+/**
+ * Takes the next connection in line; it is the caller's from now on: set its `user`, then look for data (`takeData`), which
+ * may have come before. It may be CLOSED by now, reset by its peer: {@link Listener.endOf} says why.
+ */
+export function acceptNext(tcp: Tcp, listener: Listener): Tcb | null {
+  const tcb = listener.shift()
+  if (tcb === null) return null
+  tcb.flags &= ~F_UNACCEPTED
+  tcb.user = null
+  listener.accepted++
+  tcp.counters.accepted++
+  return tcb
+}
+
+/** Listens no more. What nobody accepted is reset, half-open connections are forgotten; accepted ones stay. */
+export function closeListener(tcp: Tcp, listener: Listener): void {
+  if (listener.closed) return
+  listener.closed = true
+  tcp.listeners.remove(listener)
+  forgetHalfOpen(tcp, listener)
+  for (let tcb = listener.shift(); tcb !== null; tcb = listener.shift()) {
+    tcb.user = null
+    if (tcb.state === CLOSED) release(tcp, tcb)
+    else abort(tcp, tcb)
+  }
+}

@@ -1,0 +1,122 @@
+/** Passive opening (RFC 9293 §3.10.1): where programs listen, and the queue of what they have not accepted yet. */
+
+import type { IpAddress } from '../../../base/address.ts'
+import { assert } from '../../../base/assert.ts'
+import type { CloseReason } from '../../../transport/close-reason.ts'
+import type { ConnectionSettings } from '../../../transport/settings.ts'
+import type { ConnectionUser, Tcb } from '../tcb.ts'
+
+/** How a listener takes connections of one family: not at all, to any address, to its own address only. */
+export const ACCEPT_NONE = 0
+export const ACCEPT_ANY = 1
+export const ACCEPT_EXACT = 2
+
+/** What `backlog` may be at most (Linux's `somaxconn`), and what it is when the program names none (Node's). */
+export const BACKLOG_MAX = 4_096
+export const BACKLOG_DEFAULT = 511
+const RING_MIN = 16
+
+export interface ListenRequest {
+  /** Null for any. */
+  readonly address?: IpAddress | null
+  /** 6 takes IPv4 too, unless `ipv6Only`. Without it: the address's, or 6. */
+  readonly family?: 4 | 6
+  /** 0 for one that is free. */
+  readonly port: number
+  /** Connections that may wait to be accepted, 1 to {@link BACKLOG_MAX}. */
+  readonly backlog?: number
+  readonly ipv6Only?: boolean
+  /** Two listeners may have the same address and port if both say so; the later one gets the connections. */
+  readonly reuseAddress?: boolean
+  /** Of the connections that come from it. */
+  readonly settings?: ConnectionSettings
+  /** The module's own; only its identity matters. */
+  readonly user?: object | null
+}
+
+/** Stands as {@link Tcb.user} of the connections that wait in its queue, so that their end is heard here. */
+export class Listener implements ConnectionUser {
+  readonly tcb = null
+  /** Half-open connections name their listener by this number. */
+  readonly id: number
+  readonly family: 4 | 6
+  readonly ipv6Only: boolean
+  readonly reuseAddress: boolean
+  readonly backlog: number
+  /** Of what it answers, and of the connections that come from now on. */
+  settings: ConnectionSettings
+  readonly user: object | null
+  accept4 = ACCEPT_NONE
+  accept6 = ACCEPT_NONE
+  port = 0
+  /** Four int32 words; v4-mapped for IPv4. */
+  local0 = 0
+  local1 = 0
+  local2 = 0
+  local3 = 0
+  /** The next listener on the same port, in the demultiplexer's list. */
+  nextOnPort: Listener | null = null
+  closed = false
+  /** Connections in line, those that ended there included: Linux's `accept` gives them too, and the next call tells the error. */
+  waiting = 0
+  accepted = 0
+  /** What came and found the queue full. */
+  overflowed = 0
+  /** `waiting` connections from `first`, in a power of two of places. */
+  private ring: (Tcb | null)[] = []
+  private first = 0
+  /** Why those that ended in line did. */
+  private readonly ends = new WeakMap<Tcb, CloseReason>()
+
+  constructor(id: number, family: 4 | 6, request: ListenRequest, settings: ConnectionSettings) {
+    this.id = id
+    this.family = family
+    this.ipv6Only = request.ipv6Only ?? false
+    this.reuseAddress = request.reuseAddress ?? false
+    this.backlog = Math.min(BACKLOG_MAX, Math.max(1, request.backlog ?? BACKLOG_DEFAULT))
+    this.settings = settings
+    this.user = request.user ?? null
+  }
+
+  get hasRoom(): boolean {
+    return this.waiting < this.backlog
+  }
+
+  /** Puts an established connection in line. @param tcb - its `user` becomes this listener until it is accepted */
+  push(tcb: Tcb): void {
+    assert(this.hasRoom && !this.closed, 'a connection for a full or closed listener')
+    if (this.waiting === this.ring.length) this.makeRoom()
+    this.ring[(this.first + this.waiting) & (this.ring.length - 1)] = tcb
+    this.waiting++
+    tcb.user = this
+  }
+
+  /** The next in line. */
+  shift(): Tcb | null {
+    if (this.waiting === 0) return null
+    const tcb = this.ring[this.first]!
+    this.ring[this.first] = null
+    this.first = (this.first + 1) & (this.ring.length - 1)
+    this.waiting--
+    return tcb
+  }
+
+  /** A connection in line came to its end. It keeps its place, and the data that came before. */
+  died(tcb: Tcb, reason: CloseReason): void {
+    assert(tcb.user === this, 'a connection of another listener')
+    this.ends.set(tcb, reason)
+  }
+
+  /** Why a connection that {@link acceptNext} gave was over already; null if it lives, or was not. */
+  endOf(tcb: Tcb): CloseReason | null {
+    return this.ends.get(tcb) ?? null
+  }
+
+  /** Twice the places: at most twice the backlog are ever needed. */
+  private makeRoom(): void {
+    const old = this.ring
+    this.ring = new Array<Tcb | null>(Math.max(RING_MIN, 2 * old.length)).fill(null)
+    for (let i = 0; i < this.waiting; i++) this.ring[i] = old[(this.first + i) & (old.length - 1)]!
+    this.first = 0
+  }
+}

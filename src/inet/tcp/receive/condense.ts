@@ -1,0 +1,63 @@
+/**
+ * The memory under received data. It counts for the blocks that it lies in. As long as most memory is free, data stays there,
+ * and its program gets it without a copy. Once half is in use, a segment that fills less than a quarter of its blocks is copied
+ * into smaller ones as soon as it comes. So little data never holds more than that half.
+ */
+
+import { allocb, copyHead, freemsg } from '../../../streams/mblk/alloc.ts'
+import { FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
+import type { Mblk } from '../../../streams/mblk/mblk.ts'
+import { readMessage } from '../../../streams/mblk/pullup.ts'
+import { HALF, memoryInUse } from '../memory.ts'
+import type { Tcp } from '../tcp.ts'
+import { heldBytes } from './held-bytes.ts'
+
+/** Whether a message of `size` bytes is to be copied: it fills less than a quarter of its blocks, and half of all memory is in use. */
+export function wastesMemory(tcp: Tcp, mp: Mblk, size: number): boolean {
+  const held = heldBytes(mp)
+  return 4 * size < held && held > HEADER_BLOCK_BYTES && memoryInUse(tcp) >= HALF
+}
+
+/** A message in blocks that it fills to a quarter at least, if it {@link wastesMemory}. @param mp - consumed; @param size - its bytes */
+export function condensed(tcp: Tcp, mp: Mblk, size: number): Mblk {
+  if (!wastesMemory(tcp, mp, size)) return mp
+  return inBlocksOf(tcp, mp, size, 4 * size < FRAME_BLOCK_BYTES ? HEADER_BLOCK_BYTES : FRAME_BLOCK_BYTES)
+}
+
+/** Copies a message into blocks of `each` bytes. @param mp - consumed; returned if that saves nothing, or such blocks have run out */
+export function inBlocksOf(tcp: Tcp, mp: Mblk, size: number, each: number): Mblk {
+  const { arena, counters } = tcp
+  if (Math.ceil(size / each) * each >= heldBytes(mp) || !arena.spares(each)) return mp
+  let small: Mblk | null = null
+  for (let end = size; end > 0; ) {
+    const from = end - 1 - ((end - 1) % each)
+    const bp = allocb(arena, each)
+    if (bp === null) {
+      if (small !== null) freemsg(small)
+      return mp
+    }
+    readMessage(mp, from, bp.dblk.bytes, bp.wptr, end - from, 'stack')
+    bp.wptr += end - from
+    bp.cont = small
+    small = bp
+    end = from
+  }
+  copyHead(small!, mp)
+  counters.condensed++
+  freemsg(mp)
+  return small!
+}
+
+/** Copies a message behind another, if its last block has the room. @param mp - freed if so */
+export function joined(tcp: Tcp, last: Mblk, mp: Mblk, size: number): boolean {
+  let tail = last
+  while (tail.cont !== null) tail = tail.cont
+  const { dblk } = tail
+  if (tail !== dblk.own || dblk.ref !== 1 || dblk.sizeClass === null || dblk.lim - tail.wptr < size)
+    return false
+  readMessage(mp, 0, dblk.bytes, tail.wptr, size, 'stack')
+  tail.wptr += size
+  tcp.counters.condensed++
+  freemsg(mp)
+  return true
+}

@@ -1,0 +1,96 @@
+/** Intake records: those in use, in the order in which they are looked at, and those to be used again. */
+import { assert } from '../../../base/assert.ts'
+import { Intake, type Tcb } from '../tcb.ts'
+import { Reassembly } from './reassembly.ts'
+
+/** Records in the pool; more are left to the garbage collector. */
+const POOL_MAX = 1_024
+/** Segments at the beginning that are acknowledged at once, so that the peer's slow start is not held up (as Linux). */
+export const QUICK_ACKS = 16
+
+/** Records in use, the one that was looked at longest ago first, and records to be used again. */
+export class IntakePool {
+  private free: Intake | null = null
+  private freeReassembly: Reassembly | null = null
+  private freeCount = 0
+  private freeReassemblyCount = 0
+  private oldest: Intake | null = null
+  private newest: Intake | null = null
+  inUse = 0
+  /** When `intake-turns.ts` looks again, while a record is in use. */
+  lookAt = 0
+
+  take(tcb: Tcb): Intake {
+    let intake = this.free
+    if (intake === null) intake = new Intake()
+    else {
+      this.free = intake.next
+      this.freeCount--
+    }
+    intake.tcb = tcb
+    intake.quickAcks = QUICK_ACKS
+    intake.answers = false
+    intake.lastBytes = 0
+    this.link(intake)
+    this.inUse++
+    return intake
+  }
+
+  give(intake: Intake): void {
+    assert(intake.first === null && intake.above === 0, 'a record with data goes back to the pool')
+    this.unlink(intake)
+    this.inUse--
+    intake.tcb = null
+    intake.hasFin = false
+    intake.hasDuplicate = false
+    intake.sawCe = false
+    intake.tuning = false
+    if (this.freeCount >= POOL_MAX) return
+    this.freeCount++
+    intake.next = this.free
+    this.free = intake
+  }
+
+  takeReassembly(): Reassembly {
+    const reassembly = this.freeReassembly
+    if (reassembly === null) return new Reassembly()
+    this.freeReassembly = reassembly.next
+    this.freeReassemblyCount--
+    reassembly.next = null
+    return reassembly
+  }
+
+  /** @param reassembly - empty */
+  giveReassembly(reassembly: Reassembly): void {
+    if (this.freeReassemblyCount >= POOL_MAX / 16) return
+    this.freeReassemblyCount++
+    reassembly.next = this.freeReassembly
+    this.freeReassembly = reassembly
+  }
+
+  /** The record that was looked at longest ago; it is the last in line from now on. */
+  next(): Intake | null {
+    const intake = this.oldest
+    if (intake === null) return null
+    this.unlink(intake)
+    this.link(intake)
+    return intake
+  }
+
+  private link(intake: Intake): void {
+    intake.previous = this.newest
+    intake.next = null
+    if (this.newest === null) this.oldest = intake
+    else this.newest.next = intake
+    this.newest = intake
+  }
+
+  private unlink(intake: Intake): void {
+    if (intake.previous === null) this.oldest = intake.next
+    else intake.previous.next = intake.next
+    if (intake.next === null) this.newest = intake.previous
+    else intake.next.previous = intake.previous
+    intake.next = null
+    intake.previous = null
+  }
+}

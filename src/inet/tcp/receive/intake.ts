@@ -1,0 +1,168 @@
+/** The data that a connection received and its program has not taken: in order, and out of order for a gap to close. */
+
+import { freemsg } from '../../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../../streams/mblk/message.ts'
+import type { Intake, Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { condensed, joined, wastesMemory } from './condense.ts'
+import { heldBytes } from './held-bytes.ts'
+import type { Reassembly } from './reassembly.ts'
+
+/**
+ * Gives the record back, unless there is something that its program has still to read.
+ * @param keepData - what is in order and not taken stays
+ */
+export function releaseIntake(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
+  const { intake } = tcb
+  if (intake === null) return
+  dropReassembly(tcp, intake)
+  if (keepData && intake.first !== null) return
+  while (intake.first !== null) freemsg(dequeue(tcp, intake)!)
+  settleAbove(tcp, tcb)
+  if (intake.above > 0) return
+  tcb.intake = null
+  tcp.intakes.give(intake)
+}
+
+/** Throws away what waits for a gap to close. */
+export function dropReassembly(tcp: Tcp, intake: Intake): void {
+  intake.hasFin = false
+  const { reassembly } = intake
+  if (reassembly === null) return
+  tcp.memoryUsed -= reassembly.held
+  reassembly.clear()
+  intake.reassembly = null
+  tcp.intakes.giveReassembly(reassembly)
+}
+
+/**
+ * Puts a message at the end of what is in order. Small ones share blocks, so that a window full of single bytes holds no
+ * more than one of full segments.
+ * @param mp - consumed; @param length - its bytes
+ */
+export function enqueue(tcp: Tcp, intake: Intake, mp: Mblk, length: number): void {
+  intake.bytes += length
+  const { last } = intake
+  if (last !== null && wastesMemory(tcp, mp, length) && joined(tcp, last, mp, length)) return
+  mp = condensed(tcp, mp, length)
+  mp.next = null
+  if (last === null) intake.first = mp
+  else last.next = mp
+  intake.last = mp
+  tcp.memoryUsed += heldBytes(mp)
+}
+
+/** Takes the first message. */
+export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
+  const mp = intake.first
+  if (mp === null) return null
+  intake.first = mp.next
+  if (mp.next === null) intake.last = null
+  mp.next = null
+  mp.prev = null
+  intake.bytes -= messageBytes(mp)
+  tcp.memoryUsed -= heldBytes(mp)
+  return mp
+}
+
+/** What went up to the program counts against the budget until it is read: has what was read meanwhile count no more. */
+export function settleAbove(tcp: Tcp, tcb: Tcb): void {
+  const { intake } = tcb
+  if (intake === null || intake.above === 0) return
+  const above = tcb.user === null ? 0 : tcp.host.unreadHeld(tcb)
+  tcp.memoryUsed += above - intake.above
+  intake.above = above
+}
+
+/**
+ * After `rcvNxt` moved: what now follows without a gap goes behind what is in order.
+ * @returns bytes by which the data in order grew: `rcvNxt` has to move on by them
+ */
+export function drainReassembly(tcp: Tcp, intake: Intake, rcvNxt: number): number {
+  const reassembly = intake.reassembly!
+  const mp = reassembly.takeAt(rcvNxt)
+  if (mp === null) return 0
+  const taken = (reassembly.takenEnd - rcvNxt) | 0
+  mp.prev = null
+  if (intake.last === null) intake.first = mp
+  else intake.last.next = mp
+  intake.last = reassembly.takenLast
+  reassembly.takenLast = null
+  intake.bytes += taken
+  if (reassembly.count === 0) {
+    intake.reassembly = null
+    tcp.intakes.giveReassembly(reassembly)
+  }
+  return taken
+}
+
+/** Takes away stored data that new data in order covers. @returns bytes of the new data that remain */
+export function clearForInOrder(tcp: Tcp, intake: Intake, seq: number, length: number): number {
+  const reassembly = intake.reassembly!
+  const { held } = reassembly
+  reassembly.duplicateLeft = seq
+  reassembly.duplicateRight = seq
+  const kept = reassembly.makeRoom(0, seq, length)
+  tcp.memoryUsed += reassembly.held - held
+  if (reassembly.duplicateLeft !== reassembly.duplicateRight)
+    noteDuplicate(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
+  if (reassembly.count === 0) {
+    intake.reassembly = null
+    tcp.intakes.giveReassembly(reassembly)
+  }
+  return kept
+}
+
+/** RFC 2883 §4: the first duplicate since the last acknowledgment is what the next one reports. */
+export function noteDuplicate(intake: Intake, left: number, right: number): void {
+  if (intake.hasDuplicate) return
+  intake.hasDuplicate = true
+  intake.duplicateLeft = left
+  intake.duplicateRight = right
+}
+
+/**
+ * The blocks to put on the next acknowledgment (RFC 2018 §4, RFC 2883): a duplicate to report first, then the newest.
+ * @param out - left and right edges in turn, at least 8
+ * @returns blocks, 0 to 4; a duplicate stays reported until `ackSent`
+ */
+export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
+  const { intake } = tcb
+  if (intake === null) return 0
+  const { reassembly } = intake
+  let count = 0
+  if (intake.hasDuplicate) {
+    out[0] = intake.duplicateLeft
+    out[1] = intake.duplicateRight
+    tcp.counters['dsack-out']++
+    count = 1
+  }
+  if (reassembly === null) return count
+  if (count === 1) {
+    // RFC 2883 §4.2: a duplicate within a block that is not acknowledged yet is followed by that block.
+    const place = reassembly.rangeAround(intake.duplicateLeft)
+    if (place >= 0) {
+      out[2] = reassembly.startAt(place)
+      out[3] = reassembly.endAt(place)
+      count = 2
+    }
+  }
+  return count + newestOthers(reassembly, out, count)
+}
+
+const scratch = new Int32Array(8)
+
+/** Adds the newest ranges that are not on the list yet. */
+function newestOthers(reassembly: Reassembly, out: Int32Array, count: number): number {
+  if (count < 2) return reassembly.newest(out, 2 * count, 4 - count)
+  const found = reassembly.newest(scratch, 0, 4)
+  let added = 0
+  for (let i = 0; i < found && count + added < 4; i++) {
+    if (scratch[2 * i] === out[2]) continue
+    out[2 * (count + added)] = scratch[2 * i]!
+    out[2 * (count + added) + 1] = scratch[2 * i + 1]!
+    added++
+  }
+  return added
+}

@@ -1,0 +1,58 @@
+/** What the program's side asks of received data. */
+import type { Mblk } from '../../../streams/mblk/mblk.ts'
+import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
+import { memoryInUse, SPENT } from '../memory.ts'
+import { F_FIN_RECEIVED, type Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { ackNow } from './ack-policy.ts'
+import { tuneBuffer } from './auto-tune.ts'
+import { dequeue, releaseIntake, settleAbove } from './intake.ts'
+import { receiveWindow } from './receive-window.ts'
+
+/**
+ * The next in-order message (one segment's payload, a super-segment whole), the caller's from now on; null when there is
+ * none: look at {@link atEof} then.
+ */
+export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
+  const { intake } = tcb
+  if (intake === null) return null
+  const mp = dequeue(tcp, intake)
+  if (intake.first === null && tcb.state === CLOSED) releaseIntake(tcp, tcb, false)
+  return mp
+}
+
+/** {@link takeData} for whoever answers `host.unreadHeld`: the message counts against the budget until it is read. */
+export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
+  const { intake } = tcb
+  if (intake === null) return null
+  const { memoryUsed } = tcp
+  const mp = dequeue(tcp, intake)
+  intake.above += memoryUsed - tcp.memoryUsed
+  tcp.memoryUsed = memoryUsed
+  return mp
+}
+
+/** The program read something of what was taken with {@link takeUp}. */
+export function programRead(tcp: Tcp, tcb: Tcb): void {
+  settleAbove(tcp, tcb)
+  const { intake } = tcb
+  if (tcb.state === CLOSED && intake !== null && intake.first === null && intake.above === 0)
+    releaseIntake(tcp, tcb, false)
+}
+
+/** Whether the peer's FIN is in order and everything before it was taken. */
+export function atEof(tcb: Tcb): boolean {
+  return (tcb.flags & F_FIN_RECEIVED) !== 0 && (tcb.intake === null || tcb.intake.first === null)
+}
+
+/** The program took something: announces the larger window if that is worth a segment (RFC 9293 §3.8.6.2.2), and tunes the buffer. */
+export function windowOpened(tcp: Tcp, tcb: Tcb): void {
+  if (tcb.state < ESTABLISHED || (tcb.flags & F_FIN_RECEIVED) !== 0) return
+  tuneBuffer(tcp, tcb)
+  const announced = (tcb.rcvAdv - tcb.rcvNxt) | 0
+  const window = receiveWindow(tcp, tcb)
+  // Every segment that comes is answered with the window of the moment, so that only a sender that may be waiting for it needs more.
+  const least = memoryInUse(tcp) >= SPENT ? tcb.rcvMss : 2 * tcb.rcvMss
+  if (window < 2 * announced || window - announced < Math.min(tcb.rcvBuf >> 1, least)) return
+  ackNow(tcp, tcb)
+}

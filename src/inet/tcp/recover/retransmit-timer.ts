@@ -1,0 +1,99 @@
+/** The retransmission timer and RACK's (RFC 6298 §5, RFC 9293 §3.8.1 to §3.8.3, RFC 8985 §6.3). */
+import { ESTABLISHED, SYN_RECEIVED, SYN_SENT } from '../../../transport/states.ts'
+import { finish } from '../close/close.ts'
+import { orphanMustEnd } from '../close/orphans.ts'
+import { emitSyn, emitTcbReset } from '../send/emit.ts'
+import { CA_RECOVERY, type Flight } from '../send/flight.ts'
+import { output } from '../send/output.ts'
+import { timeoutExpired } from '../send/path-mtu.ts'
+import { ORPHAN_GIVE_UP_MS, windowMayStay } from '../send/persist.ts'
+import { setTimer } from '../tables/deadlines.ts'
+import { F_ECN, F_ORPHAN, F_SYN_RETRANSMITTED, T_LOSS, T_RETRANSMIT, type Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { AckResult } from './ack-result.ts'
+import { armRetransmit } from './loss-timer.ts'
+import { rackDetect } from './rack.ts'
+import { enterLoss, enterRecovery, reduceToFirst } from './recovery.ts'
+import { sentInVain } from './trouble.ts'
+import { withinPatience } from './user-timeout.ts'
+
+/** MUST-23: a SYN is not given up within three minutes. */
+const SYN_GIVE_UP_MS = 180_000
+
+/** Expiries since the last progress before the time they took counts (RFC 9293 §3.8.3 (d): the same segment, sent again). */
+const TIMEOUTS_MIN = 2
+
+const nothing = new AckResult()
+
+/** RFC 6298 §5.4 to §5.7. */
+export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
+  if (tcb.state === SYN_SENT || tcb.state === SYN_RECEIVED) return synTimerFired(tcp, tcb)
+  const { flight } = tcb
+  if (tcb.state < ESTABLISHED || flight === null || flight.board.count === 0) return
+  if (hasGivenUp(tcp, tcb, flight) || (tcb.backoff > 0 && orphanMustEnd(tcp, tcb))) {
+    emitTcbReset(tcp, tcb)
+    return finish(tcp, tcb, 'timed-out')
+  }
+  // A window of zero over data that is never taken holds as much as one that is probed.
+  if (tcb.sndWnd === 0 && tcb.backoff > 0 && !windowMayStay(tcp, tcb, flight)) return
+  tcp.counters['retransmission-timeouts']++
+  timeoutExpired(tcp, tcb, flight)
+  enterLoss(tcp, tcb, flight)
+  tcb.backoff++
+  flight.timeouts++
+  // A peer that answers what it has no room for is no trouble of the path (MUST-37).
+  if (tcb.sndWnd > 0 || ((tcb.lastInAt - tcb.lastOutAt) | 0) < 0) sentInVain(tcp, tcb, flight.timeouts)
+  armRetransmit(tcp, tcb)
+  output(tcp, tcb)
+}
+
+/**
+ * R2 (MUST-20), as a time; where the program has set one, that counts alone (`user-timeout.ts`). A peer that shut its window but answers is
+ * not given up (MUST-37).
+ */
+function hasGivenUp(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
+  const isOrphan = (tcb.flags & F_ORPHAN) !== 0
+  if (tcb.backoff === 0 || (tcb.settings.userTimeoutMs > 0 && !isOrphan)) return false
+  // A timeout that was doubled before the last progress may be longer than the limit: that nothing came back says little then.
+  if (flight.timeouts < TIMEOUTS_MIN) return false
+  const limit = isOrphan ? Math.min(ORPHAN_GIVE_UP_MS, tcp.settings.r2Ms) : tcp.settings.r2Ms
+  if (tcb.sndWnd === 0 && ((tcp.nowMs - tcb.lastInAt) | 0) < limit) return false
+  return ((tcp.nowMs - tcb.troubleAt) | 0) >= limit
+}
+
+/** RFC 9293 §3.8.3 for SYNs, of our own opening and of a simultaneous one. */
+function synTimerFired(tcp: Tcp, tcb: Tcb): void {
+  const { synRetries, rtoMaxMs } = tcp.settings
+  const isOver = tcb.backoff >= synRetries && ((tcp.nowMs - tcb.troubleAt) | 0) >= SYN_GIVE_UP_MS
+  if (isOver && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
+  tcb.backoff++
+  tcb.flags |= F_SYN_RETRANSMITTED
+  // RFC 3168 §6.1.1.1: perhaps somebody on the way does not like the bits.
+  tcb.flags &= ~F_ECN
+  tcp.counters['retransmitted-segments']++
+  // MUST-22: a SYN as any other segment.
+  sentInVain(tcp, tcb, tcb.backoff)
+  emitSyn(tcp, tcb)
+  let wait = tcb.rtoMs
+  for (let i = 0; i < tcb.backoff && wait < rtoMaxMs; i++) wait *= 2
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, Math.min(wait, rtoMaxMs))) | 0)
+}
+
+/** RFC 8985 §6.3: what was waited for did not come. */
+export function reorderTimerFired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+  flight.reorderTimer = false
+  const { board } = flight
+  if (board.count === 0) return
+  nothing.lost = 0
+  const left = rackDetect(tcp, tcb, flight, nothing)
+  if (board.lostBytes > 0 && flight.caState < CA_RECOVERY) {
+    nothing.delivered = 0
+    enterRecovery(tcp, tcb, flight, nothing)
+    reduceToFirst(tcb, flight)
+  }
+  if (left > 0) {
+    setTimer(tcp, tcb, T_LOSS, (tcp.nowMs + Math.ceil(left / 1_000)) | 0)
+    flight.reorderTimer = true
+  } else armRetransmit(tcp, tcb)
+  output(tcp, tcb)
+}

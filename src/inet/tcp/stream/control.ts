@@ -1,0 +1,91 @@
+/**
+ * What programs and people ask of TCP beside data: how a stream is opened, settings of a connection (`tcp.set`), its
+ * snapshot (`tcp.info`), settings of the stack. Arguments come from outside and are checked here.
+ */
+
+import { destinationOf } from '../../../base/address.ts'
+import { StackError } from '../../../base/errors.ts'
+import { addressOf, fields, integer } from '../../../transport/arguments.ts'
+import type { ConnectionEnd } from '../../../transport/ends.ts'
+import { readConnectionSettings, readTcpSettings } from '../../../transport/setting-ranges.ts'
+import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
+import {
+  CONNECT_FIELDS,
+  type ConnectOptions,
+  LISTEN_FIELDS,
+  type ListenOptions,
+} from '../../../transport/tcp-options.ts'
+import type { ListenRequest } from '../open/listener.ts'
+import type { ConnectRequest } from '../open/open.ts'
+import type { ConnectionUser } from '../tcb.ts'
+import type { Listening } from './listening.ts'
+import type { Transport } from './transport.ts'
+
+/** Options of `Stream.open(runtime, 'tcp', { options })`: exactly one of them. */
+export type TcpOpenOptions =
+  | { readonly connect: ConnectOptions }
+  | { readonly listen: ListenOptions }
+  /** Takes the next connection of a listener that has one. */
+  | { readonly accept: Listening }
+
+export function connectRequest(transport: Transport, options: unknown, user: ConnectionUser): ConnectRequest {
+  const given = fields('connect', options, CONNECT_FIELDS)
+  const { localAddress } = given
+  const local =
+    localAddress === undefined ? undefined : transport.withZone(addressOf('connect', localAddress))
+  return {
+    remote: destinationOf(transport.withZone(addressOf('connect', given['address'])), local ?? null),
+    remotePort: integer('connect', 'port', given['port'], 1, 65_535),
+    local,
+    localPort: portOf('connect', 'localPort', given['localPort']),
+    reuseAddress: given['reuseAddress'] === true,
+    settings: settingsOf(transport, given['settings'], transport.tcp.connectionDefaults),
+    user,
+  }
+}
+
+export function listenRequest(transport: Transport, options: unknown): ListenRequest {
+  const given = fields('listen', options, LISTEN_FIELDS)
+  const { address, backlog } = given
+  return {
+    address:
+      address === undefined || address === '' ? null : transport.withZone(addressOf('listen', address)),
+    port: portOf('listen', 'port', given['port']),
+    ...(backlog === undefined ? {} : { backlog: integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1) }),
+    ipv6Only: given['ipv6Only'] === true,
+    reuseAddress: given['reuseAddress'] === true,
+    settings: settingsOf(transport, given['settings'], transport.tcp.connectionDefaults),
+  }
+}
+
+function portOf(command: string, name: string, value: unknown): number {
+  return value === undefined ? 0 : integer(command, name, value, 0, 65_535)
+}
+
+function settingsOf(transport: Transport, given: unknown, before: ConnectionSettings): ConnectionSettings {
+  return given === undefined ? before : transport.share(readConnectionSettings(given, before))
+}
+
+/** Answers a request on a connection's stream. */
+export function connectionRequest(c: ConnectionEnd, command: string, argument: unknown): unknown {
+  switch (command) {
+    case 'tcp.info':
+      return c.info()
+    case 'tcp.set':
+      c.change(argument ?? {})
+      return c.settings
+    default:
+      throw new StackError('ERR_IOCTL', `a connection of tcp does not know "${command}"`, {
+        hint: 'try tcp.info or tcp.set',
+      })
+  }
+}
+
+/** Changes settings of the stack, all or none. @throws StackError `ERR_BAD_CONFIG` */
+export function setTcp(transport: Transport, given: unknown): Readonly<TcpSettings> {
+  const { tcp } = transport
+  Object.assign(tcp.settings, readTcpSettings(given, tcp.settings))
+  tcp.halfOpen.limit = tcp.settings.synBacklog
+  tcp.timeWait.limit = tcp.settings.timeWaitMax
+  return tcp.settings
+}

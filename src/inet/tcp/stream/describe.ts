@@ -1,0 +1,83 @@
+/** TCP for people, as JSON: what `ss -ti` shows of a kernel. */
+
+import { nameText } from '../../../transport/names.ts'
+import { FIN_WAIT_2, stateName } from '../../../transport/states.ts'
+import { tcpInfo } from '../info.ts'
+import { listenerName, localName, remoteName } from '../names.ts'
+import { F_ORPHAN, type Tcb } from '../tcb.ts'
+import { Connection } from './connection.ts'
+import type { Listening } from './listening.ts'
+import type { ListeningStream, Transport } from './transport.ts'
+
+/** Connections that are shown one by one; all are counted. */
+const SHOWN_MAX = 256
+
+/** The name of a connection's stream, or a listener's. */
+export function streamName(state: Connection | Listening): string {
+  if (!(state instanceof Connection)) return `tcp:${nameText(listenerName(state.listener))}`
+  const { tcb } = state
+  return tcb === null ? 'tcp:closed' : `tcp:${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
+}
+
+export function describeConnection(c: Connection): object {
+  const { tcb, transport, q } = c
+  if (tcb === null) return { state: 'CLOSED' }
+  return {
+    local: nameText(localName(tcb)),
+    remote: nameText(remoteName(tcb)),
+    over: c.reason,
+    unreadBytes: q.next?.forward.count ?? 0,
+    waitingToSendBytes: q.other.count,
+    ...(c.isOver ? { state: 'CLOSED' } : tcpInfo(transport.tcp, tcb)),
+    settings: tcb.settings,
+  }
+}
+
+export function describeListening({ listener: l }: ListeningStream): object {
+  return {
+    local: nameText(listenerName(l)),
+    ipv6Only: l.ipv6Only,
+    backlog: l.backlog,
+    waiting: l.waiting,
+    accepted: l.accepted,
+    overflowed: l.overflowed,
+    settings: l.settings,
+  }
+}
+
+export function describeTcp(transport: Transport): object {
+  const { tcp } = transport
+  const states: Record<string, number> = {}
+  const connections: object[] = []
+  let delivering = 0
+  tcp.connections.each(tcb => {
+    if ((tcb.flags & F_ORPHAN) !== 0 && tcb.state !== FIN_WAIT_2) delivering++
+    const state = stateName(tcb.state)
+    states[state] = (states[state] ?? 0) + 1
+    if (connections.length < SHOWN_MAX) connections.push(describeTcb(transport, tcb))
+  })
+  if (tcp.halfOpen.size > 0) states['SYN-RECEIVED'] = (states['SYN-RECEIVED'] ?? 0) + tcp.halfOpen.size
+  if (tcp.timeWait.size > 0) states['TIME-WAIT'] = tcp.timeWait.size
+  return {
+    linked: transport.lower !== null,
+    memoryUsed: tcp.memoryUsed,
+    states,
+    listeners: [...transport.listening].map(describeListening),
+    connections,
+    // Closed by their programs, and not all of it acknowledged.
+    delivering,
+    connectionsNotShown: Math.max(0, tcp.connections.size - SHOWN_MAX),
+    settings: tcp.settings,
+  }
+}
+
+function describeTcb(transport: Transport, tcb: Tcb): object {
+  if (tcb.user instanceof Connection) return describeConnection(tcb.user)
+  return {
+    local: nameText(localName(tcb)),
+    remote: nameText(remoteName(tcb)),
+    // Not accepted yet, or closed by its program.
+    program: false,
+    ...tcpInfo(transport.tcp, tcb),
+  }
+}

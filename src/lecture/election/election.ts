@@ -1,0 +1,228 @@
+/**
+ * Election by nomination: members agree on one of them, whatever links and members do.
+ *
+ * 1. Members broadcast nominations. 2. All judge them by one rule. 3. After a while each acknowledges the best that it saw. 4. Who has the
+ * acknowledgments of a majority announces the winner. 5. Those who hear it in time agree. 6. When a majority agrees, the election is over.
+ *
+ * A round in which this does not come to its end is followed by another one. Two promises keep their winners the same. Who acknowledges a nomination
+ * acknowledges no other in this round, so only one member can announce. And it agrees to no announcement of an earlier round any more, but tells
+ * the last one that it agreed to: that may have ended the election already, so it is announced again.
+ *
+ * A nomination counts for those whom its sender hears, once a majority and the sender hear each other: who cannot be answered cannot win, and does
+ * not stand in the way of others.
+ */
+import { unreachable } from '../../base/assert.ts'
+import {
+  allOf,
+  type Envelope,
+  has,
+  type SiteSet,
+  type Step,
+  setOf,
+  sizeOf,
+  toAll,
+} from '../../store/commit/sites.ts'
+import { betterOf, type Nomination, type Rule } from './rules.ts'
+
+/** What was announced in a round. */
+export interface Announcement {
+  readonly round: number
+  readonly winner: number
+}
+
+export type Message =
+  | {
+      /** Repeated all the time: it also tells whom its sender hears, and in which round it is. */
+      readonly kind: 'nominate'
+      readonly round: number
+      /** Null while a majority does not hear it, or if it nominates nobody. */
+      readonly nominee: number | null
+      readonly hears: SiteSet
+      /** It waits for nothing in this round any more. */
+      readonly isOver: boolean
+    }
+  | { readonly kind: 'acknowledge'; readonly round: number; readonly agreed: Announcement | null }
+  | { readonly kind: 'announce'; readonly round: number; readonly winner: number }
+  | { readonly kind: 'agree'; readonly round: number }
+  | { readonly kind: 'elected'; readonly winner: number }
+
+export interface Kept {
+  /** The last round that it has heard of; 0 before the first. */
+  readonly round: number
+  /** In this round. */
+  readonly acknowledged: Nomination | null
+  /** The last announcement that it agreed to. */
+  readonly agreed: Announcement | null
+  readonly winner: number | null
+}
+
+/** What a member knows of a round, and forgets with it. */
+export interface Round {
+  readonly hears: SiteSet
+  /** Those whom it hears, and who hear it. */
+  readonly reaches: SiteSet
+  /** Who waits for nothing any more. */
+  readonly over: SiteSet
+  readonly best: Nomination | null
+  /** Who acknowledged its nomination, and the last announcement that any of them had agreed to. */
+  readonly acknowledgedBy: SiteSet
+  readonly latest: Announcement | null
+  /** Whom it announced, and who agrees. */
+  readonly announced: number | null
+  readonly agreedBy: SiteSet
+  /** Its program started again in this round. What it announced before is forgotten, so it must not announce anything else. */
+  readonly isResting: boolean
+}
+
+export interface Member extends Round {
+  readonly self: number
+  readonly count: number
+  /** So many decide; any two such groups have one in common. */
+  readonly quorum: number
+  readonly rule: Rule
+  /** Whom it nominates, if anybody: itself, or somebody whom it reaches. */
+  readonly nominee: number | null
+  readonly kept: Kept
+}
+
+type Result = Step<Member, Message>
+
+const newRound = (self: number): Round => ({
+  ...{ hears: setOf(self), reaches: setOf(self), over: 0, best: null },
+  ...{ acknowledgedBy: 0, latest: null, announced: null, agreedBy: 0, isResting: false },
+})
+
+export const startMember = (
+  self: number,
+  count: number,
+  rule: Rule,
+  nominee: number | null = self,
+): Member => ({
+  ...{ self, count, quorum: Math.floor(count / 2) + 1, rule, nominee, ...newRound(self) },
+  kept: { round: 0, acknowledged: null, agreed: null, winner: null },
+})
+
+/** Its program starts again: what is kept is there. */
+export const restartMember = (member: Member): Member => ({
+  ...{ ...member, ...newRound(member.self) },
+  isResting: member.kept.round > 0,
+})
+
+const stay = (site: Member, sendAfterKept: readonly Envelope<Message>[] = []): Result => ({
+  site,
+  sendAfterKept,
+})
+const keep = (member: Member, kept: Partial<Kept>): Member => ({
+  ...member,
+  kept: { ...member.kept, ...kept },
+})
+const reply = (site: Member, to: number, message: Message): Result =>
+  stay(site, [{ from: site.self, to, message }])
+const tell = ({ self, count }: Member, message: Message): readonly Envelope<Message>[] =>
+  toAll(self, allOf(count), message)
+
+/** What it nominates now. */
+export function nominationOf(member: Member): Nomination | null {
+  const { self, nominee, quorum, reaches, isResting } = member
+  const canWin = !isResting && sizeOf(reaches) >= quorum
+  return canWin && nominee !== null && has(reaches, nominee) ? { by: self, nominee } : null
+}
+
+/** Begins a round, the first one too; what was true of the one before is forgotten. */
+export const enter = (member: Member, round: number): Member => ({
+  ...keep(member, { round, acknowledged: null }),
+  ...newRound(member.self),
+})
+
+/** All that others may not have heard. To be called again and again until there is a winner. */
+export function sayAgain(member: Member): Result {
+  const { self, kept, hears, over, announced } = member
+  const { round, acknowledged, agreed, winner } = kept
+  if (winner !== null || round === 0) return stay(member)
+  const nominee = nominationOf(member)?.nominee ?? null
+  const said = [...tell(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) })]
+  if (acknowledged !== null && acknowledged.by !== self)
+    said.push({ from: self, to: acknowledged.by, message: { kind: 'acknowledge', round, agreed } })
+  if (announced !== null) said.push(...tell(member, { kind: 'announce', round, winner: announced }))
+  return stay(member, said)
+}
+
+/** It has waited for nominations long enough, and acknowledges the best. Does nothing if there is none, or if it has done so. */
+export function judge(member: Member): Result {
+  const { self, kept, rule } = member
+  const best = betterOf(rule, nominationOf(member), member.best)
+  if (kept.winner !== null || kept.acknowledged !== null || best === null) return stay(member)
+  const next = keep(member, { acknowledged: best })
+  const { round, agreed } = kept
+  if (best.by === self) return countAcknowledgment(next, self, agreed)
+  return reply(next, best.by, { kind: 'acknowledge', round, agreed })
+}
+
+/** Nothing comes of this round as far as this member can see. The next one begins when a majority says so: one that hears nobody disturbs nobody. */
+export const giveUp = (member: Member): Result =>
+  member.kept.winner === null ? stay(overFor(member, member.self)) : stay(member)
+
+function overFor(member: Member, who: number): Member {
+  const over = member.over | setOf(who)
+  return sizeOf(over) < member.quorum ? { ...member, over } : enter(member, member.kept.round + 1)
+}
+
+export function receive(member: Member, { from, message }: Envelope<Message>): Result {
+  const { winner } = member.kept
+  if (message.kind === 'elected')
+    return stay(winner === null ? keep(member, { winner: message.winner }) : member)
+  if (winner !== null) return reply(member, from, { kind: 'elected', winner })
+  if (message.round < member.kept.round) return stay(member)
+  const now = message.round > member.kept.round ? enter(member, message.round) : member
+  switch (message.kind) {
+    case 'nominate':
+      return stay(hearNomination(now, from, message))
+    case 'acknowledge':
+      return countAcknowledgment(now, from, message.agreed)
+    case 'announce': {
+      const { round } = message
+      return reply(keep(now, { agreed: { round, winner: message.winner } }), from, { kind: 'agree', round })
+    }
+    case 'agree':
+      return now.announced === null ? stay(now) : countAgreement(now, from)
+    default:
+      return unreachable(message)
+  }
+}
+
+function hearNomination(
+  member: Member,
+  from: number,
+  { nominee, hears, isOver }: Extract<Message, { kind: 'nominate' }>,
+): Member {
+  const isHeard = has(hears, member.self)
+  const nomination = isHeard && nominee !== null ? { by: from, nominee } : null
+  const next = {
+    ...member,
+    hears: member.hears | setOf(from),
+    reaches: isHeard ? member.reaches | setOf(from) : member.reaches,
+    best: betterOf(member.rule, member.best, nomination),
+  }
+  return isOver ? overFor(next, from) : next
+}
+
+function countAcknowledgment(member: Member, from: number, agreed: Announcement | null): Result {
+  if (member.isResting || member.announced !== null || member.nominee === null) return stay(member)
+  const acknowledgedBy = member.acknowledgedBy | setOf(from)
+  const latest = (agreed?.round ?? 0) > (member.latest?.round ?? 0) ? agreed : member.latest
+  const next = { ...member, acknowledgedBy, latest }
+  if (sizeOf(acknowledgedBy) < member.quorum) return stay(next)
+  const { round } = member.kept
+  const winner = latest?.winner ?? member.nominee
+  const announcing = { ...keep(next, { agreed: { round, winner } }), announced: winner }
+  const { site, sendAfterKept } = countAgreement(announcing, member.self)
+  return stay(site, [...tell(site, { kind: 'announce', round, winner }), ...sendAfterKept])
+}
+
+function countAgreement(member: Member, from: number): Result {
+  const agreedBy = member.agreedBy | setOf(from)
+  const next = { ...member, agreedBy }
+  if (sizeOf(agreedBy) < member.quorum) return stay(next)
+  const winner = member.announced!
+  return stay(keep(next, { winner }), tell(next, { kind: 'elected', winner }))
+}

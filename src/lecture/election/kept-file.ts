@@ -1,0 +1,92 @@
+/** What a member of elections has promised, in a small file: a line that says what it is, and one of JSON. */
+import { crc32c } from '../../base/crc32c.ts'
+import { StackError } from '../../base/errors.ts'
+import type { Disk, DiskLock } from '../../machine/disk.ts'
+import { makeWhole, readWhole, removeRest, temporaryName } from '../../store/journal/files.ts'
+import type { Kept } from './election.ts'
+
+export interface KeptElection extends Kept {
+  /** From 1; 0 before the first. */
+  readonly election: number
+  /** Checksum of the members and their rule: numbers of members mean nothing without them. */
+  readonly group: number
+}
+
+const NAME = 'election'
+const LOCK = 'lock'
+const VERSION = 1
+const TITLE = 'putnext-election'
+
+export class KeptFile {
+  private readonly disk: Disk
+  private readonly folder: string
+  private readonly lock: DiskLock
+
+  private constructor(disk: Disk, folder: string, lock: DiskLock) {
+    this.disk = disk
+    this.folder = folder
+    this.lock = lock
+  }
+
+  /**
+   * Opens the folder, or makes it, with what a new member keeps. One that is there without a file is refused: its disk may not be mounted, and who forgets its promises breaks them.
+   * @throws StackError `ERR_BUSY`, `ERR_NOT_FOUND`
+   */
+  static async open(disk: Disk, folder: string, first: KeptElection): Promise<KeptFile> {
+    const names = await disk.list(folder).catch(error => {
+      if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
+      throw error
+    })
+    // The lock comes first: a member that died right after that has promised nothing.
+    if (names !== null && !names.includes(NAME) && !names.includes(LOCK))
+      throw new StackError('ERR_NOT_FOUND', `${folder} is there, and has nothing of an election`, {
+        hint: `if it is on a disk of its own, mount that; to begin a new member there, run "putnext kv init ${folder}"`,
+      })
+    await disk.makeFolder(folder)
+    const lock = await disk.lock(`${folder}/${LOCK}`)
+    const file = new KeptFile(disk, folder, lock)
+    try {
+      await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
+      if (names?.includes(NAME) !== true) await file.write(first)
+      // A former program may have ended before the last promise was durable under this name.
+      else await disk.syncFolder(folder)
+      return file
+    } catch (error) {
+      await lock.release()
+      throw error
+    }
+  }
+
+  /** @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
+  async read(): Promise<KeptElection> {
+    const path = `${this.folder}/${NAME}`
+    const [title = '', body = ''] = new TextDecoder().decode(await readWhole(this.disk, path)).split('\n')
+    const [name, version, sum] = title.split(' ')
+    if (name === TITLE && Number(version) > VERSION)
+      throw new StackError(
+        'ERR_NOT_SUPPORTED',
+        `${path} has format ${version}, newer than this program knows`,
+        {
+          hint: 'use the version of putnext that wrote it, or a later one',
+        },
+      )
+    if (name !== TITLE || sum !== sumOf(body))
+      throw new StackError('ERR_DAMAGED', `${path} is damaged: what this member promised is lost`, {
+        hint: 'let the others end their election without it, remove the folder, and start this node again',
+      })
+    return JSON.parse(body) as KeptElection
+  }
+
+  /** Durable when it resolves. */
+  async write(kept: KeptElection): Promise<void> {
+    const body = JSON.stringify(kept)
+    const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)
+    await makeWhole(this.disk, this.folder, NAME, file => file.write(bytes, 0))
+  }
+
+  async close(): Promise<void> {
+    await this.lock.release()
+  }
+}
+
+const sumOf = (text: string): string => (crc32c(new TextEncoder().encode(text)) >>> 0).toString(16)

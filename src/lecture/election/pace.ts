@@ -1,0 +1,81 @@
+/** When a member does what: the same steps as in `election.ts`, by a clock. */
+import { after, between, type Duration, type Instant } from '../../base/time.ts'
+import { type Envelope, has, type Step } from '../../store/commit/sites.ts'
+import { enter, giveUp, judge, type Member, type Message, receive, sayAgain } from './election.ts'
+
+export interface Pace {
+  /** So long a member waits for nominations in the first round: several times what a message takes. */
+  readonly patience: Duration
+}
+
+/** Said again so often in this time: two members have to answer each other before a nomination counts. */
+const BEATS = 8
+/** Given up after so many times that time. */
+const ROUND = 3
+/** Each round waits twice as long as the one before, in case messages take longer than expected, up to this many times. */
+const LONGEST = 16
+
+export interface Paced {
+  readonly member: Member
+  /** When it entered its round. */
+  readonly since: Instant
+  /** When to call {@link tick}; null for never: nobody has begun, or the election is over. */
+  readonly pollAt: Instant | null
+}
+
+export interface PacedStep {
+  /** As of {@link Step}: the member's `kept` comes first. */
+  readonly paced: Paced
+  readonly sendAfterKept: readonly Envelope<Message>[]
+}
+
+export const atRest = (member: Member, now: Instant): Paced => ({ member, since: now, pollAt: null })
+
+/** So long a member waits for nominations in a round. */
+export const waitIn = (round: number, { patience }: Pace): Duration =>
+  (patience * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
+
+/** So long an election takes at most once a majority is connected, and messages take an eighth of the longest wait or less. */
+export const boundOf = (pace: Pace): Duration =>
+  (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
+
+/** Begins, or goes on after a restart. */
+export function wake({ member }: Paced, now: Instant, pace: Pace): PacedStep {
+  const begun = member.kept.round === 0 ? enter(member, 1) : member
+  return tick(atRest(begun, now), now, pace)
+}
+
+export function tick(paced: Paced, now: Instant, pace: Pace): PacedStep {
+  const wait = waitIn(paced.member.kept.round, pace)
+  const waited = between(paced.since, now)
+  const sent: Envelope<Message>[] = []
+  let next = paced
+  const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judge] : []
+  for (const act of [...due, sayAgain]) {
+    const step = take(next, act(next.member), now)
+    next = step.paced
+    sent.push(...step.sendAfterKept)
+  }
+  return { paced: { ...next, pollAt: nextBeat(next.member, now, pace) }, sendAfterKept: sent }
+}
+
+export function hear(paced: Paced, envelope: Envelope<Message>, now: Instant, pace: Pace): PacedStep {
+  const step = take(paced, receive(paced.member, envelope), now)
+  const { kept } = step.paced.member
+  if (kept.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
+  if (kept.round === paced.member.kept.round) return step
+  // Who hears of an election, or of a later round, takes part at once.
+  const { paced: next, sendAfterKept } = tick(step.paced, now, pace)
+  return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
+}
+
+function take(paced: Paced, { site, sendAfterKept }: Step<Member, Message>, now: Instant): PacedStep {
+  const since = site.kept.round === paced.member.kept.round ? paced.since : now
+  return { paced: { ...paced, member: site, since }, sendAfterKept }
+}
+
+function nextBeat({ self, kept, over }: Member, now: Instant, { patience }: Pace): Instant | null {
+  if (kept.winner !== null) return null
+  // Who can do nothing but wait for others does not have to hurry.
+  return after(now, (has(over, self) ? patience : Math.ceil(patience / BEATS)) as Duration)
+}

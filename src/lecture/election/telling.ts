@@ -1,0 +1,90 @@
+/** What a member did, as people want to see it: the difference between what it was and what it is. */
+import { allOf, has, type SiteSet, sitesOf, sizeOf } from '../../store/commit/sites.ts'
+import { enter, type Member, nominationOf } from './election.ts'
+import { type Step, StepKind } from './election-types.ts'
+import { NOBODY } from './votes.ts'
+
+export type Told = Pick<Step, 'kind' | 'round' | 'who' | 'by' | 'members'>
+
+export function stepsBetween(was: Member, now: Member): Told[] {
+  const { self, kept, over, announced, acknowledgedBy, agreedBy, latest, quorum } = now
+  const { round, acknowledged, agreed, winner } = kept
+  const told: Told[] = []
+  const tell = (kind: StepKind, who = NOBODY, by = NOBODY, members: SiteSet = 0): void => {
+    told.push({ kind, round, who, by, members })
+  }
+  const isNew = round > was.kept.round
+  const before = isNew ? enter(was, round) : was
+  if (isNew) tell(StepKind.ENTERS)
+  const nomination = nominationOf(now)
+  if (nomination !== null && nominationOf(before) === null) tell(StepKind.NOMINATES, nomination.nominee, self)
+  if (acknowledged !== null && before.kept.acknowledged === null)
+    tell(StepKind.JUDGES, acknowledged.nominee, acknowledged.by)
+  if (announced !== null && before.announced === null) {
+    tell(StepKind.HAS_MAJORITY, now.nominee ?? NOBODY, self, acknowledgedBy)
+    tell(StepKind.ANNOUNCES, announced, latest === null ? self : NOBODY)
+  } else if (agreed !== null && agreed.round !== before.kept.agreed?.round)
+    tell(StepKind.AGREES, agreed.winner)
+  if (winner !== null && before.kept.winner === null) {
+    const isCounted = announced !== null && sizeOf(agreedBy) >= quorum
+    tell(isCounted ? StepKind.HAS_QUORUM : StepKind.HEARS_WINNER, winner, NOBODY, isCounted ? agreedBy : 0)
+  }
+  if (has(over, self) && !has(before.over, self)) tell(StepKind.GIVES_UP)
+  return told
+}
+
+/** @param names - of all members */
+export function stepText(step: Step, names: readonly string[]): string {
+  const { kind, round, who, by, members } = step
+  const [self, whom] = [names[step.member]!, names[who] ?? 'nobody']
+  const group = [...sitesOf(members & allOf(names.length))].map(at => names[at])
+  const count = `${group.join(', ')} (${group.length} of ${names.length})`
+  switch (kind) {
+    case StepKind.ENTERS:
+      return `${self} takes part in round ${round}`
+    case StepKind.GOES_ON:
+      return `${self} started again, and goes on in round ${round}`
+    case StepKind.NOMINATES:
+      return `${self} nominates ${who === step.member ? 'itself' : whom}`
+    case StepKind.JUDGES:
+      return `${self} judges ${whom} the best, and acknowledges the nomination by ${names[by]}`
+    case StepKind.HAS_MAJORITY:
+      return `${self} has the acknowledgments of a majority: ${count}`
+    case StepKind.ANNOUNCES:
+      return `${self} announces ${whom}${by === NOBODY ? ', whom an earlier round may have elected' : ''}`
+    case StepKind.AGREES:
+      return `${self} agrees to ${whom}`
+    case StepKind.HAS_QUORUM:
+      return `${whom} is elected: a quorum agrees, ${count}`
+    case StepKind.HEARS_WINNER:
+      return `${self} hears that ${whom} is elected`
+    case StepKind.GIVES_UP:
+      return `${self} gives round ${round} up`
+  }
+}
+
+const WHAT = new Map<number, string>(
+  Object.entries(StepKind).map(([name, kind]) => [kind, name.toLowerCase().replaceAll('_', '-')]),
+)
+
+/** The same for programs. */
+export interface StepDocument {
+  readonly election: number
+  readonly round: number
+  readonly member: string
+  /** `nominates`, `judges`, `has-majority`: see `step_kind` of election.x. */
+  readonly what: string
+  readonly who?: string
+  readonly by?: string
+  readonly members?: readonly string[]
+}
+
+export function stepDocument(step: Step, names: readonly string[]): StepDocument {
+  const { election, round, member, kind, who, by, members } = step
+  return {
+    ...{ election, round, member: names[member]!, what: WHAT.get(kind)! },
+    ...(who === NOBODY ? {} : { who: names[who]! }),
+    ...(by === NOBODY ? {} : { by: names[by]! }),
+    ...(members === 0 ? {} : { members: [...sitesOf(members & allOf(names.length))].map(at => names[at]!) }),
+  }
+}

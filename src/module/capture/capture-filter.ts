@@ -1,0 +1,267 @@
+/**
+ * Which packets a capture records: `tcp port 80`, `host 10.77.1.2 or net fd77::/16`, `not (icmp or icmp6)`. The everyday part of
+ * pcap-filter(7), with its words and meaning; docs/reference/capture-filter.md has the language and where it ends.
+ */
+import { StackError } from '../../base/errors.ts'
+import type { BorrowedMblk } from '../../streams/index.ts'
+import { makeFields, readFields } from '../packet-fields.ts'
+import {
+  all,
+  any,
+  fromTo,
+  hasLength,
+  hasPort,
+  hasProtocol,
+  hasVersion,
+  never,
+  opposite,
+  PROTOCOLS,
+  readAddress,
+  readNet,
+  readPort,
+  readPortRange,
+  readProtocol,
+  type Side,
+  type Test,
+  toMulticast,
+} from './capture-tests.ts'
+
+/** Whether a packet is wanted. @param mp - borrowed */
+export type PacketFilter = (mp: BorrowedMblk) => boolean
+
+const TEXT_MAX = 1_000
+const WORDS_MAX = 200
+const LENGTH_MAX = 65_535
+
+type Kind = 'host' | 'net' | 'port' | 'portrange' | 'proto'
+const KINDS: readonly Kind[] = ['host', 'net', 'port', 'portrange', 'proto']
+/** Words that say of which protocol an address or a port is; alone, that it is that protocol. */
+const FAMILIES: readonly string[] = ['ip', 'ip6', 'arp', 'rarp', ...Object.keys(PROTOCOLS)]
+const WITH_PORTS = ['tcp', 'udp', 'sctp']
+const NETWORKS = ['ip', 'ip6', 'arp', 'rarp']
+const OPERATORS = ['and', 'or', 'not', '&&', '||', '!', '(', ')']
+/** What no address and no port is written as. */
+const KEYWORDS = new Set([
+  ...OPERATORS,
+  ...FAMILIES,
+  ...KINDS,
+  'src',
+  'dst',
+  'less',
+  'greater',
+  'multicast',
+  'mask',
+])
+const EXAMPLES = 'as "tcp port 80", "host 10.0.0.1 and not port 22", "src net 10.0.0.0/8"'
+
+/** Words of pcap-filter(7) that are not taken, and what to do. */
+const REFUSED: Readonly<Record<string, string>> = {
+  ether: 'the links of a node carry IP packets without an Ethernet header',
+  vlan: 'the links of a node carry IP packets without an Ethernet header',
+  mpls: 'the links of a node carry IP packets without an Ethernet header',
+  broadcast: 'write "dst host" with the address that the subnet has for it',
+  gateway: 'the links of a node carry IP packets without an Ethernet header',
+  protochain: 'extension headers of IPv6 are passed over anyway: write "proto"',
+  inbound: 'push the module capture with direction=in',
+  outbound: 'push the module capture with direction=out',
+}
+/** What stands in comparisons of bytes: `tcp[tcpflags] & tcp-syn != 0`. */
+const ARITHMETIC = /[[\]<>=+*%]|(?<!&)&(?!&)|(?<!\|)\|(?!\|)/
+
+/** What an address or a port stands for: `udp dst port`. A bare one behind "and" or "or" has those of the one before. */
+interface Qualifiers {
+  readonly family: string | null
+  readonly side: Side
+  readonly kind: Kind
+}
+
+const bad = (message: string, hint: string = EXAMPLES): StackError =>
+  new StackError('ERR_BAD_CONFIG', `capture: filter: ${message}`, { hint })
+
+/** @throws StackError `ERR_BAD_CONFIG`, saying at which word */
+export function parseCaptureFilter(text: string): PacketFilter {
+  if (ARITHMETIC.test(text))
+    throw bad(
+      'comparisons of bytes, as tcp[tcpflags], are not supported',
+      'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER',
+    )
+  const words = text.toLowerCase().match(/[()!]|&&|\|\||[^\s()!&|]+/g) ?? []
+  if (text.length > TEXT_MAX || words.length > WORDS_MAX)
+    throw bad(`longer than ${TEXT_MAX} characters or ${WORDS_MAX} words`)
+  if (words.length === 0) return () => true
+  const parser = new FilterParser(words)
+  const test = parser.expression()
+  parser.expectEnd()
+  const fields = makeFields()
+  return mp => {
+    readFields(mp, fields)
+    return test(mp, fields)
+  }
+}
+
+class FilterParser {
+  private readonly words: readonly string[]
+  private at = 0
+  private last: Qualifiers | null = null
+
+  constructor(words: readonly string[]) {
+    this.words = words
+  }
+
+  /** "and" and "or" bind alike, from left to right: pcap-filter(7). */
+  expression(): Test {
+    return this.joined(() => this.term())
+  }
+
+  expectEnd(): void {
+    if (this.at === this.words.length) return
+    const word = this.words[this.at]!
+    if (OPERATORS.includes(word)) this.fail('the end')
+    this.fail('"and", "or" or the end')
+  }
+
+  private joined(operand: () => Test): Test {
+    let left = operand()
+    for (;;) {
+      if (this.accept('and', '&&')) left = all(left, operand())
+      else if (this.accept('or', '||')) left = any(left, operand())
+      else return left
+    }
+  }
+
+  private term(): Test {
+    if (this.accept('not', '!')) return opposite(this.term())
+    if (!this.accept('(')) return this.primitive()
+    const test = this.expression()
+    if (!this.accept(')')) this.fail('")"')
+    return test
+  }
+
+  private primitive(): Test {
+    const word = this.words[this.at]
+    if (word === undefined || OPERATORS.includes(word)) return this.fail('a test')
+    const refused = Object.hasOwn(REFUSED, word) ? REFUSED[word] : undefined
+    if (refused !== undefined) throw bad(`"${word}" is not supported`, refused)
+    if (this.accept('less')) return hasLength(0, this.number(LENGTH_MAX))
+    if (this.accept('greater')) return hasLength(this.number(LENGTH_MAX), Number.POSITIVE_INFINITY)
+    if (this.accept('multicast')) return toMulticast(null)
+    const family = this.one(FAMILIES)
+    if ((family === 'ip' || family === 'ip6') && this.accept('multicast')) return toMulticast(family)
+    const side = this.side()
+    const kind = this.one(KINDS)
+    if (family === null && side === null && kind === null) {
+      if (this.last === null) return this.fail(`a test, ${EXAMPLES},`)
+      return this.values(this.last)
+    }
+    // A protocol by itself.
+    const next = this.words[this.at]
+    if (family !== null && side === null && kind === null && (next === undefined || KEYWORDS.has(next))) {
+      this.last = null
+      return ofFamily(family)
+    }
+    // "tcp prot 80": what follows a protocol alone is an address, or a word that was mistyped.
+    if (family !== null && side === null && kind === null && !/[\d.:(]/.test(next ?? ''))
+      return this.fail(`"port" or "host"`)
+    this.last = { family, side: side ?? 'either', kind: kind ?? 'host' }
+    this.check(this.last)
+    return this.values(this.last)
+  }
+
+  /** `src`, `dst`, `src or dst`, `src and dst`. */
+  private side(): Side | null {
+    const first = this.one(['src', 'dst'])
+    if (first === null) return null
+    const [operator, second] = this.words.slice(this.at, this.at + 2)
+    if ((operator !== 'or' && operator !== 'and') || (second !== 'src' && second !== 'dst')) return first
+    this.at += 2
+    return operator === 'or' ? 'either' : 'both'
+  }
+
+  private check({ family, kind }: Qualifiers): void {
+    if (family === null) return
+    const isPort = kind === 'port' || kind === 'portrange'
+    if ((isPort ? WITH_PORTS : NETWORKS).includes(family)) return
+    throw bad(`"${family} ${kind}" is no test`, `write "${family} and ${kind} ..."`)
+  }
+
+  /** One value, or several in parentheses: `port (80 or 443)`. */
+  private values(qualifiers: Qualifiers): Test {
+    if (!this.accept('(')) return this.value(qualifiers)
+    const test = this.joined(() => this.values(qualifiers))
+    if (!this.accept(')')) this.fail('")"')
+    return test
+  }
+
+  private value({ family, side, kind }: Qualifiers): Test {
+    const word = this.words[this.at] ?? ''
+    const test = this.valueTest(word, family, side, kind)
+    if (test === null) return this.fail(EXPECTED[kind])
+    this.at++
+    return test
+  }
+
+  private valueTest(word: string, family: string | null, side: Side, kind: Kind): Test | null {
+    if (kind === 'port' || kind === 'portrange') {
+      const range = kind === 'port' ? readPort(word) : readPortRange(word)
+      if (range === null) return null
+      const test = hasPort(range, side)
+      return family === null ? test : all(ofFamily(family), test)
+    }
+    if (kind === 'proto') {
+      const number = readProtocol(word)
+      if (number === null) return null
+      return family === null ? hasProtocol(number) : all(ofFamily(family), hasProtocol(number))
+    }
+    const mask = kind === 'net' && this.words[this.at + 1] === 'mask' ? this.words[this.at + 2] : undefined
+    const prefix = kind === 'host' ? readAddress(word) : readNet(word, mask)
+    if (prefix === null) return null
+    const version = prefix.address.length === 4 ? 4 : 6
+    if ((family === 'ip' && version === 6) || (family === 'ip6' && version === 4))
+      throw bad(`${word} is no address of "${family}"`)
+    if (mask !== undefined) this.at += 2
+    return family === 'arp' || family === 'rarp' ? never : fromTo(prefix, side)
+  }
+
+  private number(most: number): number {
+    const word = this.words[this.at] ?? ''
+    const value = /^\d{1,5}$/.test(word) ? Number(word) : -1
+    if (value < 0 || value > most) this.fail(`a number up to ${most}`)
+    this.at++
+    return value
+  }
+
+  private accept(...words: readonly string[]): boolean {
+    if (!words.includes(this.words[this.at] ?? '')) return false
+    this.at++
+    return true
+  }
+
+  private one<T extends string>(words: readonly T[]): T | null {
+    const found = words.find(word => word === this.words[this.at])
+    if (found === undefined) return null
+    this.at++
+    return found
+  }
+
+  private fail(expected: string): never {
+    const word = this.words[this.at]
+    const found = word === undefined ? 'at its end' : `at "${word}" (word ${this.at + 1})`
+    throw bad(`${expected} expected ${found}`)
+  }
+}
+
+const EXPECTED: Readonly<Record<Kind, string>> = {
+  host: 'an address (names are not looked up)',
+  net: 'a prefix, such as 10.0.0.0/8',
+  port: 'a port from 0 to 65535, or the name of a common service',
+  portrange: 'two ports, such as 6000-6008,',
+  proto: 'a protocol from 0 to 255, or its name',
+}
+
+function ofFamily(family: string): Test {
+  if (family === 'ip') return hasVersion(4)
+  if (family === 'ip6') return hasVersion(6)
+  const number = PROTOCOLS[family]
+  // A link that carries IP alone has no ARP: the word is taken, and means no packet.
+  return number === undefined ? never : hasProtocol(number)
+}

@@ -1,0 +1,150 @@
+/** What the words of a capture filter test of a packet, and how their values are read. */
+import { type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
+import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
+import { hasPrefix } from '../impair-packet.ts'
+import { type PacketFields, V4_DESTINATION, V4_SOURCE, V6_DESTINATION, V6_SOURCE } from '../packet-fields.ts'
+
+export type Test = (mp: BorrowedMblk, fields: PacketFields) => boolean
+export type Side = 'src' | 'dst' | 'either' | 'both'
+type Range = readonly [first: number, last: number]
+
+/** Protocols that have a word of their own. */
+export const PROTOCOLS: Readonly<Record<string, number>> = {
+  icmp: 1,
+  igmp: 2,
+  tcp: 6,
+  udp: 17,
+  esp: 50,
+  ah: 51,
+  icmp6: 58,
+  pim: 103,
+  vrrp: 112,
+  sctp: 132,
+}
+
+/** Ports by the names that people write. */
+const SERVICES: Readonly<Record<string, number>> = {
+  ...{ echo: 7, discard: 9, chargen: 19, 'ftp-data': 20, ftp: 21, ssh: 22, telnet: 23, smtp: 25 },
+  ...{ domain: 53, bootps: 67, bootpc: 68, tftp: 69, http: 80, pop3: 110, sunrpc: 111, ntp: 123 },
+  ...{ imap2: 143, snmp: 161, bgp: 179, ldap: 389, https: 443, syslog: 514, nfs: 2_049, mysql: 3_306 },
+}
+
+const PORT_MAX = 65_535
+
+// ---- values; null for what is none
+
+const named = (table: Readonly<Record<string, number>>, word: string): number | null =>
+  Object.hasOwn(table, word) ? table[word]! : null
+
+function readNumber(word: string, most: number): number | null {
+  const value = /^\d{1,5}$/.test(word) ? Number(word) : Number.NaN
+  return value <= most ? value : null
+}
+
+export function readPort(word: string): Range | null {
+  const port = readNumber(word, PORT_MAX) ?? named(SERVICES, word)
+  return port === null ? null : [port, port]
+}
+
+export function readPortRange(word: string): Range | null {
+  const [from = '', to = from, ...rest] = word.split('-')
+  const [first, last] = [readNumber(from, PORT_MAX), readNumber(to, PORT_MAX)]
+  if (first === null || last === null || rest.length > 0) return null
+  return first <= last ? [first, last] : [last, first]
+}
+
+/** `17`, `udp`, and `\udp` as pcap-filter(7) wants it. */
+export function readProtocol(word: string): number | null {
+  return readNumber(word, 255) ?? named(PROTOCOLS, word.replace(/^\\/, ''))
+}
+
+export function readAddress(word: string): IpPrefix | null {
+  try {
+    return prefixBytes(word)
+  } catch {
+    return null
+  }
+}
+
+/** A prefix; also `10`, `192.168.1`, and an address with a mask. */
+export function readNet(word: string, mask: string | undefined): IpPrefix | null {
+  const octets = /^\d{1,3}(?:\.\d{1,3}){0,2}$/.test(word) ? word.split('.').length : 0
+  const whole = octets === 0 ? word : `${word}${'.0'.repeat(4 - octets)}/${8 * octets}`
+  const prefix = readAddress(whole)
+  if (prefix === null || mask === undefined) return prefix
+  const bits = readAddress(mask)
+  if (bits === null || bits.address.length !== prefix.address.length) return null
+  const text = Array.from(bits.address, byte => byte.toString(2).padStart(8, '0')).join('')
+  const length = text.indexOf('0') < 0 ? text.length : text.indexOf('0')
+  return text.lastIndexOf('1') < length ? { address: prefix.address, length } : null
+}
+
+// ---- tests
+
+export const never: Test = () => false
+
+export const opposite =
+  (test: Test): Test =>
+  (mp, fields) =>
+    !test(mp, fields)
+
+export const all =
+  (a: Test, b: Test): Test =>
+  (mp, fields) =>
+    a(mp, fields) && b(mp, fields)
+
+export const any =
+  (a: Test, b: Test): Test =>
+  (mp, fields) =>
+    a(mp, fields) || b(mp, fields)
+
+export const hasVersion =
+  (wanted: 4 | 6): Test =>
+  (_mp, { version }) =>
+    version === wanted
+
+export const hasProtocol =
+  (wanted: number): Test =>
+  (_mp, { protocol }) =>
+    protocol === wanted
+
+/** Of the whole packet, with both bounds. */
+export const hasLength =
+  (least: number, most: number): Test =>
+  mp => {
+    const bytes = messageBytes(mp)
+    return bytes >= least && bytes <= most
+  }
+
+/** Both sides of a test, put together as was asked. */
+function sided(side: Side, source: Test, destination: Test): Test {
+  if (side === 'src') return source
+  if (side === 'dst') return destination
+  return side === 'either' ? any(source, destination) : all(source, destination)
+}
+
+export const hasPort = ([first, last]: Range, side: Side): Test =>
+  sided(
+    side,
+    (_mp, { sourcePort }) => sourcePort >= first && sourcePort <= last,
+    (_mp, { destinationPort }) => destinationPort >= first && destinationPort <= last,
+  )
+
+export function fromTo(prefix: IpPrefix, side: Side): Test {
+  const version = prefix.address.length === 4 ? 4 : 6
+  const [source, destination] = version === 4 ? [V4_SOURCE, V4_DESTINATION] : [V6_SOURCE, V6_DESTINATION]
+  const has =
+    (offset: number): Test =>
+    (mp, fields) =>
+      fields.version === version && hasPrefix(mp, offset, prefix)
+  return sided(side, has(source), has(destination))
+}
+
+const MULTICAST = {
+  ip: fromTo(prefixBytes('224.0.0.0/4'), 'dst'),
+  ip6: fromTo(prefixBytes('ff00::/8'), 'dst'),
+}
+
+/** @param family - null for both */
+export const toMulticast = (family: 'ip' | 'ip6' | null): Test =>
+  family === null ? any(MULTICAST.ip, MULTICAST.ip6) : MULTICAST[family]

@@ -1,0 +1,27 @@
+/** The packet in an Ethernet frame, for filters: a view of the same bytes, the header left out. */
+import type { BorrowedMblk } from '../../streams/index.ts'
+
+const HEADER_BYTES = 14
+
+/** What filters look at. */
+type View = { -readonly [Key in 'bytes' | 'rptr' | 'wptr' | 'cont']: BorrowedMblk[Key] }
+
+export class FramedPacket {
+  private readonly view: View = { bytes: new Uint8Array(), rptr: 0, wptr: 0, cont: null }
+
+  /** @returns a view that is valid until the next call */
+  of(frame: BorrowedMblk): BorrowedMblk {
+    const { view } = this
+    let left = HEADER_BYTES
+    let block = frame
+    while (left > block.wptr - block.rptr && block.cont !== null) {
+      left -= block.wptr - block.rptr
+      block = block.cont
+    }
+    view.bytes = block.bytes
+    view.rptr = Math.min(block.rptr + left, block.wptr)
+    view.wptr = block.wptr
+    view.cont = block.cont
+    return view as BorrowedMblk
+  }
+}

@@ -1,0 +1,52 @@
+/** Reads pcap, the older format of captures, which many tools still write: of either byte order, with micro- or nanoseconds. */
+import { StackError } from '../../base/errors.ts'
+
+const MAGICS = [0xa1b2c3d4, 0xa1b23c4d]
+const FILE_HEADER = 24
+const PACKET_HEADER = 16
+/** More than any tool records of one packet: a larger size is damage. */
+const PACKET_BYTES_MAX = 262_144
+
+export interface PcapPacket {
+  /** Of the packet on the wire; more than `bytes` has if the capture cut it. */
+  readonly original: number
+  readonly bytes: Uint8Array
+}
+
+export interface PcapFile {
+  readonly linkType: number
+  readonly packets: readonly PcapPacket[]
+  /** The file ends in the middle of a packet, which is left out. */
+  readonly isCut: boolean
+}
+
+export function isPcap(bytes: Uint8Array): boolean {
+  return bytes.length >= 4 && orderOf(bytes) !== null
+}
+
+/** @returns whether the least byte comes first; null if it is no pcap file */
+function orderOf(bytes: Uint8Array): boolean | null {
+  const view = new DataView(bytes.buffer, bytes.byteOffset)
+  if (MAGICS.includes(view.getUint32(0, true))) return true
+  return MAGICS.includes(view.getUint32(0)) ? false : null
+}
+
+/** @throws StackError `ERR_PROTOCOL` if it is no pcap file, or damaged */
+export function readPcap(bytes: Uint8Array): PcapFile {
+  const little = isPcap(bytes) ? orderOf(bytes) : null
+  if (little === null || bytes.length < FILE_HEADER)
+    throw new StackError('ERR_PROTOCOL', 'this is no pcap file')
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  const packets: PcapPacket[] = []
+  let at = FILE_HEADER
+  while (at + PACKET_HEADER <= bytes.length) {
+    const start = at + PACKET_HEADER
+    const size = view.getUint32(at + 8, little)
+    if (size > PACKET_BYTES_MAX) throw new StackError('ERR_PROTOCOL', `pcap: no packet at byte ${at}`)
+    if (start + size > bytes.length) break
+    packets.push({ original: view.getUint32(at + 12, little), bytes: bytes.subarray(start, start + size) })
+    at = start + size
+  }
+  // The upper bits tell of checksums at the end of frames.
+  return { linkType: view.getUint32(20, little) & 0xffff, packets, isCut: at < bytes.length }
+}

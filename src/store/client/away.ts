@@ -1,0 +1,45 @@
+/** Whether a store that does not answer, or refuses, will be back. */
+import { type ErrorCode, StackError } from '../../base/errors.ts'
+import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import type { StoreStatus } from '../protocol/store-types.ts'
+
+const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
+  ...(['ERR_HOST', 'ERR_BUSY', 'ERR_TIMED_OUT'] as const),
+  ...(['ERR_CONN_REFUSED', 'ERR_CONN_RESET', 'ERR_CONN_ABORTED'] as const),
+  ...(['ERR_HOST_UNREACHABLE', 'ERR_NETWORK_UNREACHABLE', 'ERR_NETWORK_DOWN'] as const),
+])
+
+/** Refusals of a store that will be back. */
+const OPENED_ANEW: ReadonlySet<string> = new Set<Refusal>([
+  'disk-full',
+  'reopening',
+  'not-leader',
+  'leader-lost',
+  'etcd-away',
+])
+
+/** What a client hears of a store that is down, starts, cannot be reached, or has too much to do. */
+export const isAway = (error: unknown): boolean =>
+  error instanceof StoreRefusal
+    ? OPENED_ANEW.has(error.reason)
+    : error instanceof StackError && AWAY.has(error.code)
+
+export const NOT_LEADER = 'not-leader' satisfies Refusal
+
+/** Why something was refused, whatever was asked; null if it was not. */
+function reasonIn(answer: unknown): string | null {
+  if (answer === -1) return NOT_LEADER
+  if (typeof answer === 'string') return answer === '' ? null : answer
+  const { refusal = null, cluster, compacted } = (answer ?? {}) as Partial<StoreStatus> & { refusal?: string }
+  // The status of a member that does not lead.
+  return cluster === 0n && compacted !== undefined ? NOT_LEADER : refusal
+}
+
+export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
+
+/** @throws StoreRefusal if the store will be back, or another member answers for it */
+export function answered<T>(answer: T): T {
+  const reason = reasonIn(answer)
+  if (reason !== null && OPENED_ANEW.has(reason)) throw new StoreRefusal(reason)
+  return answer
+}

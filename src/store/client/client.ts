@@ -1,0 +1,234 @@
+/** A store as programs see it, whether it is in this process or behind RPC. */
+import type { Awaitable } from '../../rpc/stub-types.ts'
+import { type Bytes, keyOf, prefixEnd, storedValue } from '../protocol/bytes.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Among,
+  type Change,
+  type ChangeOfKey,
+  type ChangesOfRevision,
+  type ChangesReply,
+  type ChangesRequest,
+  type Grant,
+  type GrantReply,
+  type GrantRequest,
+  type Holder,
+  type KeyValue,
+  type Operation,
+  OperationKind,
+  type Range,
+  type RangeResult,
+  type StorePlace,
+  type StoreStatus,
+  type Together,
+  type Txn,
+  type TxnDone,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { doneIn } from '../state/replies.ts'
+import { checkOptions } from './arguments.ts'
+import { type Look, look } from './pages.ts'
+import { Transaction } from './transaction.ts'
+
+/** What a `StoreService` answers itself, and a `StoreV1Client` from elsewhere. */
+export interface StoreApi {
+  txn(argument: Change): Awaitable<TxnReply>
+  grant(argument: GrantRequest): Awaitable<GrantReply>
+  renew(argument: Holder): Awaitable<number>
+  release(argument: Holder): Awaitable<string>
+  compact(argument: bigint): Awaitable<string>
+  /** Goes on at a later revision, and compacts all before it. */
+  jump?(argument: bigint): Awaitable<string>
+  changes(argument: ChangesRequest): Awaitable<ChangesReply>
+  status(): Awaitable<StoreStatus>
+  together(argument: Together): Awaitable<TxnReply>
+  among(argument: Among): Awaitable<string>
+  /** Waits a little, so that two that are in each other's way do not meet again. @param attempt - from 1 */
+  pause?(attempt: number): Promise<void>
+  /** Whether this error says that the store does not answer now, and may later. */
+  isAway?(error: unknown): boolean
+  /** Of a connection. */
+  close?(): Awaitable<void>
+}
+
+export interface PutOptions {
+  /** The key ends with this lease. */
+  readonly lease?: bigint
+  /** The lease under which this is done: refused if it has ended. */
+  readonly holder?: Holder
+}
+
+export interface WatchOptions {
+  /** When nothing has changed for so long, 60 seconds at most, the watch tells a revision without changes: up to there, all was told. */
+  readonly progressMs?: number
+  /** Tells a large revision in parts; `more` says that another one follows. */
+  readonly fragments?: boolean
+}
+
+/** How often a transaction is begun again when others were faster. */
+export const ATTEMPTS_MAX = 100
+/** How long a watch pauses while its store is opened anew, as if it had been tried so often. */
+const AWAY_PAUSE = 10
+/** A question about changes is asked again after this time. */
+const WAIT_MS = 30_000
+
+const changeOf = (success: readonly Operation[], holder: Holder | null): Change => ({
+  txn: { compares: [], success, failure: [] },
+  holder,
+  request: null,
+})
+
+export class StoreClient {
+  readonly api: StoreApi
+  /** Where other stores reach it; null if they cannot. */
+  readonly place: StorePlace | null
+  /** Whoever changes something by this client: the store refuses it if that lease has ended. */
+  private readonly holder: Holder | null
+
+  constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
+    this.api = api
+    this.place = place
+    this.holder = holder
+  }
+
+  /** The same store for the holder of a lease: nothing is changed once that has ended. */
+  under(holder: Holder): StoreClient {
+    return new StoreClient(this.api, this.place, holder)
+  }
+
+  async close(): Promise<void> {
+    await this.api.close?.()
+  }
+
+  /** @returns null if the key does not exist */
+  async get(key: Bytes, revision = 0n): Promise<KeyValue | null> {
+    return (await this.range({ key: keyOf(key), revision })).values[0] ?? null
+  }
+
+  /** All keys that begin with `prefix`, in order. */
+  async list(prefix: Bytes, more: Partial<Range> = {}): Promise<RangeResult> {
+    const key = keyOf(prefix)
+    return this.range({ key, end: prefixEnd(key), ...more })
+  }
+
+  async range(range: Partial<Range>): Promise<RangeResult> {
+    return (await this.look(range)).range
+  }
+
+  /** A range, and the store's revision that it is of. */
+  look(range: Partial<Range>): Promise<Look> {
+    return look(txn => this.send(txn, null), range)
+  }
+
+  /** @returns the store's revision with it */
+  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint> {
+    checkOptions('put()', options, ['lease', 'holder'])
+    const { lease = 0n, holder } = options
+    const put = {
+      key: keyOf(key),
+      value: storedValue(value),
+      lease,
+      previous: false,
+      keepValue: false,
+      keepLease: false,
+    }
+    const change = changeOf([{ kind: OperationKind.PUT, put }], holder ?? this.holder)
+    return doneIn(await this.api.txn(change)).revision
+  }
+
+  /** @returns whether the key existed */
+  async remove(key: Bytes, holder?: Holder): Promise<boolean> {
+    const remove = { key: keyOf(key), end: '', previous: false }
+    const change = changeOf([{ kind: OperationKind.REMOVE, remove }], holder ?? this.holder)
+    const { result } = doneIn(await this.api.txn(change))
+    const [done] = result.results
+    return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
+  }
+
+  /** Compares and changes in one step. @throws StoreRefusal nothing was done */
+  txn(txn: Txn, holder: Holder | null = null): Promise<TxnDone> {
+    return this.send(txn, holder ?? this.holder)
+  }
+
+  private async send(txn: Txn, holder: Holder | null): Promise<TxnDone> {
+    return doneIn(await this.api.txn({ txn, holder, request: null }))
+  }
+
+  /** A lease without a name, which its caller renews. It lasts for whole milliseconds: a fraction counts as one. @throws StoreRefusal */
+  async grant(request: GrantRequest): Promise<Grant> {
+    const { ttlMs } = request
+    refuseIf(typeof ttlMs !== 'number' || !(ttlMs >= 1 && ttlMs <= Number.MAX_SAFE_INTEGER), 'ttl-range')
+    const reply = await this.api.grant({ ...request, ttlMs: Math.ceil(ttlMs) })
+    if (reply.isGranted) return reply.grant
+    throw new StoreRefusal(reply.refusal)
+  }
+
+  /** Begins a transaction of several steps. @param holder - the lease under which it is done */
+  begin(holder: Holder | null = null): Transaction {
+    return new Transaction((txn, by) => this.send(txn, by), holder ?? this.holder)
+  }
+
+  /**
+   * Does a transaction of several steps, again if others change what it reads.
+   * @param steps - may run several times: it must do nothing else that lasts
+   * @throws StackError `ERR_CONFLICT` others were faster a hundred times
+   */
+  async transact<T>(steps: (txn: Transaction) => Awaitable<T>, holder: Holder | null = null): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      const txn = this.begin(holder)
+      try {
+        const result = await steps(txn)
+        await txn.commit()
+        return result
+      } catch (error) {
+        const isConflict = error instanceof StoreRefusal && error.code === 'ERR_CONFLICT'
+        if (!isConflict || attempt === ATTEMPTS_MAX) throw error
+      }
+    }
+  }
+
+  /**
+   * Changes of all keys that begin with `prefix`, revision by revision, none left out.
+   * @param from - the first revision to be told of; 0 for what comes from now on
+   * @throws StoreRefusal `compacted`, with the revision
+   */
+  async *watch(
+    prefix: Bytes,
+    from: bigint | number = 0n,
+    options: WatchOptions = {},
+  ): AsyncGenerator<ChangesOfRevision> {
+    const since = BigInt(from)
+    checkOptions('watch()', options, ['progressMs', 'fragments'])
+    const { progressMs, fragments = false } = options
+    const key = keyOf(prefix)
+    const end = prefixEnd(key)
+    let begun: ChangeOfKey[] = []
+    // A question that has to be asked again must not skip what came meanwhile.
+    const first =
+      since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true })).revision + 1n : since
+    for (let place = { since: first, skip: 0 }; ; ) {
+      // The first answer says where it begins: from there on nothing is missed, even if the store restarts.
+      const isFirst = place.since === 0n
+      const waitMs = isFirst ? 0 : (progressMs ?? WAIT_MS)
+      const reply = await this.api.changes({ key, end, ...place, waitMs })
+      if (!reply.isTold) {
+        const refusal = new StoreRefusal(reply.refusal)
+        if (this.api.isAway?.(refusal) !== true) throw refusal
+        await this.api.pause?.(AWAY_PAUSE)
+        continue
+      }
+      const { next, skip, revisions } = reply.told
+      for (const told of revisions) {
+        if (!fragments) begun = begun.concat(told.changes)
+        if (fragments) yield told
+        else if (!told.more) {
+          yield { ...told, changes: begun }
+          begun = []
+        }
+      }
+      if (revisions.length === 0 && progressMs !== undefined && !isFirst)
+        yield { revision: next - 1n, changes: [], more: false }
+      place = { since: next, skip }
+    }
+  }
+}

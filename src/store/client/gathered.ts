@@ -1,0 +1,101 @@
+/** Changes that a program makes in one turn go to its store together: one call and one entry of the log then cost as much as for one of them. */
+import type { Refusal } from '../protocol/refusal.ts'
+import { type Change, type Operation, OperationKind, type TxnReply } from '../protocol/store-types.ts'
+
+/** Of one call. A larger change goes by itself. */
+const CHANGES_MAX = 256
+const BYTES_MAX = 256 * 1024
+const DONE = Promise.resolve()
+
+interface Waiting {
+  readonly resolve: (reply: TxnReply | Promise<TxnReply>) => void
+  readonly reject: (error: unknown) => void
+}
+
+type Replies = readonly (TxnReply | Promise<TxnReply>)[]
+type Send = (changes: readonly Change[]) => Promise<Replies>
+
+const LOCKED = 'locked' satisfies Refusal
+
+/** Others do not wait for a change whose keys are locked: it goes again by itself, until they are free. */
+const lockedAgain = (
+  changes: readonly Change[],
+  replies: readonly TxnReply[],
+  alone: (change: Change) => Promise<TxnReply>,
+): Replies =>
+  replies.map((reply, i) => (!reply.isDone && reply.refusal === LOCKED ? alone(changes[i]!) : reply))
+
+class Gathered {
+  private readonly send: Send
+  private changes: Change[] = []
+  private waiting: Waiting[] = []
+  private bytes = 0
+
+  /** @param send - a reply for each change, in order */
+  constructor(send: Send) {
+    this.send = send
+  }
+
+  /** @param bytes - see {@link bytesToGather} */
+  add(change: Change, bytes: number): Promise<TxnReply> {
+    return new Promise((resolve, reject) => {
+      if (this.changes.length === 0) void DONE.then(() => this.flush())
+      this.changes.push(change)
+      this.waiting.push({ resolve, reject })
+      this.bytes += bytes
+      if (this.changes.length === CHANGES_MAX || this.bytes > BYTES_MAX) this.flush()
+    })
+  }
+
+  private flush(): void {
+    const { changes, waiting } = this
+    if (changes.length === 0) return
+    this.changes = []
+    this.waiting = []
+    this.bytes = 0
+    this.send(changes).then(
+      replies => {
+        for (const [i, { resolve }] of waiting.entries()) resolve(replies[i]!)
+      },
+      error => {
+        for (const { reject } of waiting) reject(error)
+      },
+    )
+  }
+}
+
+/**
+ * Sends changes together that come in one turn, and the rest by themselves.
+ * @param all - does several, and does not wait for keys that are locked
+ */
+export function gathering(
+  alone: (change: Change) => Promise<TxnReply>,
+  all: (changes: readonly Change[]) => Promise<readonly TxnReply[]>,
+): (change: Change) => Promise<TxnReply> {
+  const gathered = new Gathered(async changes =>
+    changes.length === 1 ? [alone(changes[0]!)] : lockedAgain(changes, await all(changes), alone),
+  )
+  return change => {
+    const bytes = bytesToGather(change)
+    return bytes === null ? alone(change) : gathered.add(change, bytes)
+  }
+}
+
+/** @returns the bytes of a change that may go with others: it answers little, and no lease has to be looked at; null for others */
+function bytesToGather({ txn: { compares, success, failure }, holder }: Change): number | null {
+  if (holder !== null || compares.length > 0 || failure.length > 0) return null
+  let bytes = 0
+  for (const operation of success) {
+    const own = bytesOf(operation)
+    if (own === null) return null
+    bytes += own
+  }
+  return bytes < BYTES_MAX ? bytes : null
+}
+
+function bytesOf(operation: Operation): number | null {
+  if (operation.kind === OperationKind.PUT)
+    return operation.put.previous ? null : operation.put.key.length + operation.put.value.length
+  if (operation.kind !== OperationKind.REMOVE || operation.remove.previous) return null
+  return operation.remove.key.length + operation.remove.end.length
+}

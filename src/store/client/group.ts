@@ -1,0 +1,169 @@
+/** Makes one store of several nodes. */
+import type { SocketHost } from '../../rpc/index.ts'
+import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import type { StoreV1Client } from '../protocol/store-client.ts'
+import { type MemberRequest, MemberStage, type MembersTold, MemberWish } from '../protocol/store-types.ts'
+import { LeaderLink, type Place, pause } from './leader-link.ts'
+import { isTemporary } from './sent-changes.ts'
+
+export interface GroupOptions {
+  /** Aborts what takes too long. */
+  readonly signal?: AbortSignal
+  readonly say?: (text: string) => void
+}
+
+/** A way to the member that leads, as {@link LeaderLink} is one. */
+export interface WayToLeader {
+  call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
+  /** Resolves after a pause, in which who leads was asked. */
+  back(): Promise<void>
+  close(): void
+}
+
+/** Asks whoever leads a store, again while its members change. */
+export class Group {
+  private readonly link: WayToLeader
+  private readonly options: GroupOptions
+
+  constructor(link: WayToLeader, options: GroupOptions = {}) {
+    this.link = link
+    this.options = options
+  }
+
+  /** @throws RpcError nobody answers there */
+  static async at(host: SocketHost, place: Place, options: GroupOptions = {}): Promise<Group> {
+    const link = await LeaderLink.connect(host, [place])
+    const back = async (): Promise<void> => {
+      await link.back()
+      await pause(host.runtime, LOOK_MS)
+    }
+    return new Group({ call: link.call.bind(link), back, close: () => link.close() }, options)
+  }
+
+  /** As the node sees it that was asked first. */
+  here(): Promise<MembersTold> {
+    return this.link.call('answer', api => api.members())
+  }
+
+  /** As the leader sees it; as the node does that was asked, if it waits, is alone, or finds no leader. */
+  async members(): Promise<MembersTold> {
+    for (let looks = 0; ; looks++) {
+      const told = await this.again(api => api.members())
+      if (told.stage !== MemberStage.FOLLOWING || looks === LOOKS_MAX) return told
+      await this.wait()
+    }
+  }
+
+  /** Begins a new store with the node that was asked. */
+  async found(): Promise<void> {
+    let attempts = 0
+    const refusal = await this.again(api => {
+      attempts++
+      return api.found()
+    })
+    // An attempt whose answer was lost may have begun it.
+    const hasBegun = refusal === FOUNDED && attempts > 1 && (await this.members()).members.length === 1
+    if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
+    this.options.say?.('founded')
+    await this.until(({ stage }) => stage === MemberStage.LEADING)
+  }
+
+  /** Takes a node in, and waits until it has the log and a vote. */
+  async add({ address, port }: Place): Promise<void> {
+    await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
+    // One whose disk was lost is a member, too, until the new one takes its place.
+    const isIn = ({ members }: MembersTold): boolean => {
+      const there = members.filter(one => one.address === address && one.port === port)
+      return there.length === 1 && there[0]!.votes
+    }
+    await this.until(isIn)
+    this.options.say?.(`${address} has the log, and a vote`)
+  }
+
+  async remove(name: string): Promise<void> {
+    const isGone = ({ members }: MembersTold): boolean => members.every(one => one.name !== name)
+    if (isGone(await this.members())) throw new StoreRefusal('member-missing')
+    // A leader that removes itself loses its office before it can answer, and hears no more who leads.
+    await this.change({ wish: MemberWish.REMOVE_MEMBER, name, address: '', port: 0 }, isGone)
+    await this.until(isGone)
+  }
+
+  /** @throws StoreRefusal it does not take over, perhaps because it is down */
+  async lead(name: string): Promise<void> {
+    const leads = ({ members }: MembersTold): boolean => members.some(one => one.name === name && one.leads)
+    for (let requests = 0; requests < REQUESTS_MAX; requests++) {
+      await this.change({ wish: MemberWish.LEAD_NEXT, name, address: '', port: 0 })
+      for (let looks = 0; looks < LOOKS_MAX; looks++) {
+        if (leads(await this.members())) return
+        await this.wait()
+      }
+    }
+    throw new StoreRefusal('member-late')
+  }
+
+  /** @param place - of their quorum device: the address of a witness, with a port if that is not its usual one, or a folder; empty for none */
+  async setWitness(place: string): Promise<void> {
+    await this.change({ wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
+    await this.until(({ witness }) => witness === place)
+  }
+
+  private async change(
+    request: MemberRequest,
+    isDone: (told: MembersTold) => boolean = () => false,
+  ): Promise<void> {
+    const refusal = await this.again(async api =>
+      isDone(await api.members()) ? '' : api.changeMembers(request),
+    )
+    if (refusal !== '') throw new StoreRefusal(refusal)
+  }
+
+  private async until(isWanted: (told: MembersTold) => boolean): Promise<void> {
+    while (!isWanted(await this.members())) await this.wait()
+  }
+
+  private async again<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    for (;;)
+      try {
+        const answer = await this.link.call('answer', act)
+        if (!MOVING.has(answer as string)) return answer
+        await this.wait()
+      } catch (error) {
+        if (!isTemporary(error)) throw error
+        await this.wait()
+      }
+  }
+
+  private async wait(): Promise<void> {
+    this.options.signal?.throwIfAborted()
+    await this.link.back()
+  }
+
+  close(): void {
+    this.link.close()
+  }
+}
+
+/** Between two looks at members that change. */
+const LOOK_MS = 20
+/** For who leads, while members elect one. */
+const LOOKS_MAX = 20
+/** To a member that is to lead: each lasts for an election timeout. */
+const REQUESTS_MAX = 5
+const FOUNDED = 'founded-before' satisfies Refusal
+const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
+
+/** Makes one store of nodes that wait for that. The first one founds it. */
+export async function foundGroup(
+  host: SocketHost,
+  places: readonly [Place, ...Place[]],
+  options: GroupOptions = {},
+): Promise<void> {
+  const [first, ...others] = places
+  const group = await Group.at(host, first, options)
+  try {
+    await group.found()
+    for (const place of others) await group.add(place)
+  } finally {
+    group.close()
+  }
+}

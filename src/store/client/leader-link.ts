@@ -1,0 +1,245 @@
+/**
+ * The way to whichever member of a store answers clients. If that one is silent while somebody waits, the others are asked who leads now. Calls that were
+ * under way fail then, and whoever made them sends them again.
+ */
+import { after, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import type { LeaseTime } from '../lease/lease.ts'
+import { StoreV1Client } from '../protocol/store-client.ts'
+import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { inWordsOfStore } from './unanswered.ts'
+
+export interface Place {
+  readonly address: string
+  readonly port: number
+}
+
+/**
+ * So long a leader may be silent before the others are asked, if somebody waits for an answer, or only for something to happen. Each time that it still
+ * leads, it gets twice as long: else clients of a slow store would keep it busy with that question.
+ */
+const SILENCE_MS = { answer: 10, change: 1_000 } as const
+const SILENCE_MS_MAX = 2_000
+/** Between two questions who leads, while nobody does. */
+const ASK_AGAIN_MS = 4
+/** Between two attempts to reach the only member. */
+const RETRY_MS = 100
+/** Until a member is given up that is asked who leads. */
+const ASK_MS = 250
+
+export type WaitsFor = keyof typeof SILENCE_MS
+
+interface Known {
+  readonly place: Place
+  client: RpcClient | null
+  isAsked: boolean
+}
+
+export class LeaderLink {
+  /** Of the member that led when it was last asked. */
+  api: StoreV1Client
+  place: Place
+  /** How often another member took over. */
+  moves = 0
+  /** In which it led: who leads in an earlier one has not noticed yet that it does not. */
+  private term = 0
+  private readonly host: SocketHost
+  private readonly known = new Map<string, Known>()
+  private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
+  private heardAt: Instant
+  /** Doubles while it is silent, and leads. */
+  private slowness = 1
+  /** When a member last answered that it knows no leader; null if one named a leader since. */
+  private leaderlessAt: Instant | null = null
+  private readonly timer = new Timer(() => this.look())
+  private finding: Promise<boolean> | null = null
+  isClosed = false
+  /** The member that was asked last belongs to no store yet. */
+  isWaiting = false
+
+  private constructor(host: SocketHost, places: readonly Place[], client: RpcClient) {
+    this.host = host
+    for (const place of places) this.learn(place)
+    this.place = places[0]!
+    this.known.get(keyOf(this.place))!.client = client
+    this.api = new StoreV1Client(client)
+    this.heardAt = this.now
+  }
+
+  /**
+   * @param places - of some members; the others are learned from them
+   * @throws RpcError none of them can be reached
+   */
+  static async connect(host: SocketHost, places: readonly Place[], timeoutMs?: number): Promise<LeaderLink> {
+    let failure: unknown
+    for (const [at, place] of places.entries())
+      try {
+        const client = await RpcClient.connect(host, {
+          ...{ address: place.address, port: place.port, transport: 'tcp' },
+          ...(timeoutMs === undefined ? {} : { timeoutMs }),
+        })
+        const others = places.filter((_, i) => i !== at)
+        const link = new LeaderLink(host, [place, ...others], client)
+        await link.find().catch(() => false)
+        return link
+      } catch (error) {
+        failure = error
+      }
+    throw inWordsOfStore(failure, 'read')
+  }
+
+  private get now(): Instant {
+    return this.host.runtime.clock.now()
+  }
+
+  /** Whether the members that answer have no leader. */
+  get isLeaderless(): boolean {
+    return this.leaderlessAt !== null && this.now < after(this.leaderlessAt, milliseconds(2 * SILENCE_MS_MAX))
+  }
+
+  private learn(place: Place): Known {
+    const key = keyOf(place)
+    let known = this.known.get(key)
+    if (known === undefined) this.known.set(key, (known = { place, client: null, isAsked: false }))
+    return known
+  }
+
+  /** Calls the member that leads. */
+  async call<T>(waitsFor: WaitsFor, act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    this.begin(waitsFor)
+    try {
+      const answer = await act(this.api)
+      this.heard()
+      return answer
+    } finally {
+      this.end(waitsFor)
+    }
+  }
+
+  /** Somebody calls {@link api}, until {@link end}. */
+  begin(waitsFor: WaitsFor): void {
+    if (this.waiting.answer + this.waiting.change === 0) this.heardAt = this.now
+    this.waiting[waitsFor]++
+    if (this.known.size > 1) this.arm()
+  }
+
+  /** It answered. */
+  heard(): void {
+    this.heardAt = this.now
+    this.slowness = 1
+  }
+
+  end(waitsFor: WaitsFor): void {
+    this.waiting[waitsFor]--
+  }
+
+  private get patienceMs(): number {
+    const silenceMs = this.waiting.answer > 0 ? SILENCE_MS.answer : SILENCE_MS.change
+    return Math.min(SILENCE_MS_MAX, silenceMs * this.slowness)
+  }
+
+  private arm(): void {
+    if (this.isClosed || (this.timer.armed && this.waiting.answer === 0)) return
+    const at = after(this.now, milliseconds(this.patienceMs))
+    if (!this.timer.armed || at < this.timer.at) this.host.runtime.timers.arm(this.timer, at)
+  }
+
+  private look(): void {
+    if (this.isClosed || this.waiting.answer + this.waiting.change === 0) return
+    if (this.now >= after(this.heardAt, milliseconds(this.patienceMs))) void this.find()
+    this.arm()
+  }
+
+  /** Looks for the member that leads. @returns whether there is one */
+  find(): Promise<boolean> {
+    this.finding ??= this.ask().finally(() => {
+      this.finding = null
+    })
+    return this.finding
+  }
+
+  /** The first member that says so leads; who is dead holds up nobody, and who answers late is heard all the same. */
+  private ask(): Promise<boolean> {
+    return new Promise(resolve => {
+      for (const known of this.known.values())
+        if (!known.isAsked)
+          void this.membersAt(known).then(told => {
+            if (told !== null && this.leads(told)) {
+              if (known.place === this.place) this.slowness *= 2
+              else this.follow(known)
+              resolve(true)
+            }
+          })
+      void pause(this.host.runtime, ASK_AGAIN_MS).then(() => resolve(false))
+    })
+  }
+
+  private leads({ members, stage, term }: MembersTold): boolean {
+    for (const { address, port } of members) this.learn({ address, port })
+    if (stage === MemberStage.ALONE) return true
+    this.leaderlessAt = stage === MemberStage.WAITING || members.some(one => one.leads) ? null : this.now
+    if (stage !== MemberStage.LEADING || term < this.term) return false
+    this.term = term
+    return true
+  }
+
+  private async membersAt(known: Known): Promise<MembersTold | null> {
+    known.isAsked = true
+    try {
+      known.client ??= await RpcClient.connect(this.host, {
+        ...{ ...known.place, transport: 'tcp', lazy: true, persistent: false },
+      })
+      const told = await new StoreV1Client(known.client).members({ timeoutMs: ASK_MS })
+      if (known.place === this.place) this.isWaiting = told.stage === MemberStage.WAITING
+      return told
+    } catch {
+      // TCP would repeat ever more rarely what was lost.
+      if (known.place !== this.place) this.drop(known)
+      return null
+    } finally {
+      known.isAsked = false
+    }
+  }
+
+  private follow(known: Known): void {
+    if (known.place === this.place || known.client === null || this.isClosed) return
+    const before = this.known.get(keyOf(this.place))!
+    this.place = known.place
+    this.moves++
+    this.api = new StoreV1Client(known.client)
+    this.heardAt = this.now
+    this.slowness = 1
+    this.drop(before)
+  }
+
+  private drop(known: Known): void {
+    known.client?.close()
+    known.client = null
+  }
+
+  /** For a caller whose call failed: a pause, until who leads has been asked. @param moves - before the call */
+  async back(moves = this.moves): Promise<void> {
+    // Another one was found meanwhile.
+    if (moves !== this.moves) return
+    const { place } = this
+    // Also if only one member is known: it may not have named the others yet.
+    const isFound = await this.find()
+    const isAlone = this.known.size === 1
+    // The same member is asked again: it needs some time to have another answer.
+    if (isAlone || (isFound && this.place === place))
+      await pause(this.host.runtime, isAlone ? RETRY_MS : ASK_AGAIN_MS)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.host.runtime.timers.cancel(this.timer)
+    for (const known of this.known.values()) this.drop(known)
+  }
+}
+
+export function pause({ clock, timers }: LeaseTime, ms: number): Promise<void> {
+  return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
+}
+
+const keyOf = ({ address, port }: Place): string => `${address} ${port}`

@@ -1,0 +1,109 @@
+/** A store on another node, or on several. */
+import { milliseconds } from '../../base/time.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { STORE_PORT } from '../protocol/port.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import type { StoreV1Client } from '../protocol/store-client.ts'
+import type {
+  Among,
+  Change,
+  ChangesRequest,
+  GrantRequest,
+  Holder,
+  StoreStatus,
+  Together,
+} from '../protocol/store-types.ts'
+import { checkOptions, need } from './arguments.ts'
+import { answered, isAway } from './away.ts'
+import { StoreClient } from './client.ts'
+import { LeaderLink, pause } from './leader-link.ts'
+import { SentChanges } from './sent-changes.ts'
+import { statusOf } from './status.ts'
+import type { AskedFor } from './unanswered.ts'
+
+export interface StoreConnectOptions {
+  /** Of any member, if several nodes have the store: the others are learned from it. */
+  readonly address: string
+  /** Addresses of more members, for when that one is down. */
+  readonly others?: readonly string[]
+  readonly port?: number
+  /** Longest time that a change is tried; 30 seconds by default. */
+  readonly timeoutMs?: number
+}
+
+const TIMEOUT_MS = 30_000
+/** Of milliseconds between attempts of a transaction: 256 at the most. */
+const PAUSE_BITS_MAX = 8
+/** What an answer may take beyond the time that a question waits. */
+const ANSWER_MS = 10_000
+
+/** @throws RpcError if it cannot be reached in time */
+export const connectStore = async (host: SocketHost, options: StoreConnectOptions): Promise<StoreClient> =>
+  (await wayToStore(host, options)).client
+
+/** A client of a store, and what else its leader answers. */
+export interface WayToStore {
+  readonly client: StoreClient
+  /** Asks whoever leads, again while nobody does: for what may be done twice. */
+  readonly ask: <T>(act: (api: StoreV1Client) => Promise<T>) => Promise<T>
+  /** Ends it at once. What the store keeps for this client goes by itself a little later. */
+  readonly abandon: () => void
+}
+
+/** @throws RpcError if it cannot be reached in time */
+export async function wayToStore(host: SocketHost, options: StoreConnectOptions): Promise<WayToStore> {
+  checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs'])
+  const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
+  need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
+  const link = await LeaderLink.connect(host, [
+    { address, port },
+    ...others.map(other => ({ address: other, port })),
+  ])
+  const changes = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
+  const { cluster, name } = await firstStatus(link, changes)
+  const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
+    changes.untilBack(async () => answered(await link.call('answer', act)), asked)
+  const calls = {
+    txn: (change: Change) => changes.do(change),
+    // One that was granted and not heard of ends by itself.
+    grant: (request: GrantRequest) => sure(api => api.grant(request), 'lease'),
+    renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
+    release: (holder: Holder) => sure(api => api.release(holder), 'lease'),
+    compact: (revision: bigint) => sure(api => api.compact(revision), 'compaction'),
+    jump: (revision: bigint) => sure(api => api.jump(revision), 'compaction'),
+    changes: (request: ChangesRequest) => {
+      const { waitMs } = request
+      const ask = (api: StoreV1Client) =>
+        api.changes(request, { timeoutMs: waitMs + ANSWER_MS, stepsAside: true })
+      return changes.reads(async () => answered(await link.call('change', ask)), waitMs)
+    },
+    status: () => changes.reads(async () => answered(await link.call('answer', api => api.status()))),
+    together: (together: Together) => changes.untilLed(api => api.together(together, { timeoutMs })),
+    among: (among: Among) => changes.untilLed(api => api.among(among, { timeoutMs })),
+    pause: (attempt: number) => {
+      const { runtime } = host
+      return pause(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
+    },
+    isAway: (error: unknown) => host.runtime.gone === null && isAway(error),
+    close: async () => {
+      await changes.close()
+      link.close()
+    },
+  }
+  const client = new StoreClient(calls, { cluster, name, ...link.place })
+  return { client, ask: sure, abandon: () => link.close() }
+}
+
+/** @throws RpcError there is no store: then no connection stays */
+async function firstStatus(link: LeaderLink, changes: SentChanges): Promise<StoreStatus> {
+  try {
+    return await changes.reads(async () => {
+      const status = await link.call('answer', statusOf)
+      if (status.cluster === 0n) throw new StoreRefusal(link.isWaiting ? 'waiting' : 'not-leader')
+      return status
+    })
+  } catch (error) {
+    link.close()
+    throw error
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * What a client sends to a store on other nodes. A change that was sent and not answered is sent again, and has its effect once, whatever restarts
+ * meanwhile: the store remembers its answers as long as the client's session lasts.
+ */
+import type { ErrorCode } from '../../base/errors.ts'
+import { after, type Duration, type Instant, milliseconds } from '../../base/time.ts'
+import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import { KeptLease } from '../lease/lease.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import { writeSeveral } from '../protocol/several.ts'
+import type { StoreV1Client } from '../protocol/store-client.ts'
+import type { Change, TxnReply } from '../protocol/store-types.ts'
+import { isReadOnly } from '../state/execute.ts'
+import { answered, isAway, isNotLeading, NOT_LEADER } from './away.ts'
+import type { StoreClient } from './client.ts'
+import { gathering } from './gathered.ts'
+import type { LeaderLink } from './leader-link.ts'
+import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
+
+/** How long the store remembers answers for a client that it does not hear of. */
+const SESSION_MS = 60_000
+
+/** A bad argument gets no better. */
+const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
+
+/** No answer came, and the next attempt may get one. */
+const isUnheard = (error: unknown): boolean =>
+  error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
+
+export const isTemporary = (error: unknown): boolean => isAway(error) || isUnheard(error)
+
+/** Numbers the changes of a client, and sends them until they are answered. */
+export class SentChanges {
+  private readonly host: SocketHost
+  private readonly link: LeaderLink
+  private readonly timeout: Duration
+  private readonly leases: () => StoreClient
+  private session: Promise<KeptLease> | null = null
+  /** Of the session, while it lasts. */
+  private lease: bigint | null = null
+  private readonly gathered = gathering(
+    change => this.send(change),
+    changes => this.sendAll(changes),
+  )
+  private next = 1
+  /** Numbers that are not answered yet, in order. */
+  private readonly open = new Set<number>()
+
+  /** @param leases - where it has its session */
+  constructor(host: SocketHost, link: LeaderLink, timeout: Duration, leases: () => StoreClient) {
+    this.leases = leases
+    this.host = host
+    this.link = link
+    this.timeout = timeout
+  }
+
+  /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
+  async do(change: Change): Promise<TxnReply> {
+    // What only reads may run twice.
+    if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change))
+    const session = this.lease ?? (await this.begin()).grant.lease
+    const number = this.next++
+    this.open.add(number)
+    const { end } = this
+    const { moves } = this.link
+    const numbered = (): Change => ({ ...change, request: { session, number, settled: this.oldest } })
+    try {
+      return answered(await this.gathered(numbered()))
+    } catch (error) {
+      return await this.goOn(() => this.send(numbered()), end, isTemporary, error, moves)
+    } finally {
+      this.open.delete(number)
+    }
+  }
+
+  private async sendAll(changes: readonly Change[]): Promise<readonly TxnReply[]> {
+    const { link } = this
+    link.begin('answer')
+    try {
+      const replies = await link.api.changeAll(writeSeveral(changes))
+      link.heard()
+      return replies
+    } finally {
+      link.end('answer')
+    }
+  }
+
+  private get oldest(): number {
+    return this.open.values().next().value!
+  }
+
+  private async send(change: Change): Promise<TxnReply> {
+    const { link } = this
+    link.begin('answer')
+    try {
+      const reply = await link.api.txn(change)
+      link.heard()
+      return answered(reply)
+    } finally {
+      link.end('answer')
+    }
+  }
+
+  /** Does what may not be done twice: again only if the member that was asked does not lead. */
+  async untilLed<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    return this.untilBack(
+      async () => {
+        const answer = await this.link.call('answer', act)
+        if (isNotLeading(answer)) throw new StoreRefusal(NOT_LEADER)
+        return answer
+      },
+      'change',
+      error => error instanceof StoreRefusal && error.reason === NOT_LEADER,
+    )
+  }
+
+  private begin(): Promise<KeptLease> {
+    this.session ??= this.untilBack(() => this.grant(), 'lease')
+    this.session.catch(() => {
+      this.session = null
+    })
+    return this.session
+  }
+
+  /**
+   * Does something again while the store is away, or nobody knows whether it heard.
+   * @throws the error of an attempt that may have had its effect, if there was one: that a later one was refused proves nothing
+   */
+  untilBack<T>(act: () => Promise<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
+    return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)
+  }
+
+  /** As {@link untilBack}, for what changes nothing. */
+  reads<T>(act: () => Promise<T>, waitMs = 0): Promise<T> {
+    return this.goOn(act, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
+  }
+
+  /** When a change that begins now is given up. */
+  private get end(): Instant {
+    return after(this.host.runtime.clock.now(), this.timeout)
+  }
+
+  /**
+   * @param failure - of an attempt that was made just now; null if there was none
+   * @param movesBefore - of the link, when that began
+   */
+  private async goOn<T>(
+    act: () => Promise<T>,
+    end: Instant,
+    mayRepeat: (error: unknown) => boolean,
+    failure: unknown,
+    movesBefore = this.link.moves,
+    asked: AskedFor = 'change',
+  ): Promise<T> {
+    let [unsure, last]: [RpcError | StoreRefusal | null, unknown] = [null, failure]
+    for (let moves = movesBefore; ; moves = this.link.moves, last = null)
+      try {
+        if (last !== null) throw last
+        return await act()
+      } catch (error) {
+        if ((error instanceof RpcError || error instanceof StoreRefusal) && error.mayHaveRun) unsure = error
+        const { gone, clock } = this.host.runtime
+        if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= end)
+          throw inWordsOfStore(
+            this.link.isClosed || gone !== null
+              ? (unsure ?? error)
+              : withCause(unsure ?? error, this.link.isLeaderless),
+            asked,
+          )
+        await this.link.back(moves)
+      }
+  }
+
+  private async grant(): Promise<KeptLease> {
+    const { runtime } = this.host
+    const askedAt = runtime.clock.now()
+    const client = this.leases()
+    const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
+    const kept = new KeptLease(client, runtime, grant, askedAt)
+    this.lease = grant.lease
+    kept.signal.addEventListener('abort', () => {
+      this.session = this.lease = null
+    })
+    return kept
+  }
+
+  async close(): Promise<void> {
+    const session = await this.session?.catch(() => null)
+    await session?.release().catch(() => {})
+  }
+}

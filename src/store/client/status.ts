@@ -1,0 +1,17 @@
+/** What a store says of itself. */
+import { StackError } from '../../base/errors.ts'
+import type { StoreV1Client } from '../protocol/store-client.ts'
+import type { StoreStatus } from '../protocol/store-types.ts'
+import { answered } from './away.ts'
+
+const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
+
+/** @throws StoreRefusal why it cannot say: an answer to this question has no room for that, and one to a transaction has */
+export async function statusOf(api: StoreV1Client): Promise<StoreStatus> {
+  try {
+    return await api.status()
+  } catch (error) {
+    if (error instanceof StackError && error.code === 'ERR_HOST') answered(await api.txn(NOTHING))
+    throw error
+  }
+}

@@ -1,0 +1,61 @@
+/** What a client of a store says when a remote call failed: its users know keys and leases, and never wrote a procedure. */
+import { type ErrorCode, StackError } from '../../base/errors.ts'
+import { RpcError } from '../../rpc/index.ts'
+import { REFUSALS } from '../protocol/refusal.ts'
+
+const HINTS = {
+  refused: 'nothing was done: look at address and port, and whether the node there runs and has a store',
+  answered: 'look at address and port, and at the log of the node there',
+} as const
+
+/** What was asked for, and what to do if it may have been done. */
+const UNSURE = {
+  change: 'the change may have been done: read the key to find out',
+  lease: 'it may have been done: ask again. A lease that nobody renews ends by itself',
+  compaction: 'it may have been done: ask again',
+} as const
+/** Where the store had no part in it. */
+const OWN = new Map<ErrorCode, string>([
+  ['ERR_BAD_ARGUMENT', 'nothing was done: correct what the message names'],
+  ['ERR_BUSY', 'nothing was done: ask again when others have their answers'],
+])
+const ONLY_READ = 'nothing was changed: ask again'
+
+export type AskedFor = keyof typeof UNSURE | 'read'
+
+/**
+ * Says why an attempt got no answer, for a client that is still open: it closes a connection itself when another member takes over.
+ * @param isLeaderless - the members that answer have no leader
+ */
+export function withCause(error: unknown, isLeaderless: boolean): unknown {
+  if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
+  const hasMoved = error.code === 'ERR_STREAM_CLOSED'
+  if (!hasMoved && !isLeaderless) return error
+  const why = isLeaderless
+    ? REFUSALS['not-leader'][1]
+    : 'its leader changed, and the next one did not answer in time'
+  const cause = new StackError('ERR_BUSY', why, {
+    cause: error,
+    hint: 'nothing was done: start members, or mend the network between them',
+  })
+  return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
+}
+
+/** The same error in words of the store; any other one as it is. */
+export function inWordsOfStore(error: unknown, asked: AskedFor): unknown {
+  if (!(error instanceof RpcError)) return error
+  const { outcome, code, status, fault, versions, cause } = error
+  const why = error.message.replace(/^(?:STORE_\w+|connect): /, '').replace(/^the server /, 'the store ')
+  const message = outcome === 'unknown' ? `the store did not answer: ${why}` : why
+  const known = cause instanceof StackError ? cause.hint : undefined
+  const hint =
+    error.mayHaveRun && asked !== 'read'
+      ? UNSURE[asked]
+      : outcome === 'unknown'
+        ? ONLY_READ
+        : (known ?? OWN.get(code) ?? HINTS[outcome])
+  return new RpcError(outcome, code, message, {
+    ...{ status, fault, versions, hint },
+    ...(cause === undefined ? {} : { cause }),
+  })
+}

@@ -1,0 +1,190 @@
+/**
+ * The coordinator of two-phase commits with presumed abort. Each participant makes its yes durable before it says so; the coordinator makes a commit
+ * durable, together with its own part, before anybody hears of it. It writes nothing of an abort: whoever asks for a transaction that it does not
+ * know is told that it was aborted. Parts that only read are checked once all others are locked, and need no decision.
+ */
+import type { Random } from '../../base/prng.ts'
+import type { Clock } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Change,
+  type Commit,
+  Outcome,
+  type OutcomeRequest,
+  type Part,
+  type Prepare,
+  type StorePlace,
+  type Together,
+  TXN_ID_BYTES,
+  type TxnDone,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import type { Store } from '../server/store.ts'
+import { isReadOnly } from '../state/execute.ts'
+import { txnName } from '../state/state.ts'
+import type { PeerAt, StorePeer } from './store-peer.ts'
+
+export interface CoordinatorOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly random: Random
+  /** The time of day, for people who look at what is open. */
+  readonly wallMs: () => number
+  readonly clock: Clock
+  readonly timers: Timers
+}
+
+export class Coordinator {
+  private readonly options: CoordinatorOptions
+  /** Transactions that are not decided yet. Those of an earlier life are aborted. */
+  private readonly open = new Set<string>()
+  /** Of transactions that are committed: who has not heard it. */
+  private readonly unheard = new Map<string, readonly StorePlace[]>()
+  private readonly telling = new Set<string>()
+  /** Told in the next turn: the client, who waits, hears first. */
+  private untold: Commit[] = []
+  private readonly soon = new Timer(() => {
+    const commits = this.untold
+    this.untold = []
+    for (const commit of commits) void this.tellAll(commit)
+  })
+
+  constructor(options: CoordinatorOptions) {
+    this.options = options
+  }
+
+  /** Does all parts or none. */
+  async together({ coordinator, own, parts }: Together): Promise<TxnReply> {
+    const { random } = this.options
+    const clusters = new Set([coordinator, ...parts.map(({ store }) => store)].map(({ cluster }) => cluster))
+    if (clusters.size <= parts.length) return { isDone: false, refusal: 'store-twice' }
+    const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => random.below(256))
+    const writers = parts.filter(({ change }) => !isReadOnly(change.txn))
+    const readers = parts.filter(({ change }) => isReadOnly(change.txn))
+    const name = txnName(id)
+    this.open.add(name)
+    try {
+      const done = await this.decide({ id, coordinator, own, writers, readers })
+      return { isDone: true, done }
+    } catch (error) {
+      // After an error of the disk, or if another member leads now, the decision may be there all the same: participants ask, once the store is back.
+      if (!(error instanceof StoreRefusal)) throw error
+      if (!error.mayHaveRun) for (const { store } of writers) void this.tell(store, id, false)
+      return { isDone: false, refusal: error.reason }
+    } finally {
+      this.open.delete(name)
+    }
+  }
+
+  /** @throws StoreRefusal it is aborted */
+  private async decide({ id, coordinator, own, writers, readers }: Plan): Promise<TxnDone> {
+    const store = this.options.store()
+    const { leadership } = store
+    const atMs = this.options.wallMs()
+    const places = writers.map(part => part.store)
+    const question = (participant: bigint, change: Change): Prepare => {
+      const others = places.filter(({ cluster }) => cluster !== participant)
+      return { id, participant, coordinator, others, change, atMs }
+    }
+    await this.ask(writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
+    // What is written here has to be locked, too, before others are asked whether what was read there still holds: else two transactions could
+    // each read what the other one changes.
+    const isLocked = readers.length > 0 && !isReadOnly(own.txn)
+    if (isLocked) await store.joint.prepare(question(store.cluster, own))
+    try {
+      await this.ask(readers, (peer, part) => peer.check(question(part.store.cluster, part.change)))
+    } catch (error) {
+      if (isLocked)
+        await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
+      throw error
+    }
+    const commit = { id, change: own, participants: places, atMs }
+    // Who led meanwhile knew nothing of it, and may have told a participant that it is aborted.
+    refuseIf(store.leadership !== leadership, 'not-leader')
+    const done = await store.joint.commit(commit)
+    if (writers.length > 0) {
+      const { clock, timers } = this.options
+      this.untold.push(commit)
+      if (!this.soon.armed) timers.arm(this.soon, clock.now())
+    }
+    return done
+  }
+
+  /** @throws StoreRefusal the first no */
+  private async ask(
+    parts: readonly Part[],
+    question: (peer: StorePeer, part: Part) => string | Promise<string>,
+  ): Promise<void> {
+    const answers = await Promise.all(
+      parts.map(async part => {
+        try {
+          return await question(await this.options.peerAt(part.store), part)
+        } catch {
+          return 'unreachable'
+        }
+      }),
+    )
+    const refusal = answers.find(answer => answer !== '')
+    if (refusal !== undefined) throw new StoreRefusal(refusal)
+  }
+
+  /** Tells of all commits that somebody has not heard of. Called now and then. */
+  tellAgain(): void {
+    for (const commit of this.options.store().joint.committed) void this.tellAll(commit)
+  }
+
+  /** Once all have heard of a commit, nobody will ask for it, and it is forgotten. */
+  private async tellAll({ id, participants }: Commit): Promise<void> {
+    const name = txnName(id)
+    if (this.telling.has(name)) return
+    this.telling.add(name)
+    try {
+      const left = this.unheard.get(name) ?? participants
+      const heard = await Promise.all(left.map(place => this.tell(place, id, true)))
+      const still = left.filter((_, at) => !heard[at])
+      this.unheard.set(name, still)
+      if (still.length > 0) return
+      await this.options.store().joint.forget(id)
+      this.unheard.delete(name)
+    } catch {
+      // The store is being opened anew: told again.
+    } finally {
+      this.telling.delete(name)
+    }
+  }
+
+  private async tell(place: StorePlace, id: Uint8Array, isCommitted: boolean): Promise<boolean> {
+    try {
+      const peer = await this.options.peerAt(place)
+      const decide = { id, participant: place.cluster, isCommitted, byHand: false }
+      return (await peer.decide(decide)) === ''
+    } catch {
+      return false
+    }
+  }
+
+  /** Who has not heard of a commit. */
+  waitsFor({ id, participants }: Commit): readonly StorePlace[] {
+    return this.unheard.get(txnName(id)) ?? participants
+  }
+
+  /** What became of a transaction: of one that this store coordinates, or one whose decision it has heard. */
+  outcome({ id, coordinator }: OutcomeRequest): Outcome {
+    const store = this.options.store()
+    if (coordinator !== store.cluster) {
+      const heard = store.joint.heard(id)
+      return heard === null ? Outcome.MOVED : heard ? Outcome.COMMITTED : Outcome.ABORTED
+    }
+    if (this.open.has(txnName(id))) return Outcome.UNDECIDED
+    return store.joint.hasCommitted(id) ? Outcome.COMMITTED : Outcome.ABORTED
+  }
+}
+
+interface Plan {
+  readonly id: Uint8Array
+  readonly coordinator: StorePlace
+  readonly own: Change
+  readonly writers: readonly Part[]
+  readonly readers: readonly Part[]
+}

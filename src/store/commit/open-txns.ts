@@ -1,0 +1,69 @@
+/** Transactions over several stores that are not over, as one of these stores sees them: for people. */
+
+import {
+  type Change,
+  type Decided,
+  OPEN_TOLD,
+  OpenStage,
+  type OpenTxn,
+  type Prepare,
+  type StorePlace,
+} from '../protocol/store-types.ts'
+import { type KeysTold, keysTold } from '../server/keys-told.ts'
+import type { Store } from '../server/store.ts'
+import { accessOf } from '../state/locks.ts'
+import type { Coordinator } from './coordinator.ts'
+import type { Participant } from './participant.ts'
+import type { StoreSites } from './store-sites.ts'
+
+export interface OpenTxnsOptions {
+  readonly store: Store
+  readonly coordinator: Coordinator
+  readonly participant: Participant
+  readonly sites: StoreSites
+  readonly nowMs: number
+}
+
+export function openTxns({ store, coordinator, participant, sites, nowMs }: OpenTxnsOptions): OpenTxn[] {
+  const own = { cluster: store.cluster, name: '', address: '', port: 0 }
+  const ageMs = (atMs: number): number => Math.max(0, nowMs - atMs)
+  const inDoubt = ({ id, coordinator, change, atMs }: Prepare): OpenTxn => ({
+    ...{ id, stage: OpenStage.IN_DOUBT, isCommitted: false, coordinator, ageMs: ageMs(atMs) },
+    ...keysOf(change),
+    evidence: coordinator.cluster === 0n ? 'a majority of these stores decides' : participant.evidenceOf(id),
+  })
+  const byHand = ({ id, isCommitted, byHand }: Decided): OpenTxn => {
+    const { coordinator, atMs, isContradicted } = byHand!
+    const stage = isContradicted ? OpenStage.CONTRADICTED : OpenStage.DECIDED_BY_HAND
+    const said = isCommitted ? 'aborted' : 'committed'
+    const isAmong = coordinator.cluster === 0n
+    const unheard = isAmong ? 'these stores have not said what they decided' : participant.evidenceOf(id)
+    const evidence = isContradicted ? `the ${isAmong ? 'others' : 'coordinator'} ${said} it` : unheard
+    return { id, stage, isCommitted, coordinator, ageMs: ageMs(atMs), keys: [], keyCount: 0, evidence }
+  }
+  const telling = (
+    id: Uint8Array,
+    atMs: number,
+    isCommitted: boolean,
+    to: readonly StorePlace[],
+  ): OpenTxn => ({
+    ...{ id, stage: OpenStage.TELLING, isCommitted, coordinator: own, ageMs: ageMs(atMs) },
+    ...{ keys: [], keyCount: 0, evidence: `not heard by ${to.map(nameOf).join(', ')}`.slice(0, 1_000) },
+  })
+  const { joint } = store
+  return [
+    ...joint.prepared.map(inDoubt),
+    ...joint.decided.filter(decided => decided.byHand !== null).map(byHand),
+    ...joint.committed.map(commit => telling(commit.id, commit.atMs, true, coordinator.waitsFor(commit))),
+    ...joint.sites
+      .filter(({ phase }) => phase === 'committed' || phase === 'aborted')
+      .map(site => telling(site.id, site.atMs, site.phase === 'committed', sites.waitsFor(site))),
+  ].slice(0, OPEN_TOLD)
+}
+
+const nameOf = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
+
+function keysOf({ txn }: Change): KeysTold {
+  const { reads, writes } = accessOf(txn)
+  return keysTold(new Set([...writes, ...reads].map(({ start }) => start)))
+}

@@ -1,0 +1,145 @@
+/**
+ * A participant of two-phase commits. What it said yes to stays locked until it hears the decision, over restarts too. It asks the coordinator now and
+ * then, and the other participants if that does not answer, and keeps the answers for people who have to decide instead.
+ */
+import { refuseIf } from '../protocol/refusal.ts'
+import { type Decide, Outcome, type Prepare, type StorePlace } from '../protocol/store-types.ts'
+import type { Store } from '../server/store.ts'
+import { txnName } from '../state/state.ts'
+import type { PeerAt } from './store-peer.ts'
+
+export interface ParticipantOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly wallMs: () => number
+}
+
+/** What the coordinator is asked about. */
+interface Question {
+  readonly id: Uint8Array
+  readonly coordinator: StorePlace
+  readonly others: readonly StorePlace[]
+}
+
+const ANSWERS = {
+  [Outcome.UNDECIDED]: 'the coordinator has not decided yet',
+  [Outcome.COMMITTED]: 'the coordinator committed it',
+  [Outcome.ABORTED]: 'the coordinator aborted it',
+  [Outcome.MOVED]: "another store answers at the coordinator's address",
+  [Outcome.ELSEWHERE]: 'no member of the coordinator leads, or it is being opened',
+}
+
+export class Participant {
+  private readonly options: ParticipantOptions
+  /** What came of the last questions, by transaction. */
+  private evidence = new Map<string, string>()
+  private readonly asking = new Set<bigint>()
+
+  constructor(options: ParticipantOptions) {
+    this.options = options
+  }
+
+  /** Votes yes. @throws StoreRefusal no */
+  async prepare(prepare: Prepare): Promise<void> {
+    await this.storeFor(prepare.participant).joint.prepare({ ...prepare, atMs: this.options.wallMs() })
+  }
+
+  /** @throws StoreRefusal a part that only reads does not hold any more */
+  async check({ participant, change }: Prepare): Promise<void> {
+    const store = this.storeFor(participant)
+    const confirmed = store.confirm()
+    if (confirmed !== null) await confirmed
+    store.joint.check(change)
+  }
+
+  /** @throws StoreRefusal */
+  async decide(decide: Decide): Promise<void> {
+    await this.storeFor(decide.participant).joint.decide(decide)
+  }
+
+  private storeFor(cluster: bigint): Store {
+    const store = this.options.store()
+    refuseIf(store.cluster !== cluster, 'moved')
+    return store
+  }
+
+  evidenceOf(id: Uint8Array): string {
+    return this.evidence.get(txnName(id)) ?? 'the coordinator was not asked yet'
+  }
+
+  /** Asks the coordinators of what is not decided here, all at the same time, and does what they say. Called now and then. */
+  askAgain(): void {
+    const { prepared, decided } = this.options.store().joint
+    const byCluster = new Map<bigint, Question[]>()
+    const ask = (question: Question): void => {
+      const { cluster } = question.coordinator
+      byCluster.set(cluster, [...(byCluster.get(cluster) ?? []), question])
+    }
+    // Nobody coordinates what stores decide among themselves.
+    for (const prepare of prepared) if (prepare.coordinator.cluster !== 0n) ask(prepare)
+    for (const { id, byHand } of decided)
+      if (byHand !== null && !byHand.isContradicted && byHand.coordinator.cluster !== 0n)
+        ask({ id, coordinator: byHand.coordinator, others: [] })
+    const names = new Set([...byCluster.values()].flat().map(({ id }) => txnName(id)))
+    this.evidence = new Map([...this.evidence].filter(([name]) => names.has(name)))
+    for (const [cluster, questions] of byCluster) void this.askOne(cluster, questions)
+  }
+
+  /** If nobody answers one question, the others wait for the next time. */
+  private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
+    if (this.asking.has(cluster)) return
+    this.asking.add(cluster)
+    try {
+      for (const question of questions)
+        if (!(await this.askCoordinator(question)) && !(await this.askOthers(question))) {
+          const evidence = this.evidenceOf(question.id)
+          for (const { id } of questions) this.evidence.set(txnName(id), evidence)
+          return
+        }
+    } catch {
+      // The store is being opened anew: asked again.
+    } finally {
+      this.asking.delete(cluster)
+    }
+  }
+
+  /** @returns whether it answered */
+  private async askCoordinator({ id, coordinator }: Question): Promise<boolean> {
+    const outcome = await this.outcomeAt(coordinator, id, coordinator.cluster)
+    if (typeof outcome === 'string') {
+      this.evidence.set(txnName(id), `the coordinator could not be asked: ${outcome}`)
+      return false
+    }
+    this.evidence.set(txnName(id), ANSWERS[outcome])
+    await this.hear(id, outcome)
+    return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
+  }
+
+  /** @returns whether one of them had heard the decision */
+  private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
+    const answers = await Promise.all(others.map(place => this.outcomeAt(place, id, coordinator.cluster)))
+    const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)
+    if (at === -1) return false
+    const outcome = answers[at] as Outcome
+    const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
+    this.evidence.set(txnName(id), `${others[at]!.name} heard that it was ${what}`)
+    await this.hear(id, outcome)
+    return true
+  }
+
+  /** @returns why there is no answer, as text */
+  private async outcomeAt(place: StorePlace, id: Uint8Array, coordinator: bigint): Promise<Outcome | string> {
+    try {
+      return await (await this.options.peerAt(place)).outcome({ id, coordinator })
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+
+  private async hear(id: Uint8Array, outcome: Outcome): Promise<void> {
+    if (outcome !== Outcome.COMMITTED && outcome !== Outcome.ABORTED) return
+    const store = this.options.store()
+    const isCommitted = outcome === Outcome.COMMITTED
+    await store.joint.decide({ id, participant: store.cluster, isCommitted, byHand: false })
+  }
+}

@@ -1,0 +1,152 @@
+/** A site of either protocol, as a store runs it: its messages as they travel, and what a store keeps of it. */
+import { unreachable } from '../../base/assert.ts'
+import { CommitProtocol, type SiteSays, type SiteState } from '../protocol/store-types.ts'
+import * as e3pc from './e3pc.ts'
+import type { Envelope, SiteSet, Step } from './sites.ts'
+import * as threePhase from './three-phase.ts'
+
+export type Kept = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
+
+export interface Said {
+  readonly to: number
+  readonly says: SiteSays
+}
+
+export interface SiteMachine {
+  /** Has to be durable before anything leaves that the last step returned. */
+  readonly kept: Kept
+  begin(): readonly Said[]
+  receive(from: number, says: SiteSays): readonly Said[]
+  /** Nothing was heard for a while. @param reached - who answers; only three-phase commit relies on that */
+  goOn(reached: SiteSet): readonly Said[]
+}
+
+interface Rules<S, M> {
+  begin(site: S): Step<S, M>
+  receive(site: S, envelope: Envelope<M>): Step<S, M>
+  goOn(site: S, reached: SiteSet): Step<S, M>
+  kept(site: S): Kept
+  write(message: M): SiteSays
+  /** @returns null for what no site says */
+  read(says: SiteSays): M | null
+}
+
+class Machine<S extends { readonly self: number }, M> implements SiteMachine {
+  private readonly rules: Rules<S, M>
+  private site: S
+
+  constructor(rules: Rules<S, M>, site: S) {
+    this.rules = rules
+    this.site = site
+  }
+
+  get kept(): Kept {
+    return this.rules.kept(this.site)
+  }
+
+  begin(): readonly Said[] {
+    return this.take(this.rules.begin(this.site))
+  }
+
+  receive(from: number, says: SiteSays): readonly Said[] {
+    const message = this.rules.read(says)
+    return message === null
+      ? []
+      : this.take(this.rules.receive(this.site, { from, to: this.site.self, message }))
+  }
+
+  goOn(reached: SiteSet): readonly Said[] {
+    return this.take(this.rules.goOn(this.site, reached))
+  }
+
+  private take({ site, sendAfterKept }: Step<S, M>): readonly Said[] {
+    this.site = site
+    return sendAfterKept.map(({ to, message }) => ({ to, says: this.rules.write(message) }))
+  }
+}
+
+const NOTHING: SiteSays = { kind: '', phase: '', round: 0, attempt: 0 }
+
+const E3PC: Rules<e3pc.Site, e3pc.Message> = {
+  begin: e3pc.begin,
+  receive: e3pc.receive,
+  goOn: e3pc.elect,
+  kept: ({ kept }) => kept,
+  write: message => {
+    if (message.kind !== 'late') return { ...NOTHING, ...message }
+    return { ...NOTHING, kind: message.kind, round: message.elected }
+  },
+  read: ({ kind, phase, round, attempt }) => {
+    switch (kind) {
+      case 'vote?':
+      case 'no':
+        return { kind }
+      case 'yes':
+        return { kind }
+      case 'elect':
+        return { kind, round }
+      case 'ready':
+        return { kind, round }
+      case 'late':
+        return { kind, elected: round }
+      case 'state':
+        return isPhase(phase) ? { kind, round, phase, attempt } : null
+      case 'prepare':
+        return phase === 'pre-commit' || phase === 'pre-abort' ? { kind, round, phase } : null
+      case 'decided':
+        return phase === 'committed' || phase === 'aborted' ? { kind, phase } : null
+      default:
+        return null
+    }
+  },
+}
+
+const isPhase = (text: string): text is e3pc.Phase => e3pc.PHASES.includes(text as e3pc.Phase)
+
+const THREE_PHASE: Rules<threePhase.Site, threePhase.Message> = {
+  begin: threePhase.begin,
+  receive: threePhase.receive,
+  goOn: threePhase.notice,
+  kept: ({ kept }) => ({ phase: kept, elected: 0, attempt: 0 }),
+  write: kind => ({ ...NOTHING, kind }),
+  read: ({ kind }) =>
+    (threePhase.MESSAGES as readonly string[]).includes(kind) ? (kind as threePhase.Message) : null,
+}
+
+export function startMachine(
+  protocol: CommitProtocol,
+  self: number,
+  count: number,
+  isWilling: boolean,
+): SiteMachine {
+  switch (protocol) {
+    case CommitProtocol.E3PC:
+      return new Machine(E3PC, e3pc.startSite(self, count, isWilling))
+    case CommitProtocol.THREE_PHASE:
+      return new Machine(THREE_PHASE, threePhase.startSite(self, count, isWilling))
+    default:
+      return unreachable(protocol)
+  }
+}
+
+/** Goes on with what a store kept. */
+export function restartMachine({ protocol, self, sites, phase, elected, attempt }: SiteState): SiteMachine {
+  if (protocol === CommitProtocol.E3PC) {
+    const kept = { phase: phase as e3pc.Phase, elected, attempt }
+    return new Machine(E3PC, e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept }))
+  }
+  const site = { ...threePhase.startSite(self, sites.length, true), kept: phase as threePhase.Phase }
+  return new Machine(THREE_PHASE, threePhase.restart(site).site)
+}
+
+/** What a site says that knows how it ended. */
+export function decisionSays(protocol: CommitProtocol, isCommitted: boolean): SiteSays {
+  if (protocol === CommitProtocol.THREE_PHASE) return THREE_PHASE.write(isCommitted ? 'commit' : 'abort')
+  return E3PC.write({ kind: 'decided', phase: isCommitted ? 'committed' : 'aborted' })
+}
+
+/** @returns whether it was committed; null if a message tells no decision */
+export function decisionIn({ kind, phase }: SiteSays): boolean | null {
+  if (kind === 'decided') return phase === 'committed'
+  return kind === 'commit' || kind === 'abort' ? kind === 'commit' : null
+}

@@ -1,0 +1,327 @@
+/**
+ * Transactions that stores decide among themselves: a store's sites, one for each transaction. Each site's state is in the store's log before what it says
+ * leaves, with the locks of its yes and the changes of a commit. So whoever opens the store later goes on.
+ */
+import { StackError } from '../../base/errors.ts'
+import type { Random } from '../../base/prng.ts'
+import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Among,
+  type Change,
+  CommitProtocol,
+  type Prepare,
+  type SiteMessage,
+  type SiteSays,
+  type SiteState,
+  type StorePlace,
+  TXN_ID_BYTES,
+} from '../protocol/store-types.ts'
+import type { Store } from '../server/store.ts'
+import { txnName } from '../state/state.ts'
+import {
+  decisionIn,
+  decisionSays,
+  restartMachine,
+  type Said,
+  type SiteMachine,
+  startMachine,
+} from './site-machine.ts'
+import { type SiteSet, setOf } from './sites.ts'
+import type { PeerAt } from './store-peer.ts'
+
+export interface StoreSitesOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly wallMs: () => number
+}
+
+/** After so long without news a site goes on alone. */
+const SILENCE_MS = 1_000
+/** Who does not answer by then is not reached. */
+const PROBE_MS = 500
+/** How long a client waits for a decision: less than for an answer. */
+const DECISION_MS = 8_000
+
+type About = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
+
+/** An answer of {@link StoreSites.among} that is no refusal: it may be committed later. */
+export const UNDECIDED = 'undecided'
+
+interface Live {
+  readonly about: About
+  machine: SiteMachine
+  /** What each site is to do, at the one that began. */
+  readonly changes: readonly Change[]
+  /** One step after the other. */
+  last: Promise<void>
+  heardAt: Instant
+  /** Who does not know the decision. */
+  readonly untold: Set<number>
+  isTelling: boolean
+  /** Why its own part cannot be done. */
+  refusal: string
+  readonly onDecided: (() => void)[]
+}
+
+const isOver = ({ machine }: Live): boolean => ['committed', 'aborted'].includes(machine.kept.phase)
+
+export class StoreSites {
+  private readonly options: StoreSitesOptions
+  private readonly live = new Map<string, Live>()
+
+  constructor(options: StoreSitesOptions) {
+    this.options = options
+  }
+
+  /** Begins a transaction; the first part is this store's. @returns why it is not committed; empty if it is */
+  async among({ protocol, parts }: Among): Promise<string> {
+    const { random, wallMs } = this.options
+    const sites = parts.map(({ store }) => store)
+    if (new Set(sites.map(({ cluster }) => cluster)).size < sites.length) return 'store-twice'
+    if (sites.length < 2)
+      throw new StackError('ERR_BAD_ARGUMENT', 'at least two stores decide together', {
+        hint: 'one store alone has txn()',
+      })
+    const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => random.below(256))
+    const about = { id, protocol, sites, self: 0, atMs: wallMs() }
+    const live = this.add(
+      about,
+      startMachine(protocol, 0, parts.length, true),
+      parts.map(({ change }) => change),
+    )
+    const decided = new Promise<void>(resolve => live.onDecided.push(resolve))
+    await this.step(live, machine => machine.begin(), parts[0]!.change)
+    await Promise.race([decided, this.pause(DECISION_MS)])
+    if (!isOver(live)) return UNDECIDED
+    return live.machine.kept.phase === 'committed' ? '' : live.refusal
+  }
+
+  private add(about: About, machine: SiteMachine, changes: readonly Change[] = []): Live {
+    const others = about.sites.map((_, at) => at).filter(at => at !== about.self)
+    const live = {
+      ...{ about, machine, changes, last: Promise.resolve(), heardAt: this.options.clock.now() },
+      ...{ untold: new Set(others), isTelling: false, refusal: 'aborted', onDecided: [] },
+    }
+    this.live.set(txnName(about.id), live)
+    return live
+  }
+
+  /** @throws StoreRefusal `moved` another store is meant */
+  async receive({ from, to, change, says, ...rest }: SiteMessage): Promise<void> {
+    const { id, protocol, sites } = rest
+    const store = this.options.store()
+    if (sites[to]?.cluster !== store.cluster || sites[from] === undefined) throw new StoreRefusal('moved')
+    const about = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
+    const live = this.find(id)
+    if (live === null && (await this.isKnown(about, from, says))) return
+    const site = live ?? this.add(about, startMachine(protocol, to, sites.length, true))
+    site.heardAt = this.options.clock.now()
+    // Who asks does not know.
+    if (decisionIn(says) === null) site.untold.add(from)
+    else site.untold.delete(from)
+    if (isOver(site)) void this.tell(site)
+    else await this.step(site, machine => machine.receive(from, says), change)
+  }
+
+  /** Whether a message is about a transaction that is over here, or never came here. */
+  private async isKnown(about: About, from: number, says: SiteSays): Promise<boolean> {
+    const { id } = about
+    const store = this.options.store()
+    const known = store.joint.decisionOf(id)
+    const isCommitted = decisionIn(says)
+    if (isCommitted === null) {
+      // What a person decided for this store is no answer for others.
+      if (known?.byHand === null) void this.send(about, from, decisionSays(about.protocol, known.isCommitted))
+      return known !== undefined
+    }
+    if (known !== undefined && known.byHand !== null)
+      await store.joint.decide({ id, participant: store.cluster, isCommitted, byHand: false })
+    return true
+  }
+
+  /** A site in memory, or as the store kept it. */
+  private find(id: Uint8Array): Live | null {
+    const live = this.live.get(txnName(id))
+    if (live !== undefined) return live
+    const kept = this.options.store().joint.siteOf(id)
+    return kept === undefined ? null : this.add(kept, restartMachine(kept))
+  }
+
+  private async step(
+    live: Live,
+    act: (machine: SiteMachine) => readonly Said[],
+    change: Change | null = null,
+  ): Promise<void> {
+    const step = live.last.then(() => this.take(live, act, change))
+    live.last = step.catch(() => {})
+    return step
+  }
+
+  /** Makes a step durable, then lets others hear of it. */
+  private async take(
+    live: Live,
+    act: (machine: SiteMachine) => readonly Said[],
+    change: Change | null,
+  ): Promise<void> {
+    const { about } = live
+    const before = live.machine.kept
+    const isNew = before.phase === 'idle'
+    let said = act(live.machine)
+    try {
+      if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
+        // The same again, with a no.
+        live.machine = startMachine(about.protocol, about.self, about.sites.length, false)
+        said = act(live.machine)
+      }
+      if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
+      if (isNew && isOver(live)) await this.refuse(live)
+    } catch (error) {
+      // The log knows how far it is: it goes on from there.
+      this.live.delete(txnName(about.id))
+      throw error
+    }
+    if (isOver(live) && !isNew) return this.end(live)
+    for (const { to, says } of said) void this.send(about, to, says, live.changes[to] ?? null)
+  }
+
+  /** @returns whether its part can be done; then it is locked */
+  private async vote(live: Live, change: Change | null): Promise<boolean> {
+    if (change === null) return false
+    try {
+      await this.keep(live, this.partOf(live.about, change))
+      return true
+    } catch (error) {
+      if (!(error instanceof StoreRefusal)) throw error
+      live.refusal = error.reason
+      return false
+    }
+  }
+
+  /** Nobody commits without its yes, which it never gave: there is nobody to tell. */
+  private async refuse({ about: { id }, onDecided }: Live): Promise<void> {
+    const store = this.options.store()
+    await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
+    this.live.delete(txnName(id))
+    for (const wake of onDecided) wake()
+  }
+
+  private keep({ about, machine }: Live, prepare: Prepare | null): Promise<void> {
+    return this.options.store().joint.keepSite({ ...about, ...machine.kept, prepare })
+  }
+
+  private partOf({ id, sites, atMs }: About, change: Change): Prepare {
+    const { cluster } = this.options.store()
+    return {
+      id,
+      participant: cluster,
+      coordinator: togetherOf(sites),
+      others: [],
+      change,
+      atMs,
+    }
+  }
+
+  private async send(
+    { id, protocol, sites, self }: About,
+    to: number,
+    says: SiteSays,
+    part: Change | null = null,
+  ): Promise<boolean> {
+    const change = says.kind.endsWith('?') ? part : null
+    try {
+      const peer = await this.options.peerAt(sites[to]!)
+      return (await peer.site({ id, protocol, sites, from: self, to, change, says })) === ''
+    } catch {
+      return false
+    }
+  }
+
+  /** Once all know the decision, nobody will ask for it. */
+  private end(live: Live): void {
+    for (const wake of live.onDecided.splice(0)) wake()
+    void this.tell(live)
+  }
+
+  private async tell(live: Live): Promise<void> {
+    const { about, machine, untold } = live
+    if (live.isTelling) return
+    live.isTelling = true
+    const says = decisionSays(about.protocol, machine.kept.phase === 'committed')
+    await Promise.all(
+      [...untold].map(async to => {
+        if (await this.send(about, to, says)) untold.delete(to)
+      }),
+    )
+    live.isTelling = false
+    if (untold.size > 0 || this.live.get(txnName(about.id)) !== live) return
+    try {
+      await this.options.store().joint.forget(about.id)
+      this.live.delete(txnName(about.id))
+    } catch {
+      // The store is being opened anew: told again.
+    }
+  }
+
+  /** Goes on with what stands still. Called now and then. */
+  lookAgain(): void {
+    for (const site of this.options.store().joint.sites)
+      if (!this.live.has(txnName(site.id))) this.add(site, restartMachine(site))
+    const { clock, random } = this.options
+    for (const live of this.live.values())
+      if (isOver(live)) void this.tell(live)
+      // Not all at once: each new coordinator stops the one before.
+      else if (clock.now() >= after(live.heardAt, milliseconds(SILENCE_MS)) && random.below(2) === 0)
+        void this.goOn(live).catch(() => {})
+  }
+
+  private async goOn(live: Live): Promise<void> {
+    const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
+    const reached = isRelying ? await this.reach(live.about) : 0
+    await this.step(live, machine => machine.goOn(reached))
+  }
+
+  /** Who does not know the decision of a transaction that is over here. */
+  waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
+    const untold = this.live.get(txnName(id))?.untold
+    return sites.filter((_, at) => untold?.has(at))
+  }
+
+  private async reach({ sites, self }: About): Promise<SiteSet> {
+    const answers = await Promise.all(
+      sites.map(
+        async (place, at) => at === self || (await Promise.race([this.answers(place), this.pause(PROBE_MS)])),
+      ),
+    )
+    return setOf(...answers.flatMap((isThere, at) => (isThere ? [at] : [])))
+  }
+
+  private async answers(place: StorePlace): Promise<boolean> {
+    try {
+      await (await this.options.peerAt(place)).status()
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  private pause(ms: number): Promise<false> {
+    const { clock, timers } = this.options
+    return new Promise(resolve =>
+      timers.arm(new Timer(() => resolve(false)), after(clock.now(), milliseconds(ms))),
+    )
+  }
+}
+
+const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
+  a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
+
+/** Stands where other transactions have their coordinator. Cluster 0 is nobody: no store is asked. */
+function togetherOf(sites: readonly StorePlace[]): StorePlace {
+  const name = sites.map(site => site.name).join(', ')
+  return { cluster: 0n, name: name.length > 60 ? `${sites.length} stores` : name, address: '', port: 0 }
+}

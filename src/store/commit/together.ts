@@ -1,0 +1,107 @@
+/** Transactions on several stores that are committed together. */
+import { isLoopback, parseAddress } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import type { Awaitable } from '../../rpc/stub-types.ts'
+import { ATTEMPTS_MAX, type StoreClient } from '../client/client.ts'
+import type { Transaction } from '../client/transaction.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import { CommitProtocol, type Holder, type Part } from '../protocol/store-types.ts'
+import { UNDECIDED } from './store-sites.ts'
+
+/** A transaction and the store that it was begun on. */
+export type Share = readonly [store: StoreClient, txn: Transaction]
+
+/**
+ * Commits all or none. The first store decides; the others are told, or ask it.
+ * @throws StackError `ERR_CONFLICT` somebody changed what was read: nothing is done, begin all again
+ * @throws RpcError `unknown`: the first store could not be asked in time, and may have decided
+ */
+export async function commitTogether(...shares: readonly [Share, ...Share[]]): Promise<void> {
+  const [own, ...parts] = partsOf(shares)
+  const [coordinator] = shares[0]
+  const reply = await coordinator.api.together({ coordinator: own!.store, own: own!.change, parts })
+  if (!reply.isDone) throw new StoreRefusal(reply.refusal)
+}
+
+/** How stores decide among themselves: `e3pc.ts` and `three-phase.ts`. */
+const PROTOCOLS = { e3pc: CommitProtocol.E3PC, 'three-phase': CommitProtocol.THREE_PHASE }
+
+/**
+ * Commits all or none, as {@link commitTogether}, but no store decides alone: any majority of them does. So with three stores or more, one that is down
+ * blocks nobody.
+ * @param protocol - `three-phase` is for the lecture: under a partition, some stores may commit while others abort
+ * @throws StackError `ERR_CONFLICT` a store could not do its part: nothing is done, begin all again. `ERR_TIMED_OUT` no majority is connected: the stores
+ * decide later
+ */
+export async function commitAmong(
+  protocol: keyof typeof PROTOCOLS,
+  ...shares: readonly [Share, Share, ...Share[]]
+): Promise<void> {
+  const parts = partsOf(shares)
+  if (new Set(parts.map(({ store }) => store.cluster)).size < parts.length)
+    throw new StoreRefusal('store-twice')
+  const refusal = await shares[0][0].api.among({ protocol: PROTOCOLS[protocol], parts })
+  if (refusal === UNDECIDED)
+    throw new StackError(
+      'ERR_TIMED_OUT',
+      'the stores have not decided in time: the transaction may still be done',
+      {
+        hint: 'they decide as soon as a majority of them is connected; read what it changes then',
+      },
+    )
+  if (refusal !== '') throw new StoreRefusal(refusal)
+}
+
+/**
+ * Does transactions on several stores together, again if others change what they read or are in the way.
+ * @param steps - gets a transaction of each store. It may run several times: it must do nothing else that lasts
+ * @param holder - of a lease of the first store, under which this is done
+ * @throws StackError `ERR_CONFLICT` or `ERR_BUSY`: others were faster a hundred times; and what {@link commitTogether} throws
+ */
+export async function transactTogether<T>(
+  stores: readonly [StoreClient, ...StoreClient[]],
+  steps: (...txns: Transaction[]) => Awaitable<T>,
+  holder: Holder | null = null,
+): Promise<T> {
+  const [first] = stores
+  for (let attempt = 1; ; attempt++) {
+    const shares = stores.map((store): Share => [store, store.begin(store === first ? holder : null)])
+    try {
+      const result = await steps(...shares.map(([, txn]) => txn))
+      await commitTogether(...(shares as [Share, ...Share[]]))
+      return result
+    } catch (error) {
+      const isOfOthers =
+        error instanceof StoreRefusal && (error.code === 'ERR_CONFLICT' || error.code === 'ERR_BUSY')
+      if (!isOfOthers || attempt === ATTEMPTS_MAX) throw error
+      await first.api.pause?.(attempt)
+    }
+  }
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` if the stores could not reach each other at the addresses that this program has */
+function partsOf(shares: readonly Share[]): Part[] {
+  const parts = shares.map(([store, txn]) => ({ store: placeOf(store), change: txn.finish() }))
+  const own = parts.find(({ store }) => isOwn(store.address))
+  if (own !== undefined && !parts.every(({ store }) => isOwn(store.address)))
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `other stores cannot reach "${own.store.name}" at ${own.store.address}`,
+      {
+        hint: "connect to it at its node's own address",
+      },
+    )
+  return parts
+}
+
+function isOwn(address: string): boolean {
+  const parsed = parseAddress(address)
+  return parsed !== null && isLoopback(parsed)
+}
+
+function placeOf({ place }: StoreClient) {
+  if (place !== null) return place
+  throw new StackError('ERR_BAD_ARGUMENT', 'this store takes no part in transactions over several', {
+    hint: 'stores that nodes keep do, by connectStore(); etcd and the store of one program do not',
+  })
+}

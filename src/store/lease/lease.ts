@@ -1,0 +1,168 @@
+/**
+ * A lease as its holder has it: an exclusive right for a limited time. The holder counts from before it asked, less the drift between two clocks;
+ * the store counts from the grant. So the holder stops first.
+ */
+import { StackError } from '../../base/errors.ts'
+import { after, between, type Clock, type Duration, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import type { StoreClient } from '../client/client.ts'
+import type { Grant, Holder } from '../protocol/store-types.ts'
+
+/** How much two clocks may differ in speed. */
+const DRIFT = 0.01
+/** Renewed so often while it lasts. */
+const RENEWALS = 3
+/** Between two attempts to reach the store. */
+const RETRY_SHARE = 20
+const LATE = 'nobody renewed it in time'
+
+/** Where time comes from: a node's `runtime`. */
+export interface LeaseTime {
+  readonly clock: Clock
+  readonly timers: Timers
+  /** Looked at before anything that came in, where there is such a thing. */
+  readonly rights?: Timers
+}
+
+export class Lease {
+  readonly name: string
+  /** Larger for each holder of this name. Show it to resources that are not in the store, see `Fence`. */
+  readonly number: bigint
+  /** The store that gave the lease. What is changed by this client is refused once the lease has ended. */
+  readonly store: StoreClient
+  /** What {@link store} sends with each change. */
+  readonly holder: Holder
+  private readonly kept: KeptLease
+
+  constructor(store: StoreClient, name: string, number: bigint, kept: KeptLease) {
+    this.store = store.under(kept.grant)
+    this.name = name
+    this.number = number
+    this.holder = kept.grant
+    this.kept = kept
+  }
+
+  /** Aborted when the lease ends, before anybody else can have it. Stop at once then. */
+  get signal(): AbortSignal {
+    return this.kept.signal
+  }
+
+  /** What is left if it were not renewed; 0 if it has ended. */
+  get remainingMs(): number {
+    return this.kept.remainingMs
+  }
+
+  /**
+   * Call it right before what only the holder may do. A program that was stopped and goes on learns here that its lease has ended, before
+   * {@link signal} can tell it.
+   * @throws StackError `ERR_TIMED_OUT` it has ended
+   */
+  check(): void {
+    this.kept.check()
+  }
+
+  /** Its holder has finished: the next one gets it at once. Harmless if it has ended. */
+  release(): Promise<void> {
+    return this.kept.release()
+  }
+}
+
+export interface Renewals {
+  /** Between two of them; a third of the time that the lease lasts by default. */
+  readonly everyMs?: number
+  /** Told how long each one took, from when it was due: a slow machine shows there as a slow network does. */
+  readonly onRenewed?: (took: Duration) => void
+}
+
+/** Renews a grant until it is released, or the store cannot be reached in time. */
+export class KeptLease {
+  readonly grant: Grant
+  private readonly store: StoreClient
+  private readonly time: LeaseTime
+  private readonly controller = new AbortController()
+  private readonly next: Timer
+  private readonly end: Timer
+  /** The same for a stack that stood still, before it handles what came meanwhile. */
+  private readonly endFirst: Timer
+  private readonly renewals: Renewals
+  private deadline: Instant
+
+  /** @param askedAt - when it was asked for */
+  constructor(store: StoreClient, time: LeaseTime, grant: Grant, askedAt: Instant, renewals: Renewals = {}) {
+    this.store = store
+    this.time = time
+    this.grant = grant
+    this.renewals = renewals
+    this.next = new Timer(() => void this.renew())
+    this.end = new Timer(() => this.stop(LATE))
+    this.endFirst = new Timer(() => this.stop(LATE))
+    this.deadline = askedAt
+    this.extend(askedAt)
+  }
+
+  get signal(): AbortSignal {
+    return this.controller.signal
+  }
+
+  get remainingMs(): number {
+    if (this.signal.aborted) return 0
+    return Math.max(0, (this.deadline - this.time.clock.now()) / 1_000)
+  }
+
+  check(): void {
+    if (!this.signal.aborted && this.remainingMs === 0) this.stop(LATE)
+    this.signal.throwIfAborted()
+  }
+
+  private extend(askedAt: Instant): void {
+    const { ttlMs } = this.grant
+    const { everyMs = ttlMs / RENEWALS } = this.renewals
+    this.deadline = after(askedAt, milliseconds(ttlMs * (1 - DRIFT)))
+    this.time.timers.arm(this.end, this.deadline)
+    this.time.rights?.arm(this.endFirst, this.deadline)
+    this.time.timers.arm(this.next, after(askedAt, milliseconds(everyMs)))
+  }
+
+  private async renew(): Promise<void> {
+    const dueAt = this.next.at
+    const askedAt = this.time.clock.now()
+    const isGood = await this.ask()
+    if (this.signal.aborted) return
+    if (isGood) this.renewals.onRenewed?.(between(dueAt, this.time.clock.now()))
+    if (isGood === false) this.lose()
+    // An answer that came too late proves nothing any more.
+    else if (isGood && this.time.clock.now() < this.deadline) this.extend(askedAt)
+    else
+      this.time.timers.arm(
+        this.next,
+        after(this.time.clock.now(), milliseconds(this.grant.ttlMs / RETRY_SHARE)),
+      )
+  }
+
+  /** @returns null if the store could not be asked */
+  private async ask(): Promise<boolean | null> {
+    try {
+      return (await this.store.api.renew(this.grant)) > 0
+    } catch {
+      return null
+    }
+  }
+
+  /** The store does not have it any more. */
+  lose(): void {
+    if (!this.signal.aborted) this.stop('the store has ended it')
+  }
+
+  private stop(why: string): void {
+    this.time.timers.cancel(this.next)
+    this.time.timers.cancel(this.end)
+    this.time.rights?.cancel(this.endFirst)
+    this.controller.abort(new StackError('ERR_TIMED_OUT', `the lease has ended: ${why}`))
+  }
+
+  async release(): Promise<void> {
+    if (this.signal.aborted) return
+    this.stop('its holder released it')
+    await this.store.api.release(this.grant)
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * Leases by name. Who wants one gets in line: an entry in the store, which ends with its lease. Each watches only the entry before its own, so a
+ * release wakes one waiter.
+ */
+import { StackError } from '../../base/errors.ts'
+import { after, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import type { Awaitable } from '../../rpc/stub-types.ts'
+import { checkOptions, need } from '../client/arguments.ts'
+import type { StoreClient } from '../client/client.ts'
+import { keyOf, prefixEnd } from '../protocol/bytes.ts'
+import { EVERYTHING } from '../protocol/requests.ts'
+import {
+  CompareTarget,
+  Comparison,
+  type Operation,
+  OperationKind,
+  SortOrder,
+  SortTarget,
+} from '../protocol/store-types.ts'
+import { KeptLease, Lease, type LeaseTime } from './lease.ts'
+
+export interface LeaseOptions {
+  /** How long it lasts without a renewal; 10 seconds by default. It is renewed as long as the program lives. */
+  readonly ttlMs?: number
+  /** Longest time in line; for ever by default, 0 for not at all. */
+  readonly waitMs?: number
+  /** Gives up waiting. */
+  readonly signal?: AbortSignal
+  /** If it ends before it is released, everything that was changed under it is again what it was. */
+  readonly savepoint?: boolean
+}
+
+export const TTL_MS = 10_000
+const ID_DIGITS = 16
+/** A question whether the one before has gone is asked again after this time. */
+const WAIT_MS = 30_000
+/** Between two attempts to reach a store that does not answer. */
+const RETRY_MS = 500
+const NOTHING = new Uint8Array(0)
+
+interface Entry {
+  /** Where the line is. */
+  readonly prefix: string
+  readonly key: string
+  /** Larger for who came later. */
+  readonly number: bigint
+  readonly kept: KeptLease
+}
+
+export class Leases {
+  private readonly store: StoreClient
+  private readonly time: LeaseTime
+  /** How the keys of all its lines begin. */
+  protected readonly root: string = 'lease/'
+
+  /** @param time - a node's `runtime` */
+  constructor(store: StoreClient, time: LeaseTime) {
+    need(time?.timers !== undefined, 'leases need a clock', 'new Leases(store, node.runtime)')
+    this.store = store
+    this.time = time
+  }
+
+  /**
+   * Gets in line, and waits. If the store is down for so long that it forgets who waited, this gets in line again, at its end.
+   * @throws StackError `ERR_BUSY` somebody has it, and the time to wait is over
+   */
+  async acquire(name: string, options: LeaseOptions = {}): Promise<Lease> {
+    need(typeof name === 'string' && name !== '', 'a lease needs a name', 'acquire("printer")')
+    checkOptions('acquire()', options, ['ttlMs', 'waitMs', 'signal', 'savepoint'])
+    const { waitMs = Number.POSITIVE_INFINITY, signal } = options
+    const isTime = typeof waitMs === 'number' && !Number.isNaN(waitMs)
+    need(isTime, `waitMs is a number of milliseconds, not ${waitMs}`, 'acquire("printer", { waitMs: 5_000 })')
+    const end = (this.time.clock.now() + waitMs * 1_000) as Instant
+    let entry = await this.getInLine(name, options)
+    for (;;)
+      try {
+        const before = await this.before(entry)
+        signal?.throwIfAborted()
+        if (before === null) return new Lease(this.store, name, entry.number, entry.kept)
+        const leftMs = (end - this.time.clock.now()) / 1_000
+        if (leftMs <= 0)
+          throw new StackError('ERR_BUSY', `somebody has the lease "${name}"`, {
+            hint: 'wait longer, or try again later',
+          })
+        const question = { ...before, end: '', skip: 0, waitMs: Math.ceil(Math.min(WAIT_MS, leftMs)) }
+        await unlessAborted([entry.kept.signal, signal], this.store.api.changes(question))
+      } catch (error) {
+        const isOut = entry.kept.signal.aborted
+        if (signal?.aborted || this.time.clock.now() >= end || !(isOut || this.isAway(error))) {
+          await entry.kept.release().catch(() => {})
+          throw error
+        }
+        if (!isOut) await this.pause()
+        else entry = await this.getInLineAgain(name, options, end)
+      }
+  }
+
+  /**
+   * Does something under a lease, and releases it. If the lease ends meanwhile, nobody stops `act`: it has to look at `lease.signal`, or call
+   * `lease.check()`.
+   */
+  async hold<T>(name: string, act: (lease: Lease) => Promise<T>, options?: LeaseOptions): Promise<T> {
+    need(typeof act === 'function', 'hold() needs a function', 'hold("printer", async lease => { ... })')
+    const lease = await this.acquire(name, options)
+    try {
+      return await act(lease)
+    } finally {
+      // If the store is away, the lease ends by itself.
+      await lease.release().catch(() => {})
+    }
+  }
+
+  private async getInLine(name: string, options: LeaseOptions): Promise<Entry> {
+    const { ttlMs = TTL_MS, savepoint = false, signal } = options
+    signal?.throwIfAborted()
+    const askedAt = this.time.clock.now()
+    const grant = await this.store.grant({ ttlMs, savepoint })
+    const kept = new KeptLease(this.store, this.time, grant, askedAt)
+    try {
+      // Names may have slashes: "a/b" is not in line for "a".
+      const prefix = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`
+      const key = prefix + grant.lease.toString(16).padStart(ID_DIGITS, '0')
+      const number = await this.store.put(key, '', { lease: grant.lease })
+      return { prefix: keyOf(prefix), key: keyOf(key), number, kept }
+    } catch (error) {
+      await kept.release().catch(() => {})
+      throw error
+    }
+  }
+
+  private async getInLineAgain(name: string, options: LeaseOptions, end: Instant): Promise<Entry> {
+    for (;;)
+      try {
+        return await this.getInLine(name, options)
+      } catch (error) {
+        if (options.signal?.aborted || this.time.clock.now() >= end || !this.isAway(error)) throw error
+        await this.pause()
+      }
+  }
+
+  private isAway(error: unknown): boolean {
+    return this.store.api.isAway?.(error) ?? false
+  }
+
+  private pause(): Promise<void> {
+    const { clock, timers } = this.time
+    return new Promise(resolve =>
+      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(RETRY_MS))),
+    )
+  }
+
+  /** @returns the key before an entry in line, and since when it has to be watched; null if the entry is the first */
+  private async before({ prefix, key, number, kept }: Entry): Promise<{ key: string; since: bigint } | null> {
+    const range = {
+      ...{ ...EVERYTHING, key: prefix, end: prefixEnd(prefix), keysOnly: true },
+      ...{ maxCreateRevision: number - 1n, limit: 1n },
+      ...{ order: SortOrder.SORT_DESCENDING, target: SortTarget.SORT_CREATE },
+    }
+    const success: Operation[] = [{ kind: OperationKind.RANGE, range }]
+    const isInLine = {
+      ...{ key, end: '', target: CompareTarget.COMPARE_CREATE, number },
+      ...{ result: Comparison.EQUAL, value: NOTHING },
+    }
+    const { revision, result } = await this.store.txn({ compares: [isInLine], success, failure: [] })
+    if (!result.succeeded) kept.lose()
+    kept.check()
+    const [found] = result.results
+    const [last] = found?.kind === OperationKind.RANGE ? found.range.values : []
+    return last === undefined ? null : { key: last.key, since: revision + 1n }
+  }
+}
+
+/** @returns what comes first: the result, or that a signal is aborted */
+async function unlessAborted<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  result: Awaitable<T>,
+): Promise<T> {
+  const done = new AbortController()
+  const aborted = new Promise<never>((_, reject) => {
+    for (const signal of signals)
+      signal?.addEventListener('abort', () => reject(signal.reason), { signal: done.signal })
+  })
+  try {
+    return await Promise.race([result, aborted])
+  } finally {
+    done.abort()
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * How a leader goes on with a quorum device (src/store/device), if only half of the voters are there: half of them and the device are a majority.
+ *
+ * A members entry names the *holders*, who are those that are there. Half of the voters, all of them holders, may commit as soon as the device knows the
+ * holders. Any two such halves have a member in common, so the device votes for nobody who lacks what was committed.
+ * The index of the members entry is the subterm: the device needs to hear of each only once, and of none while a majority of the voters answers.
+ */
+import type { Instant } from '../../base/time.ts'
+import { type Answer, type Holding, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
+import { reached } from './quorum.ts'
+import type { Members, Witness } from './raft-types.ts'
+import type { Replication } from './replication.ts'
+import type { Standing } from './standing.ts'
+
+/** In election timeouts: a voter that is silent for so long is missing. Before the others miss their leader. */
+const MISSING_TIMEOUTS = 0.5
+/** In election timeouts, between two looks at the device: so its failure is known before it is needed. */
+const LOOK_TIMEOUTS = 10
+
+export class WitnessTalk {
+  private readonly self: Standing
+  private readonly replication: Replication
+  private readonly firstIndex: number
+  private asked: Question | null = null
+  /** How long the log was when the device was found empty. */
+  private emptyAt: number | null = null
+  private lookAt = 0
+  private restUntil = 0
+  /** Of the device that all this is about. */
+  private number: number | null = null
+  /** The number of a device that did not answer. */
+  private silent: number | null = null
+
+  constructor(self: Standing, replication: Replication, firstIndex: number) {
+    this.self = self
+    this.replication = replication
+    this.firstIndex = firstIndex
+  }
+
+  get isSilent(): boolean {
+    const { witness } = this.members
+    return witness !== null && witness.number === this.silent
+  }
+
+  private get members(): Members {
+    return this.self.membership.latest.members
+  }
+
+  /**
+   * @param awakeSince - from when on silence counts
+   * @returns who shall go on, nobody for a majority of all; null if nothing changes
+   */
+  review(now: Instant, awakeSince: Instant): readonly bigint[] | null {
+    const { voters, leaving, witness } = this.members
+    const since = now - MISSING_TIMEOUTS * this.self.settings.electionTimeout
+    if (witness === null || awakeSince > since) return null
+    const there = new Set([...voters, ...leaving].filter(id => this.replication.isThere(id, since)))
+    const isEnough = (holders: readonly bigint[]): boolean =>
+      reached(
+        voters,
+        leaving,
+        id => (there.has(id) ? 1 : 0),
+        id => holders.includes(id),
+      ) >= 1
+    if (isEnough([])) return witness.holders.length > 0 || this.isToRenew(witness) ? [] : null
+    return isEnough(witness.holders) || !isEnough([...there]) ? null : [...there]
+  }
+
+  /** An empty device hears only of an entry that is younger than our look at it: whoever has that entry was not elected by it meanwhile. */
+  private isToRenew({ since }: Witness): boolean {
+    return this.emptyAt !== null && since <= this.emptyAt
+  }
+
+  /** Another device is empty, and has no vote until it is found so. What the one before said, or is to say, does not concern it. */
+  private begin(number: number): void {
+    this.number = number
+    this.asked = this.emptyAt = null
+    this.lookAt = this.restUntil = 0
+  }
+
+  /** Asks the device what there is to ask. */
+  ask(now: Instant): void {
+    const { witness } = this.members
+    if (witness === null) return
+    if (witness.number !== this.number) this.begin(witness.number)
+    if (now < this.restUntil) return
+    const hold = this.holding(witness)
+    if (hold !== null) {
+      if (this.asked?.kind === QuestionKind.HOLD && this.asked.hold.last.subterm === witness.since) return
+      this.asked = { kind: QuestionKind.HOLD, hold }
+    } else if (this.asked === null && now >= this.lookAt) this.asked = { kind: QuestionKind.LOOK }
+    else return
+    this.lookAt = now + LOOK_TIMEOUTS * this.self.settings.electionTimeout
+    this.self.outbox.askDevice(this.asked)
+  }
+
+  /** @returns what the device has to hear, as soon as those have it who go on */
+  private holding({ holders, since }: Witness): Holding | null {
+    const { replication, self } = this
+    const { voters, leaving } = this.members
+    const told = { leader: self.id, last: { term: self.term, subterm: since } }
+    if (holders.length > 0) {
+      const isHeld = replication.reachedWith(holders) >= Math.max(since, this.firstIndex)
+      return isHeld && replication.holders !== holders ? { ...told, holders, isWhole: false } : null
+    }
+    const isWhole = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
+    return isWhole && replication.hasEverybody(since) ? { ...told, holders: voters, isWhole } : null
+  }
+
+  /** @param answer - null if none came */
+  said(question: Question, answer: Answer | null, now: Instant): void {
+    if (question !== this.asked) return
+    this.asked = null
+    this.silent = answer === null ? (this.members.witness?.number ?? null) : null
+    if (answer?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
+    if (question.kind !== QuestionKind.HOLD) return
+    const { isWhole, last, holders } = question.hold
+    if (answer?.verdict !== Verdict.YES) this.restUntil = now + this.self.settings.heartbeat
+    else if (isWhole) this.emptyAt = null
+    else if (last.subterm === this.members.witness?.since) this.replication.holders = holders
+  }
+}

@@ -1,0 +1,91 @@
+/** A member whose disk has lost what it promised forgets all of it, and the others bring it up to date. */
+import { crc32c } from '../../base/crc32c.ts'
+import type { Disk } from '../../machine/disk.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { beginAnew, readRemains, type TakeRemains } from '../journal/anew.ts'
+import { fileName, numbersOf } from '../journal/files.ts'
+import type { Journal } from '../journal/journal.ts'
+import { isLatest, readMark } from '../journal/mark.ts'
+import { isDamage } from '../journal/recover.ts'
+import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
+import { savedPartXdr } from '../protocol/store-codecs.ts'
+import { PartKind } from '../protocol/store-types.ts'
+import { readMembers } from '../raft/members.ts'
+import type { Members } from '../raft/raft-types.ts'
+import { FORGOTTEN } from '../raft/standing.ts'
+
+/** A member with another disk is another member: it does not know what the former one promised. */
+export function idOf(name: string, { number }: Pick<Journal, 'number'>): bigint {
+  const half = BigInt(crc32c(new TextEncoder().encode(name)) >>> 2)
+  return ((half + 1n) << 32n) | BigInt(number)
+}
+
+interface Place {
+  readonly disk: Disk
+  readonly folder: string
+  readonly name: string
+}
+
+/**
+ * Puts damaged files aside, and keeps the last snapshot if that is whole. The member stays who it is. If its log was quiet before, it knows what it
+ * had, and votes only for those who have that, too. Else it has no vote until the others have committed something that it has as well.
+ * @param error - why the store could not be opened
+ * @throws the same, and nothing is changed, if it is no damage, or nothing shows that other members vote
+ */
+export async function beginAgain({ disk, folder, name }: Place, error: unknown): Promise<void> {
+  if (!isDamage(error)) throw error
+  const lock = await disk.lock(`${folder}/lock`)
+  try {
+    const found = new MembersFound()
+    const { salt, term } = await readRemains(disk, folder, name, found.take)
+    const snapshot = await lastSnapshot(disk, folder)
+    const mark = await readMark(disk, folder)
+    const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
+    // It may be the only one that still has something, as the last member of a store.
+    const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
+    // Who began again before has others.
+    if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
+      throw error
+    const vote = latest?.vote ?? { term, candidate: FORGOTTEN }
+    await beginAnew(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
+  } finally {
+    await lock.release()
+  }
+}
+
+const hasOthers = (members: Members | null, self: bigint): boolean =>
+  members !== null && [...members.voters, ...members.leaving].some(id => id !== self)
+
+/** The latest members that files of a store name. */
+export class MembersFound {
+  latest: Members | null = null
+  private index = 0
+  private readonly xdr = new XdrBytes()
+
+  readonly take: TakeRemains = (kind, data, index) => {
+    const members = kind === 'entry' ? readMembers(data) : this.partOf(data)
+    if (members === null || index < this.index) return
+    this.latest = members
+    this.index = index
+  }
+
+  private partOf(snapshot: Uint8Array): Members | null {
+    const part = this.xdr.decode(savedPartXdr, snapshot)
+    return part.kind === PartKind.MEMBERS ? readMembers(part.members) : null
+  }
+}
+
+/** @returns null if none is whole */
+async function lastSnapshot(disk: Disk, folder: string): Promise<SnapshotInfo | null> {
+  for (const number of numbersOf('snapshot', await disk.list(folder)).reverse()) {
+    const path = `${folder}/${fileName('snapshot', number)}`
+    try {
+      const { index, term } = await readSnapshotHeader(disk, path)
+      for await (const _ of readSnapshot(disk, path));
+      return { index, term }
+    } catch (error) {
+      if (!isDamage(error)) throw error
+    }
+  }
+  return null
+}

@@ -1,0 +1,46 @@
+/** What is told of the past, in answers that are not too long. */
+
+import { refuseCompacted } from '../protocol/refusal.ts'
+import type { ChangesOfRevision, ChangesRequest, ChangesTold } from '../protocol/store-types.ts'
+import { weightOf } from '../protocol/weight.ts'
+import { type Change, type History, owned } from '../state/history.ts'
+import { rangeTest } from './watches.ts'
+
+/** Of one answer, and then one change more. */
+const ANSWER_BYTES = 256 * 1024
+/** Revisions that are looked through for one answer. */
+const LOOKED_AT_MAX = 100_000
+
+export type ChangesPlace = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'>
+
+/** Changes of a range from a place on, as many as one answer takes. @throws StoreRefusal `compacted` */
+export function changesFrom(history: History, { skip, since, ...range }: ChangesPlace): ChangesTold {
+  refuseCompacted(since > 0n && since < history.compacted, history.compacted)
+  const revisions: ChangesOfRevision[] = []
+  const isInRange = rangeTest(range)
+  let next = since > 0n ? since : history.next
+  const last = next + BigInt(LOOKED_AT_MAX)
+  for (let bytes = 0; next <= history.revision && next < last && bytes < ANSWER_BYTES; next++, skip = 0) {
+    const places = history.placesAt(next)
+    const changes: Change[] = []
+    let [at, matched] = [0, 0]
+    for (; at < places.length; at++) {
+      if (!isInRange(history.keyOf(places[at]!)) || matched++ < skip) continue
+      if (bytes >= ANSWER_BYTES) break
+      const change = history.changeOf(places[at]!)
+      bytes += weightOfChange(change)
+      changes.push(ownedChange(change))
+    }
+    const more = at < places.length
+    if (changes.length > 0) revisions.push({ revision: next, changes, more })
+    if (more) return { next, skip: skip + changes.length, revisions }
+  }
+  return { next, skip: 0, revisions }
+}
+
+const ownedChange = ({ now, before }: Change): Change => ({
+  now: owned(now),
+  before: before && owned(before),
+})
+const weightOfChange = ({ now, before }: Change): number =>
+  weightOf(now) + (before === null ? 0 : weightOf(before))

@@ -1,0 +1,117 @@
+/**
+ * What one client may ask of a store at a time, so that nobody takes the memory and the calls of others. A client is an address: connections cost nothing.
+ * What was granted before a restart is counted again with its first renewal.
+ */
+import type { Refusal } from '../protocol/refusal.ts'
+
+export interface ClientLimits {
+  /** Transactions and reads that are not answered. */
+  readonly requests: number
+  /** Bytes of these requests. */
+  readonly bytes: number
+  /** Transactions over several stores that are not decided. */
+  readonly transactions: number
+  /** Questions about changes that wait for one. */
+  readonly watches: number
+  /** Leases at the same time. */
+  readonly leases: number
+}
+
+/** The reasons stand in docs/reference/node-config.md. */
+export const CLIENT_LIMITS: ClientLimits = {
+  requests: 1_024,
+  bytes: 16 * 1024 * 1024,
+  transactions: 64,
+  watches: 1_024,
+  leases: 1_000_000,
+}
+
+const REFUSED = {
+  requests: 'requests-limit',
+  bytes: 'bytes-limit',
+  transactions: 'transactions-limit',
+  watches: 'watches-limit',
+  leases: 'leases-limit',
+} as const satisfies Record<keyof ClientLimits, Refusal>
+
+type Held = Record<keyof ClientLimits, number>
+
+export class ClientQuotas {
+  readonly limits: ClientLimits
+  private readonly clients = new Map<string, Held>()
+  /** Who has a lease. */
+  private readonly holders = new Map<bigint, string>()
+
+  constructor(limits: ClientLimits) {
+    this.limits = limits
+  }
+
+  /** Takes so much of several limits, or nothing. @returns which one refuses it; null if none does */
+  take(client: string, wanted: Partial<Held>): Refusal | null {
+    const held = this.heldBy(client)
+    const names = Object.keys(wanted) as (keyof Held)[]
+    const full = names.find(name => held[name] + wanted[name]! > this.limits[name])
+    if (full !== undefined) return REFUSED[full]
+    for (const name of names) held[name] += wanted[name]!
+    this.clients.set(client, held)
+    return null
+  }
+
+  give(client: string, taken: Partial<Held>): void {
+    const held = this.clients.get(client)!
+    for (const name of Object.keys(taken) as (keyof Held)[]) held[name] -= taken[name]!
+    this.forget(client, held)
+  }
+
+  /** As {@link take}, for what comes most often. */
+  takeRequest(client: string, bytes: number): Refusal | null {
+    const held = this.heldBy(client)
+    const { limits } = this
+    if (held.requests >= limits.requests) return REFUSED.requests
+    if (held.bytes + bytes > limits.bytes) return REFUSED.bytes
+    if (held.requests === 0) this.clients.set(client, held)
+    held.requests++
+    held.bytes += bytes
+    return null
+  }
+
+  giveRequest(client: string, bytes: number): void {
+    const held = this.clients.get(client)!
+    held.requests--
+    held.bytes -= bytes
+    if (held.requests === 0) this.forget(client, held)
+  }
+
+  private forget(client: string, held: Held): void {
+    if (Object.values(held).every(count => count === 0)) this.clients.delete(client)
+  }
+
+  /** A lease was granted, for which there was room. */
+  holds(client: string, lease: bigint): void {
+    this.holders.set(lease, client)
+  }
+
+  /** A lease is renewed that was granted before the store started: whoever has it keeps it. */
+  adopt(client: string, lease: bigint): void {
+    const held = this.heldBy(client)
+    held.leases++
+    this.clients.set(client, held)
+    this.holds(client, lease)
+  }
+
+  private heldBy(client: string): Held {
+    return this.clients.get(client) ?? { requests: 0, bytes: 0, transactions: 0, watches: 0, leases: 0 }
+  }
+
+  isHeld(lease: bigint): boolean {
+    return this.holders.has(lease)
+  }
+
+  /** A lease has ended. */
+  ended(lease: bigint): void {
+    const client = this.holders.get(lease)
+    if (client === undefined) return
+    this.holders.delete(lease)
+    this.give(client, { leases: 1 })
+  }
+}

@@ -1,0 +1,214 @@
+/** The commands of a store on their way: into the log, and once they are committed, into its state, then to whoever waits. */
+import type { StackError } from '../../base/errors.ts'
+import { after, type Clock, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
+import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import { commandXdr } from '../protocol/store-codecs.ts'
+import { type Change, type Command, CommandKind, type TxnReply } from '../protocol/store-types.ts'
+import { doneOf, refusalOf, replyOf } from '../state/replies.ts'
+import type { Applied, StoreState } from '../state/state.ts'
+
+type Answer<T> = (applied: Applied) => T
+
+/** Somebody waits for what a command does. */
+interface Pending {
+  readonly index: number
+  readonly command: Command
+  /** Makes of it what is waited for. */
+  readonly answer: Answer<unknown>
+  /** It may have another answer than its refusal. */
+  readonly isPatient: boolean
+  readonly resolve: (answer: unknown) => void
+  readonly reject: (error: unknown) => void
+}
+
+export interface CommandsOptions {
+  readonly log: CommandLog
+  readonly state: StoreState
+  /** The last entry that the state has. */
+  readonly applied: number
+  readonly time: { readonly clock: Clock; readonly timers: Timers }
+  /** Of a command that was not refused. */
+  readonly onApplied: (command: Command, applied: Applied) => void
+  /** @returns what comes instead of the refusal of a command whose caller is patient; null if nothing does */
+  readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
+  /** Called after some were applied. */
+  readonly onLook: (bytes: number) => void
+}
+
+/** Members send each other messages of 4 MiB, with one command at least. */
+const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
+
+/** A member that comes back has all that happened since its snapshot to apply: the others hear from it meanwhile. */
+const OTHERS_BYTES_AT_ONCE = 64 * 1024
+
+const asItIs: Answer<Applied> = applied => applied
+
+export class Commands {
+  /** The last entry that the state has. */
+  applied: number
+  private readonly options: CommandsOptions
+  private readonly xdr = new XdrBytes()
+  /** Those that came from here and are not applied yet, in the order of the log. */
+  private readonly pending: Pending[] = []
+  private readonly late = new Timer(() => this.hurry())
+  private bytes = 0
+
+  constructor(options: CommandsOptions) {
+    this.options = options
+    this.applied = options.applied
+  }
+
+  /** @throws StoreRefusal `not-leader`, at once; by the promise, why it was refused */
+  propose(command: Command): Promise<Applied> {
+    return this.ask(command, asItIs, false)
+  }
+
+  /** The same for a part of what it does. @param isPatient - see {@link CommandsOptions.onRefused} */
+  ask<T>(command: Command, answer: Answer<T>, isPatient: boolean): Promise<T> {
+    const answered = this.append(command, answer, isPatient)
+    this.options.log.decide()
+    return answered
+  }
+
+  /** Several changes in one entry of the log. @param written - see `Store.changeAll` @returns a reply for each */
+  changeEach(several: readonly Change[], written: Uint8Array | null): Promise<readonly TxnReply[]> {
+    if (several.length === 0) return Promise.resolve([])
+    if (this.options.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
+    // What it does is not one thing that could be told: see `applyOwn`.
+    const replies = this.append({ kind: CommandKind.SEVERAL, several }, asItIs, false, written)
+    this.options.log.decide()
+    return replies as Promise<unknown> as Promise<readonly TxnReply[]>
+  }
+
+  /** For members that do not know {@link CommandKind.SEVERAL}. */
+  private changeOneByOne(several: readonly Change[]): Promise<readonly TxnReply[]> {
+    const replies = several.map(async change => {
+      try {
+        return replyOf(await this.append({ kind: CommandKind.CHANGE, change }, doneOf, false))
+      } catch (refusal) {
+        return refusalOf(refusal)
+      }
+    })
+    this.options.log.decide()
+    return Promise.all(replies)
+  }
+
+  /** For what no client waits for: it shares the sync of the next command that one does wait for, if that comes soon. */
+  proposeLater(command: Command, ms: number): Promise<Applied> {
+    const { time } = this.options
+    const answered = this.append(command, asItIs, false)
+    const at = after(time.clock.now(), milliseconds(ms))
+    if (!this.late.armed || at < this.late.at) time.timers.arm(this.late, at)
+    return answered
+  }
+
+  hurry(): void {
+    this.options.log.decide()
+  }
+
+  private append<T>(
+    command: Command,
+    answer: Answer<T>,
+    isPatient: boolean,
+    written: Uint8Array | null = null,
+  ): Promise<T> {
+    const data = written ?? this.xdr.encode(commandXdr, command)
+    refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
+    refuseIf(!isKnownAt(this.options.log.level, command, data.length), 'upgrade-needed')
+    const index = this.place(data)
+    this.bytes += data.length
+    return new Promise((resolve, reject) => {
+      const told = resolve as Pending['resolve']
+      this.pending.push({ index, command, answer, isPatient, resolve: told, reject })
+    })
+  }
+
+  private place(data: Uint8Array): number {
+    try {
+      return this.options.log.append(data)
+    } catch (error) {
+      throw error instanceof LeaderLost ? new StoreRefusal('not-leader') : error
+    }
+  }
+
+  /** Does what is committed, and tells those who wait. Of what came from elsewhere, it does a part. @returns the last entry that the state has */
+  apply(): number {
+    const { committedIndex } = this.options.log
+    if (this.applied >= committedIndex) return this.applied
+    const enough = this.bytes + OTHERS_BYTES_AT_ONCE
+    let own = 0
+    while (this.applied < committedIndex && this.bytes < enough) {
+      const index = ++this.applied
+      const pending = this.pending[own]
+      if (pending?.index === index) {
+        own++
+        this.applyOwn(pending)
+      } else this.applyOthers(index)
+    }
+    this.pending.splice(0, own)
+    const { bytes } = this
+    this.bytes = 0
+    this.options.onLook(bytes)
+    return this.applied
+  }
+
+  private applyOwn({ command, answer, isPatient, resolve, reject }: Pending): void {
+    const { state, onApplied, onRefused } = this.options
+    try {
+      if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
+      const applied = state.apply(command)
+      onApplied(command, applied)
+      resolve(answer(applied))
+    } catch (refusal) {
+      const instead = isPatient ? onRefused(command, refusal) : null
+      if (instead === null) reject(refusal)
+      else resolve(instead)
+    }
+  }
+
+  private applyOthers(index: number): void {
+    const { log, state, onApplied } = this.options
+    const data = log.commandAt(index)
+    if (data === null) return
+    this.bytes += data.length
+    applyOrRefuse(state, this.xdr.decode(commandXdr, data), onApplied)
+  }
+
+  /** Nobody will hear here what becomes of the commands that wait: they may be done all the same. */
+  fail(error: StackError): void {
+    for (const { reject } of this.pending.splice(0)) reject(error)
+  }
+
+  end(): void {
+    this.options.time.timers.cancel(this.late)
+  }
+}
+
+type OnApplied = CommandsOptions['onApplied']
+
+/** Does a command of the log. @param onApplied - if it was not refused */
+export function applyOrRefuse(state: StoreState, command: Command, onApplied: OnApplied): void {
+  if (command.kind === CommandKind.SEVERAL) return void changeEach(state, command.several, onApplied)
+  try {
+    onApplied(command, state.apply(command))
+  } catch (refusal) {
+    if (!(refusal instanceof StoreRefusal)) throw refusal
+  }
+}
+
+function changeEach(state: StoreState, several: readonly Change[], onApplied: OnApplied): TxnReply[] {
+  return several.map(change => {
+    const command = { kind: CommandKind.CHANGE, change }
+    try {
+      const applied = state.apply(command)
+      onApplied(command, applied)
+      return replyOf(doneOf(applied))
+    } catch (refusal) {
+      return refusalOf(refusal)
+    }
+  })
+}

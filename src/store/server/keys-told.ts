@@ -1,0 +1,16 @@
+/** Keys as people are told of them: some, and how many there are. */
+import { KEY_TOLD_BYTES, KEYS_TOLD } from '../protocol/store-types.ts'
+
+export interface KeysTold {
+  readonly keys: readonly string[]
+  readonly keyCount: number
+}
+
+export function keysTold(all: ReadonlySet<string>): KeysTold {
+  const keys: string[] = []
+  for (const key of all) {
+    if (keys.length === KEYS_TOLD) break
+    keys.push(key.slice(0, KEY_TOLD_BYTES))
+  }
+  return { keys, keyCount: all.size }
+}

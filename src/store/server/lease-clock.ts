@@ -1,0 +1,78 @@
+/** When leases expire, by the clock of whoever manages them, and no other. */
+import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import type { Grant } from '../protocol/store-types.ts'
+
+/** After a lease could not be ended: the disk had too much to do. */
+const RETRY_MS = 1_000
+
+interface Entry {
+  readonly timer: Timer
+  readonly ttlMs: number
+  deadline: Instant
+}
+
+export class LeaseClock {
+  private readonly entries = new Map<bigint, Entry>()
+  private readonly clock: Clock
+  private readonly timers: Timers
+  private readonly onExpired: (lease: bigint) => Promise<void>
+
+  /** @param onExpired - ends a lease that nobody renewed; called again if it fails, until {@link stop} */
+  constructor(clock: Clock, timers: Timers, onExpired: (lease: bigint) => Promise<void>) {
+    this.clock = clock
+    this.timers = timers
+    this.onExpired = onExpired
+  }
+
+  /** Counts from now. A manager that starts again gives every lease its whole time once more. */
+  start({ lease, ttlMs }: Grant): void {
+    const deadline = after(this.clock.now(), milliseconds(ttlMs))
+    const entry = { deadline, ttlMs, timer: new Timer(now => this.look(lease, now)) }
+    this.entries.set(lease, entry)
+    this.timers.arm(entry.timer, deadline)
+  }
+
+  /** A renewal only writes the new deadline; the timer finds it when it is due. */
+  private look(lease: bigint, now: Instant): void {
+    const entry = this.entries.get(lease)!
+    if (entry.deadline > now) this.timers.arm(entry.timer, entry.deadline)
+    else this.onExpired(lease).catch(() => this.retry(entry, lease))
+  }
+
+  private retry(entry: Entry, lease: bigint): void {
+    const at = after(this.clock.now(), milliseconds(RETRY_MS))
+    if (this.entries.get(lease) === entry) this.timers.arm(entry.timer, at)
+  }
+
+  /** @returns false if it has expired, though the log may not say so yet */
+  isRunning(lease: bigint): boolean {
+    const entry = this.entries.get(lease)
+    return entry !== undefined && entry.deadline > this.clock.now()
+  }
+
+  /** Until it ends, if nobody renews it. */
+  leftMs(lease: bigint): number {
+    const { deadline } = this.entries.get(lease) ?? {}
+    return deadline === undefined ? 0 : Math.max(0, Math.round((deadline - this.clock.now()) / 1_000))
+  }
+
+  /** Gives a lease its whole time again. @returns that time, or null if it has expired */
+  renew(lease: bigint): number | null {
+    const entry = this.entries.get(lease)
+    const now = this.clock.now()
+    if (entry === undefined || entry.deadline <= now) return null
+    entry.deadline = after(now, milliseconds(entry.ttlMs))
+    return entry.ttlMs
+  }
+
+  stop(lease: bigint): void {
+    const entry = this.entries.get(lease)
+    if (entry !== undefined) this.timers.cancel(entry.timer)
+    this.entries.delete(lease)
+  }
+
+  stopAll(): void {
+    for (const lease of [...this.entries.keys()]) this.stop(lease)
+  }
+}

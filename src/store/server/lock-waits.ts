@@ -1,0 +1,67 @@
+/** Those who wait for keys that a transaction over several stores has, until that is decided. They hold nothing meanwhile, so nobody waits in a circle. */
+import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+
+/** Less than a client waits for an answer. */
+const WAIT_MS = 8_000
+/** More are refused at once: they would take the places of calls that decide. */
+const WAITING_MAX = 128
+
+export const isLocked = (error: unknown): boolean =>
+  error instanceof StoreRefusal && error.reason === 'locked'
+
+export class LockWaits {
+  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private readonly waiting = new Set<() => void>()
+  private readonly hurry: () => void
+  /** Transactions that were decided. */
+  private wakes = 0
+
+  /** @param hurry - called when somebody begins to wait: decisions that came are not applied yet */
+  constructor(time: LockWaits['time'], hurry: () => void) {
+    this.time = time
+    this.hurry = hurry
+  }
+
+  /** Does what was refused just now because keys were locked: again after each decision. @throws StoreRefusal `locked` for too long */
+  async again<T>(refusal: unknown, act: () => Promise<T>): Promise<T> {
+    const { clock } = this.time
+    const end = after(clock.now(), milliseconds(WAIT_MS))
+    for (let last = refusal, { wakes } = this; ; ) {
+      if (!isLocked(last) || clock.now() >= end) throw last
+      // Decided between the refusal and now: nothing may come any more that ends a pause.
+      if (wakes === this.wakes) {
+        if (this.waiting.size >= WAITING_MAX) throw last
+        this.hurry()
+        await this.pause(end)
+      }
+      wakes = this.wakes
+      try {
+        return await act()
+      } catch (error) {
+        last = error
+      }
+    }
+  }
+
+  private pause(end: Instant): Promise<void> {
+    return new Promise(resolve => {
+      const { timers } = this.time
+      const wake = (): void => {
+        timers.cancel(timer)
+        this.waiting.delete(wake)
+        resolve()
+      }
+      const timer = new Timer(wake)
+      timers.arm(timer, end)
+      this.waiting.add(wake)
+    })
+  }
+
+  /** A transaction was decided. */
+  wake(): void {
+    this.wakes++
+    for (const wake of [...this.waiting]) wake()
+  }
+}

@@ -1,0 +1,215 @@
+/** Who has a store: what people ask about it, and how they change it. */
+import { StackError } from '../../base/errors.ts'
+import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { LeaderLost } from '../journal/command-log.ts'
+import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import { StoreV1Client } from '../protocol/store-client.ts'
+import {
+  type LeaderTold,
+  type MemberRequest,
+  MemberStage,
+  type MembersTold,
+  MemberWish,
+} from '../protocol/store-types.ts'
+import type { MembersChange } from '../raft/core-types.ts'
+import { RaftV1Client } from '../raft/raft-client.ts'
+import type { Member } from '../raft/raft-types.ts'
+import type { Replica } from './replica.ts'
+
+/** Until another node is given up that is to be added. */
+const ASK_MS = 3_000
+
+export interface Membership {
+  leader(): LeaderTold
+  members(): MembersTold
+  /** @throws StoreRefusal */
+  found(): Promise<void>
+  change(request: MemberRequest): Promise<void>
+}
+
+const NOWHERE: LeaderTold = { address: '', port: 0 }
+
+const refuse = (reason: Refusal): never => {
+  throw new StoreRefusal(reason)
+}
+
+/** Of a store that one node has alone. */
+export function aloneWith(told: () => Pick<MembersTold, 'cluster' | 'name'>): Membership {
+  const none = {
+    self: 0n,
+    address: '',
+    port: 0,
+    stage: MemberStage.ALONE,
+    term: 0,
+    members: [],
+    witness: '',
+    witnessSilent: false,
+  }
+  return {
+    leader: () => NOWHERE,
+    members: () => ({ ...told(), ...none }),
+    found: async () => refuse('one-node'),
+    change: async () => refuse('one-node'),
+  }
+}
+
+export class ReplicaMembership implements Membership {
+  private readonly host: SocketHost
+  private readonly replica: () => Replica
+  private readonly ended: (error: StackError) => StoreRefusal
+  private raising: Promise<void> | null = null
+
+  /**
+   * @param replica - throws StoreRefusal while it is opened anew
+   * @param ended - told when the journal ended while a store was founded, which a log without members does not notice; says what the client hears
+   */
+  constructor(host: SocketHost, replica: () => Replica, ended: (error: StackError) => StoreRefusal) {
+    this.host = host
+    this.replica = replica
+    this.ended = ended
+  }
+
+  leader(): LeaderTold {
+    try {
+      const { address, port } = this.replica().leader ?? NOWHERE
+      return { address, port }
+    } catch (error) {
+      // It is opened anew.
+      if (error instanceof StoreRefusal) return NOWHERE
+      throw error
+    }
+  }
+
+  members(): MembersTold {
+    return this.replica().told()
+  }
+
+  async found(): Promise<void> {
+    const replica = this.replica()
+    try {
+      await replica.found()
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      if (error.code === 'ERR_ALREADY') refuse('founded-before')
+      throw this.ended(error)
+    }
+  }
+
+  async change(request: MemberRequest): Promise<void> {
+    const replica = this.replica()
+    if (!replica.store.isLeading) refuse(replica.isWaiting ? 'waiting' : 'not-leader')
+    const { wish, name, address } = request
+    if (wish === MemberWish.ADD_MEMBER) return this.add(replica, request)
+    if (wish === MemberWish.SET_WITNESS) return this.setWitness(replica, address)
+    const { id: self, members } = replica.log.core
+    const member = members.all.find(one => one.name === name)
+    if (member === undefined) return refuse('member-missing')
+    if (wish !== MemberWish.LEAD_NEXT) {
+      if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
+      return this.enter(replica, { remove: [member.id] })
+    }
+    // Whoever asks again may ask the one that took over.
+    if (member.id === self) return
+    if (!members.voters.includes(member.id)) refuse('members-busy')
+    if (replica.log.isSilent(member.id)) refuse('member-silent')
+    replica.log.transferTo(member.id)
+  }
+
+  /** Whether those that are left and answer are enough: else nobody could commit anything any more, this change neither. */
+  private goesOnWithout({ log: { core } }: Replica, id: bigint): boolean {
+    const { voters, witness } = core.members
+    if (!voters.includes(id)) return true
+    const left = voters.filter(one => one !== id)
+    const answering = core.successors(this.host.runtime.clock.now())
+    const there = left.filter(one => one === core.id || answering.includes(one)).length
+    return left.length === 0 || there * 2 > left.length || (witness !== null && there * 2 === left.length)
+  }
+
+  /** @param place - empty for none */
+  private async setWitness(replica: Replica, place: string): Promise<void> {
+    if (place === '') return this.enter(replica, { witness: null })
+    const trouble = await replica.tryDevice(place)
+    if (trouble !== null) refuse(trouble)
+    await this.enter(replica, { witness: place })
+  }
+
+  private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
+    const {
+      self: id,
+      name,
+      stage,
+      cluster,
+    } = await this.ask(address, port, rpc => new StoreV1Client(rpc).members())
+    if (stage === MemberStage.ALONE) refuse('one-node')
+    const isMember = replica.log.core.members.all.some(one => one.id === id)
+    if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
+    if (isMember && cluster !== 0n && cluster !== replica.store.cluster) refuse('member-taken')
+    // The same node with a new disk takes the place of its former self.
+    const isNamesake = (one: Member): boolean => one.id !== id && one.name === name && one.address !== address
+    if (replica.log.core.members.all.some(isNamesake)) refuse('member-name')
+    const level = await this.ask(address, port, rpc => new RaftV1Client(rpc).level())
+    if (level < replica.log.core.members.level) refuse('member-older')
+    await this.enter(replica, { add: [{ id, name, address, port }] })
+  }
+
+  private async ask<T>(address: string, port: number, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
+    let rpc: RpcClient | null = null
+    try {
+      rpc = await RpcClient.connect(this.host, { address, port, transport: 'tcp', timeoutMs: ASK_MS })
+      return await question(rpc)
+    } catch {
+      return refuse('member-unreachable')
+    } finally {
+      rpc?.close()
+    }
+  }
+
+  private async enter({ log }: Replica, change: MembersChange): Promise<void> {
+    try {
+      await log.change(change)
+    } catch (error) {
+      if (error instanceof LeaderLost) refuse('leader-lost')
+      if (error instanceof StackError && error.code === 'ERR_BUSY') refuse('members-busy')
+      if (error instanceof StackError && error.code === 'ERR_BAD_ARGUMENT') refuse('last-member')
+      throw error
+    }
+  }
+
+  /** Lets the log have the commands that all members know by now: see levels.ts. @throws StoreRefusal one of them does not answer */
+  private async raise(replica: Replica): Promise<void> {
+    const { core } = replica.log
+    const { members } = core
+    if (members.level >= replica.level()) return
+    const levels = await Promise.all(
+      members.all.map(({ address, port }) => this.ask(address, port, rpc => new RaftV1Client(rpc).level())),
+    )
+    const level = Math.min(replica.level(), ...levels)
+    // Nobody has come meanwhile who was not asked.
+    if (level > members.level && core.members === members) await replica.log.change({ level })
+  }
+
+  /** Gives a vote to whoever has the log by now. A node that came back with a new disk makes its former self go. Called now and then. */
+  tend(): void {
+    const { store, log, self } = this.replica()
+    const { all, voters, leaving } = log.core.members
+    if (!store.isLeading || leaving.length > 0) return
+    // Refused while the members change, and asked again later.
+    this.raising ??= this.raise(this.replica())
+      .catch(() => {})
+      .finally(() => {
+        this.raising = null
+      })
+    // At its former address, clients would look for their leader in vain.
+    const isMoved = ({ id, address, port }: Member): boolean =>
+      id === self.id && (address !== self.address || port !== self.port)
+    if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})
+    const next = all.find(({ id }) => !voters.includes(id))
+    if (next === undefined) return
+    const former = all.filter(one => one.name === next.name && isOlder(one, next, all)).map(({ id }) => id)
+    // Refused until it has the log.
+    log.change({ promote: [next.id], remove: former }).catch(() => {})
+  }
+}
+
+const isOlder = (one: Member, next: Member, all: readonly Member[]): boolean =>
+  one.id !== next.id && one.address === next.address && all.indexOf(one) < all.indexOf(next)

@@ -1,0 +1,84 @@
+/** Questions about changes: what happened since a revision is told at once; who is up to date waits for what comes. */
+import { after, type Clock, milliseconds } from '../../base/time.ts'
+import { Timer, type Timers } from '../../base/timers.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import { refuseIf } from '../protocol/refusal.ts'
+import type { ChangesRequest, ChangesTold } from '../protocol/store-types.ts'
+import type { Store } from './store.ts'
+
+/** Longest time that a question waits. */
+const WAIT_MS_MAX = 60_000
+/** Questions that wait at the same time, about 1 KiB each. */
+const WAITING_MAX = 100_000
+
+interface Told {
+  readonly store: Store
+  readonly key: string
+  readonly end: string
+  readonly since: bigint
+  /** Of the store, then. */
+  readonly revision: bigint
+  readonly told: ChangesTold
+}
+
+export class Questions {
+  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private waiting = 0
+  /** What was told last: many wait for the same change. */
+  private last: Told | null = null
+
+  constructor(time: Questions['time']) {
+    this.time = time
+  }
+
+  /** @param context - of a call; null in the store's own program @throws StoreRefusal `compacted`, `too-many-wait` */
+  async answer(store: Store, question: ChangesRequest, context: RpcContext | null): Promise<ChangesTold> {
+    const told = store.changesFrom(question)
+    if (told.revisions.length > 0 || told.next <= store.revision) return told
+    refuseIf(this.waiting >= WAITING_MAX, 'too-many-wait')
+    context?.stepAside()
+    this.waiting++
+    const since = await this.change(store, { ...question, since: told.next }, context?.signal)
+    this.waiting--
+    return since === null
+      ? { ...told, next: told.next > store.revision ? told.next : store.revision + 1n }
+      : this.tell(store, question, since)
+  }
+
+  private tell(store: Store, { key, end }: ChangesRequest, since: bigint): ChangesTold {
+    const { last } = this
+    const { revision } = store
+    const isNow = last?.store === store && last.revision === revision && last.since === since
+    if (isNow && last.key === key && last.end === end) return last.told
+    const told = store.changesFrom({ key, end, since, skip: 0 })
+    this.last = { store, key, end, since, revision, told }
+    return told
+  }
+
+  /** @returns the revision of the first change from `since` on; null if there was none in time, or nobody waits any more */
+  private change(
+    store: Store,
+    { key, end, since, waitMs }: ChangesRequest,
+    signal: AbortSignal | undefined,
+  ): Promise<bigint | null> {
+    return new Promise(resolve => {
+      const { clock, timers } = this.time
+      const done = (revision: bigint | null): void => {
+        timers.cancel(timer)
+        signal?.removeEventListener('abort', leave)
+        stop()
+        resolve(revision)
+      }
+      const leave = (): void => done(null)
+      const timer = new Timer(leave)
+      const onChanges = (revision: bigint): void => {
+        if (revision >= since) done(revision)
+      }
+      const onBehind = (revision: bigint): void => done(revision > since ? revision : since)
+      // Whoever is told that nothing has changed asks again, and then the store that was opened anew.
+      const stop = store.watch({ key, end, onChanges, onBehind, onEnd: leave })
+      timers.arm(timer, after(clock.now(), milliseconds(Math.min(waitMs, WAIT_MS_MAX))))
+      signal?.addEventListener('abort', leave)
+    })
+  }
+}

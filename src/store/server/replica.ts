@@ -1,0 +1,311 @@
+/** A store that several nodes have, as one of them runs it. */
+import { StackError } from '../../base/errors.ts'
+import { milliseconds } from '../../base/time.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import type { DeviceTrouble } from '../device/trouble.ts'
+import { DAMAGED } from '../journal/files.ts'
+import { Journal } from '../journal/journal.ts'
+import { LEVEL } from '../protocol/levels.ts'
+import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { said } from '../raft/held-calls.ts'
+import { Links } from '../raft/links.ts'
+import { MemberLog } from '../raft/member-log.ts'
+import { readMembers, writeMembers } from '../raft/members.ts'
+import type { RaftV1Service } from '../raft/raft-server.ts'
+import { Heard, type Member, type Members, type Piece, type Said, type Say } from '../raft/raft-types.ts'
+import { SnapshotIntake } from '../raft/snapshot-transfer.ts'
+import { beginAgain, idOf } from './begin-again.ts'
+import { clusterIn, type Restored, restore } from './restored.ts'
+import { Store, type StoreOptions } from './store.ts'
+import { SNAPSHOT_BYTES } from './upkeep.ts'
+
+export interface ReplicaSettings {
+  /** Where the others reach this node. */
+  readonly address: string
+  readonly port: number
+  /** Without a sign of life from the leader for so long, or up to twice as long, the others elect another one; sooner if nothing is there any more. */
+  readonly electionMs?: number | undefined
+  /** Of commands that it knows; a test of upgrades takes an older one. */
+  readonly level?: number | undefined
+}
+
+export const ELECTION_MS = 500
+/** Signs of life in an election timeout; and how often it is longer than members are loyal to a leader that they do not hear. */
+const SIGNS = 25
+const LOYALTIES = 10
+const NOBODY: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
+const TERM = 1
+
+export interface ReplicaEvents {
+  /** The journal ended, or a snapshot of another member took its place: to be opened anew. */
+  readonly onOver: (error: Error | null) => void
+  readonly onLeads: (leads: boolean) => void
+}
+
+export class Replica implements RaftV1Service {
+  readonly store: Store
+  readonly log: MemberLog
+  /** As it is now: the log may name a former address. */
+  readonly self: Member
+  private readonly ownLevel: number
+  private readonly links: Links
+  private readonly events: ReplicaEvents
+  private intake: SnapshotIntake | null = null
+  private saved: Promise<void> = Promise.resolve()
+  private savedAnew: Promise<void> | null = null
+  private isClosed = false
+
+  private constructor(
+    store: Store,
+    log: MemberLog,
+    self: Member,
+    links: Links,
+    events: ReplicaEvents,
+    ownLevel: number,
+  ) {
+    this.ownLevel = ownLevel
+    this.store = store
+    this.log = log
+    this.self = self
+    this.links = links
+    this.events = events
+  }
+
+  /** @throws StackError as `Journal.open`, but for damage that the other members can mend */
+  static async open(...place: Place): Promise<Replica> {
+    try {
+      return await Replica.read(...place)
+    } catch (error) {
+      const [{ runtime }, options] = place
+      await beginAgain(options, error)
+      const what = 'The other members send what is missing, and this one has no vote until then'
+      const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
+      runtime.event('warn', 'store.damaged', `${(error as Error).message}. ${what}. ${files}`)
+      return Replica.read(...place)
+    }
+  }
+
+  private static async read(...[host, options, settings, events]: Place): Promise<Replica> {
+    const { name, ...rest } = options
+    const journal = await Journal.open({ ...rest, owner: name })
+    try {
+      const restored = await restore(journal)
+      const self = { id: idOf(name, journal), name, address: settings.address, port: settings.port }
+      return await Replica.join(host, options, { journal, restored, self, settings, events })
+    } catch (error) {
+      await journal.abandon()
+      throw error
+    }
+  }
+
+  private static async join(
+    host: SocketHost,
+    options: StoreOptions,
+    { journal, restored, self, settings, events }: Parts,
+  ): Promise<Replica> {
+    const { clock, timers } = host.runtime
+    const electionMs = settings.electionMs ?? ELECTION_MS
+    let replica: Replica
+    const founded = restored.state.cluster || (await clusterIn(journal))
+    const links = new Links(host, {
+      ...{ journal, self, disk: options.disk },
+      // The quorum device is asked before anything is applied.
+      cluster: () => restored.state.cluster || founded,
+      onAnswers: messages => replica.log.receive(messages),
+      onDamaged: () => replica.saveAnew(),
+      onUnreachable: member => replica.log.unreachable(member),
+    })
+    const log = await MemberLog.open({
+      ...{ id: self.id, journal, clock, timers, random: options.random, others: links },
+      members: {
+        index: restored.applied,
+        members: (restored.members === null ? null : readMembers(restored.members)) ?? NOBODY,
+      },
+      keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
+      settings: {
+        electionTimeout: milliseconds(electionMs),
+        heartbeat: milliseconds(electionMs / SIGNS),
+        loyalty: milliseconds(electionMs / LOYALTIES),
+      },
+      onCommitted: () => replica.store.apply(),
+      onLeads: leads => replica.leads(leads),
+      onDamaged: () => replica.saveAnew(),
+      onEnded: error => events.onOver(error),
+    })
+    const { level = LEVEL } = settings
+    if (log.core.members.level > level) throw tooOld(level, log.core.members.level)
+    replica = new Replica(Store.join(options, log, restored), log, self, links, events, level)
+    log.begin()
+    return replica
+  }
+
+  /** Its node listens. */
+  greet(): void {
+    this.links.greet(this.log.core.members)
+  }
+
+  private leads(leads: boolean): void {
+    // Whoever waits for the first command hears if it fails.
+    if (leads) this.store.lead().catch(() => {})
+    else this.store.follow()
+    this.events.onLeads(leads)
+  }
+
+  /** Its disk lost what another member needs. */
+  private saveAnew(): void {
+    this.savedAnew ??= this.store
+      .scrub(async () => !this.isClosed)
+      .catch(() => {})
+      .finally(() => {
+        this.savedAnew = null
+      })
+  }
+
+  /** It has no log yet, and nobody has asked it to join. */
+  get isWaiting(): boolean {
+    const { core } = this.log
+    return core.members.all.length === 0 && core.leader === null && !core.hasLost
+  }
+
+  /** Begins a new store with this member alone. @throws StackError `ERR_ALREADY` */
+  async found(): Promise<void> {
+    const { journal } = this.log
+    if (!this.isWaiting || journal.lastIndex > 0)
+      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a store already`, {
+        hint: 'add other nodes to it; or remove its directory, if what it has may go',
+      })
+    journal.append(
+      TERM,
+      writeMembers({ ...NOBODY, all: [this.self], voters: [this.self.id], level: this.ownLevel }),
+    )
+    await journal.flush()
+    this.events.onOver(null)
+  }
+
+  /** @returns why this place is none for a quorum device; null if it is one */
+  tryDevice(place: string): Promise<DeviceTrouble | null> {
+    return this.links.tryDevice(place)
+  }
+
+  level(): number {
+    return this.ownLevel
+  }
+
+  get id(): bigint {
+    return this.self.id
+  }
+
+  get leader(): Member | null {
+    const { leader, members } = this.log.core
+    return members.all.find(({ id }) => id === leader) ?? null
+  }
+
+  told(): MembersTold {
+    const { core } = this.log
+    const { all, voters, witness } = core.members
+    const stage = this.isWaiting
+      ? MemberStage.WAITING
+      : this.store.isLeading
+        ? MemberStage.LEADING
+        : MemberStage.FOLLOWING
+    const members = all.map(member => ({
+      ...member,
+      votes: voters.includes(member.id),
+      leads: member.id === core.leader,
+      behind: this.store.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
+      silent: this.log.isSilent(member.id),
+    }))
+    const { id, ...self } = this.self
+    return {
+      ...self,
+      cluster: this.store.cluster,
+      self: id,
+      stage,
+      term: core.term,
+      members,
+      witness: witness?.place ?? '',
+      witnessSilent: core.isDeviceSilent,
+    }
+  }
+
+  say({ cluster, from, messages }: Say): Promise<Said> {
+    if (this.isOther(cluster)) return Promise.resolve(said(Heard.OTHER_CLUSTER))
+    const answer = this.links.hear(from, messages.length === 0)
+    this.log.receive(messages)
+    return answer
+  }
+
+  private isOther(cluster: bigint): boolean {
+    const own = this.store.cluster
+    return own !== 0n && cluster !== 0n && own !== cluster
+  }
+
+  async piece(piece: Piece): Promise<Heard> {
+    const { cluster, from, to, term, index, number } = piece
+    if (this.isOther(cluster)) return Heard.OTHER_CLUSTER
+    if (this.isClosed || to !== this.self.id) return Heard.OUT_OF_ORDER
+    if (!this.log.takesSnapshot(from, term, index))
+      return index <= this.log.committedIndex ? Heard.HAS_ALL : Heard.OUT_OF_ORDER
+    if (number === 0) this.take(piece)
+    const { intake } = this
+    if (intake === null || !intake.isOf(piece) || !(await intake.add(piece))) return Heard.OUT_OF_ORDER
+    if (piece.isLast) await this.saved
+    return Heard.HEARD
+  }
+
+  private take(piece: Piece): void {
+    this.intake?.giveUp()
+    const before = this.saved.catch(() => {})
+    // From its last piece on, what the log was is void: this member is silent until it is opened anew.
+    const intake = new SnapshotIntake(piece, () => this.log.pause())
+    this.intake = intake
+    this.saved = before.then(() => this.save(intake))
+    this.saved.catch(() => {})
+  }
+
+  private async save(intake: SnapshotIntake): Promise<void> {
+    await this.log.journal.saveSnapshot(intake.info, intake.parts())
+    if (!this.isClosed) this.events.onOver(null)
+  }
+
+  async close(): Promise<void> {
+    this.end()
+    await this.saved.catch(() => {})
+    await this.store.close()
+  }
+
+  abandon(): void {
+    this.end()
+    this.store.abandon()
+  }
+
+  private end(): void {
+    this.isClosed = true
+    this.intake?.giveUp()
+    this.links.close()
+  }
+}
+
+type Place = readonly [
+  host: SocketHost,
+  options: StoreOptions,
+  settings: ReplicaSettings,
+  events: ReplicaEvents,
+]
+
+const tooOld = (own: number, used: number): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the store uses commands of level ${used}, and this version knows ${own}`,
+    {
+      hint: 'start the version that the other members run, or a later one',
+    },
+  )
+
+interface Parts {
+  readonly journal: Journal
+  readonly restored: Restored
+  readonly self: Member
+  readonly settings: ReplicaSettings
+  readonly events: ReplicaEvents
+}

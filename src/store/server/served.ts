@@ -1,0 +1,230 @@
+/** A store's service for other nodes: as for programs of its own, within what one client may ask. */
+import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Change,
+  type ChangesReply,
+  type ChangesRequest,
+  type Grant,
+  type GrantReply,
+  type GrantRequest,
+  type Holder,
+  OperationKind,
+  type Request,
+  type Together,
+  type Txn,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import type { ClientLimits, ClientQuotas } from './client-limits.ts'
+import { StoreService } from './service.ts'
+
+/** Of an operation or a comparison, beside its key and value. */
+const ITEM_BYTES = 100
+
+interface Group {
+  readonly changes: readonly Change[]
+  readonly replies: Promise<readonly TxnReply[]>
+}
+
+export class ServedStore extends StoreService {
+  private readonly quotas: ClientQuotas
+  /** Changes that are not answered, by session and number. */
+  private readonly underWay = new Map<bigint, Map<number, Promise<TxnReply>>>()
+  /** The same of those that came together. */
+  private readonly groups = new Set<Group>()
+  /** Whose call came last, and from where: mostly the next one is theirs, too. */
+  private last = { peer: '', client: '' }
+
+  constructor(quotas: ClientQuotas, ...more: ConstructorParameters<typeof StoreService>) {
+    super(...more)
+    this.quotas = quotas
+  }
+
+  /** A copy gets the answer of the one before it: if it were refused, that one could still be done. */
+  override txn(change: Change, context?: RpcContext): Promise<TxnReply> {
+    const { request, txn } = change
+    const ofSession = request === null ? undefined : this.underWay.get(request.session)
+    const before = ofSession?.get(request!.number) ?? (request === null ? undefined : this.inGroup(request))
+    if (before !== undefined) return before
+    const client = this.clientOf(context)
+    const bytes = bytesOf(txn)
+    const refusal = this.quotas.takeRequest(client, bytes)
+    if (refusal !== null) return Promise.resolve({ isDone: false, refusal })
+    const reply = super.txn(change, context)
+    if (request !== null) {
+      if (ofSession === undefined) this.underWay.set(request.session, new Map([[request.number, reply]]))
+      else ofSession.set(request.number, reply)
+    }
+    const end = (): void => {
+      this.quotas.giveRequest(client, bytes)
+      if (request === null) return
+      this.answered(request)
+      this.announceTo(client)
+    }
+    reply.then(end, end)
+    return reply
+  }
+
+  /** As {@link txn}, each by itself. */
+  protected override async changeEach(
+    changes: readonly Change[],
+    command: Uint8Array | null,
+    context?: RpcContext,
+  ): Promise<readonly TxnReply[]> {
+    const client = this.clientOf(context)
+    const taken: number[] = []
+    const refusals = changes.map(({ txn }) => {
+      const bytes = bytesOf(txn)
+      const refusal = this.quotas.takeRequest(client, bytes)
+      if (refusal === null) taken.push(bytes)
+      return refusal
+    })
+    const areAll = taken.length === changes.length
+    const accepted = areAll ? changes : changes.filter((_, i) => refusals[i] === null)
+    const replies = super.changeEach(accepted, areAll ? command : null)
+    const group = { changes: accepted, replies }
+    this.groups.add(group)
+    try {
+      const replies = await group.replies
+      if (accepted === changes) return replies
+      let next = 0
+      return refusals.map(refusal => (refusal === null ? replies[next++]! : { isDone: false, refusal }))
+    } finally {
+      this.groups.delete(group)
+      for (const bytes of taken) this.quotas.giveRequest(client, bytes)
+      this.announceTo(client)
+    }
+  }
+
+  /** Of a change that came with others before, and is not answered. */
+  private inGroup(request: Request): Promise<TxnReply> | undefined {
+    for (const { changes, replies } of this.groups) {
+      // Their numbers go up.
+      if (request.number > (changes.at(-1)?.request?.number ?? 0)) continue
+      const at = changes.findIndex(
+        one => one.request?.number === request.number && one.request.session === request.session,
+      )
+      if (at !== -1) return replies.then(all => all[at]!)
+    }
+    return undefined
+  }
+
+  private answered({ session, number }: Request): void {
+    const ofSession = this.underWay.get(session)!
+    ofSession.delete(number)
+    if (ofSession.size === 0) this.underWay.delete(session)
+  }
+
+  /** The address alone: `10.0.0.1:700`, `[fd00::1]:700`. */
+  private clientOf(context: RpcContext | undefined): string {
+    if (context === undefined) return ''
+    const { peer } = context
+    if (peer !== this.last.peer) this.last = { peer, client: peer.slice(0, peer.lastIndexOf(':')) }
+    return this.last.client
+  }
+
+  override together(together: Together, context?: RpcContext): Promise<TxnReply> {
+    const bytes = [together.own, ...together.parts.map(({ change }) => change)].reduce(
+      (sum, { txn }) => sum + bytesOf(txn),
+      0,
+    )
+    return this.within(
+      context,
+      { transactions: 1, bytes },
+      () => super.together(together),
+      refusal => ({ isDone: false, refusal }),
+    )
+  }
+
+  override changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
+    return this.within(
+      context,
+      { watches: 1 },
+      () => super.changes(request, context),
+      refusal => ({ isTold: false, refusal }),
+    )
+  }
+
+  override grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
+    return this.counted(context, () => super.grant(request))
+  }
+
+  override grantAs(grant: Grant, context?: RpcContext): Promise<GrantReply> {
+    return this.counted(context, () => super.grantAs(grant))
+  }
+
+  private async counted(
+    context: RpcContext | undefined,
+    act: () => Promise<GrantReply>,
+  ): Promise<GrantReply> {
+    const client = this.clientOf(context)
+    const refusal = this.quotas.take(client, { leases: 1 })
+    if (refusal !== null) return { isGranted: false, refusal }
+    let reply: GrantReply | null = null
+    try {
+      reply = await act()
+      return reply
+    } finally {
+      // A copy gets the answer of the one before it, which is counted.
+      if (reply?.isGranted === true && !this.quotas.isHeld(reply.grant.lease))
+        this.quotas.holds(client, reply.grant.lease)
+      else this.quotas.give(client, { leases: 1 })
+      this.announceTo(client)
+    }
+  }
+
+  override revoke(lease: bigint, context?: RpcContext): Promise<string> {
+    const client = this.clientOf(context)
+    return super.revoke(lease).finally(() => this.announceTo(client))
+  }
+
+  override compact(revision: bigint, context?: RpcContext): Promise<string> {
+    const client = this.clientOf(context)
+    return super.compact(revision).finally(() => this.announceTo(client))
+  }
+
+  /** A follower that passes a change on answers its own client only after it has applied the change itself. */
+  private announceTo(client: string): void {
+    try {
+      this.current().announceCommit(client.startsWith('[') ? client.slice(1, -1) : client)
+    } catch (error) {
+      // This member no longer leads.
+      if (!(error instanceof StoreRefusal)) throw error
+    }
+  }
+
+  override async renew(holder: Holder, context?: RpcContext): Promise<number> {
+    const leftMs = await super.renew(holder)
+    if (leftMs > 0 && !this.quotas.isHeld(holder.lease))
+      this.quotas.adopt(this.clientOf(context), holder.lease)
+    return leftMs
+  }
+
+  private async within<T>(
+    context: RpcContext | undefined,
+    wanted: Partial<ClientLimits>,
+    act: () => Awaitable<T>,
+    refused: (refusal: string) => T,
+  ): Promise<T> {
+    const client = this.clientOf(context)
+    const refusal = this.quotas.take(client, wanted)
+    if (refusal !== null) return refused(refusal)
+    try {
+      return await act()
+    } finally {
+      this.quotas.give(client, wanted)
+    }
+  }
+}
+
+/** Roughly, of memory. */
+function bytesOf({ compares, success, failure }: Txn): number {
+  let bytes = 0
+  for (const { key, value } of compares) bytes += ITEM_BYTES + key.length + value.length
+  for (const operations of [success, failure])
+    for (const operation of operations)
+      if (operation.kind === OperationKind.PUT)
+        bytes += ITEM_BYTES + operation.put.key.length + operation.put.value.length
+      else bytes += operation.kind === OperationKind.TXN ? bytesOf(operation.txn) : ITEM_BYTES
+  return bytes
+}

@@ -1,0 +1,302 @@
+/** A node's store for other nodes: opened, served, and opened anew if its disk refused something. */
+import { StackError } from '../../base/errors.ts'
+import { after, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import type { Disk } from '../../machine/disk.ts'
+import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import { Coordinator } from '../commit/coordinator.ts'
+import { Participant } from '../commit/participant.ts'
+import { Peers } from '../commit/peers.ts'
+import { StoreSites } from '../commit/store-sites.ts'
+import { STORE_PORT } from '../protocol/port.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import { storeV1Service } from '../protocol/store-server.ts'
+import type { MembersTold } from '../protocol/store-types.ts'
+import { handOver } from '../raft/hand-over.ts'
+import { raftV1Service } from '../raft/raft-server.ts'
+import { mayBegin } from './beginning.ts'
+import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
+import { ReplicaMembership } from './membership.ts'
+import { Replica, type ReplicaSettings } from './replica.ts'
+import { Scrubber } from './scrubber.ts'
+import { ServedStore } from './served.ts'
+import type { CommitParts } from './service.ts'
+import { Store, type StoreOptions } from './store.ts'
+
+/** After its disk refused something, a store is tried again so often. */
+const REOPEN_MS = 1_000
+/** Between two looks at transactions that are not over. */
+const RESOLVE_MS = 1_000
+/** That run at the same time, of all clients: most wait for the disk. */
+const CALLS_MAX = 65_536
+/** That other members have under way. */
+const MEMBER_CALLS = 4_096
+/** Those of a connection that are not counted for its client: questions of other stores. */
+const OTHER_CALLS = 256
+
+export interface StoreServerOptions {
+  readonly disk: Disk
+  readonly directory: string
+  /** Whose store it is. */
+  readonly name: string
+  readonly port?: number
+  /** Of each client; see {@link CLIENT_LIMITS}. */
+  readonly limits?: Partial<ClientLimits> | undefined
+  readonly snapshotBytes?: number | undefined
+  readonly segmentBytes?: number | undefined
+  /** Several nodes have this store. */
+  readonly replicated?: Omit<ReplicaSettings, 'port'> | undefined
+}
+
+export class StoreServer {
+  private readonly host: SocketHost
+  private readonly options: StoreOptions
+  private readonly server: RpcServer
+  private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
+  private readonly parts: CommitParts
+  private readonly peers: Peers
+  private readonly quotas: ClientQuotas
+  private readonly asking = new Timer(() => this.resolve())
+  private readonly scrubber: Scrubber
+  private store: Store | null = null
+  /** If several nodes have it. */
+  private replica: Replica | null = null
+  private readonly replicaSettings: ReplicaSettings | null
+  private readonly membership: ReplicaMembership | null
+  /** Resolves when the folder is free, or its store open: one ends before the next is opened. */
+  private last: Promise<void> = Promise.resolve()
+  private isClosed = false
+  /** The last thing that its disk refused was for want of room. */
+  private isFull = false
+
+  private constructor(host: SocketHost, given: StoreServerOptions) {
+    const { directory, limits, replicated, port = STORE_PORT, ...options } = given
+    const { clock, timers, identity: random } = host.runtime
+    this.host = host
+    this.replicaSettings = replicated === undefined ? null : { ...replicated, port }
+    const ended = (error: StackError): StoreRefusal => {
+      this.ended(error)
+      return this.refusal()
+    }
+    this.membership =
+      replicated === undefined ? null : new ReplicaMembership(host, () => this.member(), ended)
+    this.options = {
+      ...options,
+      folder: directory,
+      onUpkeepFailed: error => this.tell('error', 'store.not-saved', error),
+      random,
+      clock,
+      timers,
+      onEnded: error => this.ended(error),
+      onLeaseEnded: lease => this.quotas.ended(lease),
+    }
+    this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
+    this.scrubber = new Scrubber(host.runtime, async pause => {
+      await this.store?.scrub(pause).catch(error => this.tell('error', 'store.not-saved', error))
+    })
+    this.peers = new Peers(host)
+    const { wallMs } = host.runtime
+    const common = { store: () => this.current(), peerAt: this.peers.at.bind(this.peers), wallMs }
+    this.parts = {
+      coordinator: new Coordinator({ ...common, random, clock, timers }),
+      participant: new Participant(common),
+      sites: new StoreSites({ ...common, random, clock, timers }),
+      wallMs,
+    }
+    // That it is being opened anew is in the log already, once and not for each call.
+    const onError = (error: unknown): void => {
+      if (this.store !== null) this.tell('error', 'store.failed', error)
+    }
+    this.server = new RpcServer(host, { onError })
+  }
+
+  /** @throws StackError as `Journal.open`, and if the port is taken */
+  static async start(host: SocketHost, options: StoreServerOptions): Promise<StoreServer> {
+    const server = new StoreServer(host, options)
+    try {
+      await server.open()
+      const { quotas, parts } = server
+      const service = new ServedStore(
+        quotas,
+        () => server.current(),
+        options.name,
+        host.runtime,
+        parts,
+        server.membership ?? undefined,
+      )
+      if (server.replicaSettings !== null)
+        server.server.add(
+          raftV1Service({
+            say: say => server.member().say(say),
+            piece: piece => server.member().piece(piece),
+            level: () => server.member().level(),
+          }),
+          // They wait for a disk, or for something to say.
+          { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },
+        )
+      const { requests, transactions } = quotas.limits
+      server.server.add(storeV1Service(service), {
+        concurrency: CALLS_MAX,
+        // So that whoever asks for too much is told of what.
+        concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
+      })
+      await server.listen(options.port ?? STORE_PORT)
+      server.replica?.greet()
+      return server
+    } catch (error) {
+      await server.close()
+      throw error
+    }
+  }
+
+  /** Accepts calls on one more port. @throws StackError `ERR_ADDR_IN_USE` */
+  async listen(port: number): Promise<void> {
+    await this.server.listen({ port })
+  }
+
+  private async open(): Promise<void> {
+    const { disk, folder } = this.options
+    const found = await mayBegin(disk, folder)
+    const store = await this.openStore(found)
+    // Its node ended meanwhile.
+    if (this.isClosed) return store.close()
+    this.store = store
+    if (found) this.host.runtime.event('info', 'store.new', `J1: a new store begins in ${folder}`)
+    for (const { id, text } of store.findings)
+      if (id !== 'J2' && id !== 'J3') this.host.runtime.event('info', 'store.found', `${id}: ${text}`)
+    this.resolve()
+  }
+
+  private async openStore(found: boolean): Promise<Store> {
+    const { replicaSettings: settings, options } = this
+    if (settings === null) return Store.open({ ...options, found })
+    const { runtime } = this.host
+    this.replica = await Replica.open(this.host, { ...options, found }, settings, {
+      onOver: error => (error === null ? this.anew() : this.ended(error as StackError)),
+      onLeads: leads =>
+        runtime.event('info', leads ? 'store.leads' : 'store.follows', `term ${this.replica?.log.core.term}`),
+    })
+    return this.replica.store
+  }
+
+  /** @throws StoreRefusal `disk-full`, `reopening` */
+  private member(): Replica {
+    if (this.replica === null || this.store === null) throw this.refusal()
+    return this.replica
+  }
+
+  /** Of what is asked before the store is open again. */
+  private refusal(): StoreRefusal {
+    return new StoreRefusal(this.isFull ? 'disk-full' : 'reopening')
+  }
+
+  /** Finds out about transactions that are not decided, and tells of those that are, now and then. */
+  private resolve(): void {
+    if (this.store?.isLeading === true) {
+      this.membership?.tend()
+      this.parts.participant.askAgain()
+      this.parts.coordinator.tellAgain()
+      this.parts.sites.lookAgain()
+    }
+    this.arm(this.asking, RESOLVE_MS)
+  }
+
+  private arm(timer: Timer, ms: number): void {
+    const { clock, timers } = this.host.runtime
+    if (!this.isClosed) timers.arm(timer, after(clock.now(), milliseconds(ms)))
+  }
+
+  get isReplicated(): boolean {
+    return this.replicaSettings !== null
+  }
+
+  /** Of a store that several nodes have. @throws StoreRefusal `disk-full`, `reopening` */
+  get memberId(): bigint {
+    return this.member().id
+  }
+
+  /** Who has this store, as its node knows; null if it has the store alone. @throws StoreRefusal `disk-full`, `reopening` */
+  members(): MembersTold | null {
+    return this.membership?.members() ?? null
+  }
+
+  /** @throws StoreRefusal `disk-full`, `reopening`, `not-leader`, `waiting` */
+  current(): Store {
+    const store = this.own()
+    if (!store.isLeading) throw new StoreRefusal(this.replica!.isWaiting ? 'waiting' : 'not-leader')
+    return store
+  }
+
+  /** What this node has of the store, whoever leads. @throws StoreRefusal `disk-full`, `reopening` */
+  own(): Store {
+    if (this.store === null) throw this.refusal()
+    return this.store
+  }
+
+  /** What was durable is found again; what was under way may be, too. */
+  private ended(error: StackError): void {
+    this.tell('error', 'store.ended', error)
+    this.isFull = isDiskFull(error)
+    this.shut()
+    this.arm(this.retry, REOPEN_MS)
+  }
+
+  /** What its directory has now is another log. */
+  private anew(): void {
+    this.shut()
+    this.inTurn(() => this.reopen())
+  }
+
+  private shut(): void {
+    const { store, replica } = this
+    this.store = this.replica = null
+    this.inTurn(async () => (replica ?? store)?.close())
+  }
+
+  private inTurn(act: () => Promise<void>): void {
+    this.last = this.last.then(act).catch(() => {})
+  }
+
+  private async reopen(): Promise<void> {
+    if (this.isClosed) return
+    try {
+      await this.open()
+      if (this.store !== null) this.host.runtime.event('info', 'store.opened', 'the store goes on')
+    } catch (error) {
+      this.tell('error', 'store.closed', error)
+      this.isFull = isDiskFull(error)
+      this.arm(this.retry, REOPEN_MS)
+    }
+  }
+
+  private tell(level: 'error', name: string, error: unknown): void {
+    this.host.runtime.event(level, name, (error as Error).message)
+  }
+
+  async close(): Promise<void> {
+    if (this.replica !== null) await handOver(this.replica.log, this.host.runtime)
+    this.stop()
+    await this.server.close()
+    this.peers.close()
+    await this.last
+    await (this.replica ?? this.store)?.close()
+  }
+
+  /** Ends as the death of its process does. */
+  abandon(): void {
+    this.stop()
+    void this.server.close()
+    this.peers.close()
+    ;(this.replica ?? this.store)?.abandon()
+  }
+
+  private stop(): void {
+    this.isClosed = true
+    this.scrubber.end()
+    this.host.runtime.timers.cancel(this.retry)
+    this.host.runtime.timers.cancel(this.asking)
+  }
+}
+
+const isDiskFull = (error: unknown): boolean =>
+  error instanceof StackError && (error.code === 'ERR_DISK_FULL' || isDiskFull(error.cause))

@@ -1,0 +1,240 @@
+/** What a store answers to its clients, in this process or over RPC: the same service for both. */
+import { StackError } from '../../base/errors.ts'
+import type { Clock } from '../../base/time.ts'
+import type { Timers } from '../../base/timers.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import type { Coordinator } from '../commit/coordinator.ts'
+import { openTxns } from '../commit/open-txns.ts'
+import type { Participant } from '../commit/participant.ts'
+import type { StoreSites } from '../commit/store-sites.ts'
+import { refusalOr, StoreRefusal } from '../protocol/refusal.ts'
+import { readSeveral } from '../protocol/several.ts'
+import type { StoreV1Service } from '../protocol/store-server.ts'
+import {
+  type Among,
+  type Change,
+  type ChangesReply,
+  type ChangesRequest,
+  type Decide,
+  type Grant,
+  type GrantReply,
+  type GrantRequest,
+  type Holder,
+  type LeaderTold,
+  type LeaseQuestion,
+  type LeaseSeen,
+  type LeasesTold,
+  type MemberRequest,
+  type MembersTold,
+  type OpenTxns,
+  Outcome,
+  type OutcomeRequest,
+  type Prepare,
+  type SiteMessage,
+  type StoreStatus,
+  type Together,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { refusalOf, replyOf, replyThatFits } from '../state/replies.ts'
+import { timeOf } from './leases-by-id.ts'
+import { aloneWith, type Membership } from './membership.ts'
+import { Questions } from './questions.ts'
+import type { Store } from './store.ts'
+
+/** A store's parts in transactions over several stores. */
+export interface CommitParts {
+  readonly coordinator: Coordinator
+  readonly participant: Participant
+  readonly sites: StoreSites
+  readonly wallMs: () => number
+}
+
+export class StoreService implements StoreV1Service {
+  protected readonly current: () => Store
+  private readonly name: string
+  private readonly questions: Questions
+  private readonly parts: CommitParts | null
+  private readonly membership: Membership
+
+  /** @param current - another one after the disk refused something */
+  constructor(
+    current: () => Store,
+    name: string,
+    time: { readonly clock: Clock; readonly timers: Timers },
+    parts: CommitParts | null = null,
+    membership: Membership = aloneWith(() => ({ cluster: current().cluster, name })),
+  ) {
+    this.parts = parts
+    this.membership = membership
+    this.current = current
+    this.name = name
+    this.questions = new Questions(time)
+  }
+
+  /** @param context - of a call; none in the store's own program */
+  txn(change: Change, context?: RpcContext): Promise<TxnReply> {
+    try {
+      return this.current()
+        .change(change)
+        .then(context === undefined ? replyOf : replyThatFits, refusalOf)
+    } catch (refusal) {
+      return Promise.resolve(refusalOf(refusal))
+    }
+  }
+
+  changeAll(command: Uint8Array, context?: RpcContext): Promise<readonly TxnReply[]> {
+    return this.changeEach(readSeveral(command), command, context)
+  }
+
+  /** @param command - has these changes; null if it has others, too */
+  protected async changeEach(
+    changes: readonly Change[],
+    command: Uint8Array | null,
+    _context?: RpcContext,
+  ): Promise<readonly TxnReply[]> {
+    try {
+      return await this.current().changeAll(changes, command)
+    } catch (refusal) {
+      const reply = refusalOf(refusal)
+      return changes.map(() => reply)
+    }
+  }
+
+  grant(request: GrantRequest): Promise<GrantReply> {
+    return this.granted(store => store.grant(request))
+  }
+
+  grantAs(grant: Grant): Promise<GrantReply> {
+    return this.granted(store => store.grantAs(grant))
+  }
+
+  private async granted(act: (store: Store) => Promise<Grant>): Promise<GrantReply> {
+    const outcome = await refusalOr(() => act(this.current()))
+    return typeof outcome === 'string'
+      ? { isGranted: false, refusal: outcome }
+      : { isGranted: true, grant: outcome }
+  }
+
+  /** @returns 0 if the lease has ended; -1 if another member answers */
+  async renew(holder: Holder): Promise<number> {
+    try {
+      const store = this.current()
+      const leftMs = store.renew(holder) ?? 0
+      if (store.isCertain) return leftMs
+      await store.confirm()
+      return store.renew(holder) ?? 0
+    } catch (error) {
+      if (error instanceof StoreRefusal) return -1
+      throw error
+    }
+  }
+
+  async lease({ lease, renews }: LeaseQuestion): Promise<LeaseSeen> {
+    const outcome = await refusalOr(() => timeOf(this.current(), lease, renews))
+    return typeof outcome === 'string'
+      ? { refusal: outcome, ttlMs: 0, leftMs: 0, revision: 0n }
+      : { refusal: '', ...outcome }
+  }
+
+  async release(holder: Holder): Promise<string> {
+    return (await refusalOr(() => this.current().release(holder))) ?? ''
+  }
+
+  leases(): LeasesTold {
+    return this.current().leases()
+  }
+
+  async revoke(lease: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().revoke(lease))) ?? ''
+  }
+
+  async compact(revision: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().compact(revision))) ?? ''
+  }
+
+  async jump(revision: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().jump(revision))) ?? ''
+  }
+
+  together(together: Together): Promise<TxnReply> {
+    return this.commitParts().coordinator.together(together)
+  }
+
+  async prepare(prepare: Prepare): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.prepare(prepare))) ?? ''
+  }
+
+  async check(prepare: Prepare): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.check(prepare))) ?? ''
+  }
+
+  async decide(decide: Decide): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.decide(decide))) ?? ''
+  }
+
+  async outcome(request: OutcomeRequest): Promise<Outcome> {
+    try {
+      await this.current().confirm()
+      return this.commitParts().coordinator.outcome(request)
+    } catch (error) {
+      if (error instanceof StoreRefusal) return Outcome.ELSEWHERE
+      throw error
+    }
+  }
+
+  async site(message: SiteMessage): Promise<string> {
+    return (await refusalOr(() => this.commitParts().sites.receive(message))) ?? ''
+  }
+
+  among(among: Among): Promise<string> {
+    return this.commitParts().sites.among(among)
+  }
+
+  openTxns(): OpenTxns {
+    const { wallMs, ...parts } = this.commitParts()
+    return openTxns({ ...parts, store: this.current(), nowMs: wallMs() })
+  }
+
+  private commitParts(): CommitParts {
+    if (this.parts !== null) return this.parts
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      'a store of one program takes no part in transactions over several',
+    )
+  }
+
+  leader(): LeaderTold {
+    return this.membership.leader()
+  }
+
+  members(): MembersTold {
+    return this.membership.members()
+  }
+
+  async found(): Promise<string> {
+    return (await refusalOr(() => this.membership.found())) ?? ''
+  }
+
+  async changeMembers(request: MemberRequest): Promise<string> {
+    return (await refusalOr(() => this.membership.change(request))) ?? ''
+  }
+
+  /** Changes from a revision on, at once if there are some, else as soon as there are. */
+  async changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
+    const told = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
+    return typeof told === 'string' ? { isTold: false, refusal: told } : { isTold: true, told }
+  }
+
+  /** Of a member that does not lead: nothing but its name. */
+  status(): StoreStatus {
+    const { name } = this
+    try {
+      const { cluster, revision, compactedRevision: compacted, keyCount, leaseCount } = this.current()
+      return { cluster, name, revision, compacted, keys: BigInt(keyCount), leases: BigInt(leaseCount) }
+    } catch (error) {
+      if (error instanceof StoreRefusal)
+        return { cluster: 0n, name, revision: 0n, compacted: 0n, keys: 0n, leases: 0n }
+      throw error
+    }
+  }
+}

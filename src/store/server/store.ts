@@ -1,0 +1,448 @@
+/**
+ * A store on one node: its state machine behind its journal. A command is made durable, then applied, then answered, and nobody reads
+ * what is not durable.
+ */
+import { StackError } from '../../base/errors.ts'
+import type { Random } from '../../base/prng.ts'
+import { Pacer } from '../../base/steps.ts'
+import type { Clock } from '../../base/time.ts'
+import type { Timers } from '../../base/timers.ts'
+import type { Disk } from '../../machine/disk.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { Finding } from '../journal/cases.ts'
+import { type CommandLog, OwnLog } from '../journal/command-log.ts'
+import { Journal } from '../journal/journal.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import { commandXdr, savedPartXdr } from '../protocol/store-codecs.ts'
+import {
+  type Change,
+  type ChangesTold,
+  COOKIE_BYTES,
+  type Command,
+  CommandKind,
+  type Grant,
+  type GrantRequest,
+  type Holder,
+  LEASES_TOLD,
+  type LeasesTold,
+  type LeaseTold,
+  type Request,
+  type Txn,
+  type TxnDone,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { isCommand } from '../raft/members.ts'
+import { isReadOnly } from '../state/execute.ts'
+import type { History } from '../state/history.ts'
+import { doneOf, refusalOf, replyOf } from '../state/replies.ts'
+import type { Applied, StoreState } from '../state/state.ts'
+import { type ChangesPlace, changesFrom } from './changes-told.ts'
+import { applyOrRefuse, Commands } from './commands.ts'
+import { JointTxns } from './joint-txns.ts'
+import { keysTold } from './keys-told.ts'
+import { LeaseClock } from './lease-clock.ts'
+import { LeasesById } from './leases-by-id.ts'
+import { isLocked, LockWaits } from './lock-waits.ts'
+import { type Restored, restore } from './restored.ts'
+import type { Pause } from './scrubber.ts'
+import { Upkeep, type UpkeepOptions } from './upkeep.ts'
+import { type Watch, Watches } from './watches.ts'
+
+export interface StoreOptions extends UpkeepOptions {
+  readonly disk: Disk
+  readonly folder: string
+  /** Whose store it is: another name does not open it. */
+  readonly name: string
+  /** Begins a new store where the folder has none. */
+  readonly found?: boolean
+  /** Nobody may guess what it gives: ids and cookies of leases come from it. */
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  /** Called once if the journal ended: what is durable is found when the store is opened anew. */
+  readonly onEnded?: (error: StackError) => void
+  readonly onLeaseEnded?: (lease: bigint) => void
+  /** As in `JournalOptions`. */
+  readonly segmentBytes?: number | undefined
+}
+
+/** Who only asked has changed nothing. */
+function refuseToAnswer(): never {
+  throw new StoreRefusal('not-leader')
+}
+
+/** Revisions are counted in 53 bits. This leaves room for decades of changes. */
+const JUMP_MAX = 2n ** 53n - 2n ** 50n
+
+/** A transaction over several stores may be over then. */
+const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
+  CommandKind.DECIDE,
+  CommandKind.COMMIT,
+  CommandKind.SITE,
+])
+
+export class Store {
+  readonly findings: readonly Finding[]
+  readonly leasesById: LeasesById
+  /** Its parts in transactions over several stores. */
+  readonly joint: JointTxns
+  private readonly options: StoreOptions
+  private readonly log: CommandLog
+  private readonly state: StoreState
+  private readonly xdr = new XdrBytes()
+  private readonly commands: Commands
+  private readonly watches: Watches
+  private readonly clock: LeaseClock
+  private readonly upkeep: Upkeep
+  private isEnded = false
+  /** Only who leads knows the time of leases, and answers clients. */
+  private leads: boolean
+  /** How often this member has begun to lead. */
+  leadership = 0
+  private readonly locked: LockWaits
+  /** Called after each batch of commands was applied. */
+  onApplied: (() => void) | null = null
+
+  private constructor(options: StoreOptions, log: CommandLog, { state, applied }: Restored) {
+    const { journal } = log
+    this.options = options
+    this.log = log
+    this.leads = log instanceof OwnLog
+    this.findings = journal.findings
+    this.state = state
+    state.history.run = steps => Pacer.of(options).run(steps)
+    this.commands = new Commands({
+      ...{ log, state, applied, time: options },
+      onApplied: this.after.bind(this),
+      onLook: bytes => {
+        this.upkeep.logged(bytes)
+        if (!this.isEnded) this.upkeep.look()
+        this.onApplied?.()
+      },
+      onRefused: (command, refusal) =>
+        command.kind === CommandKind.CHANGE && isLocked(refusal)
+          ? this.changeLater(command.change, refusal)
+          : null,
+    })
+    this.upkeep = new Upkeep(
+      {
+        ...{ log, state },
+        applied: () => ({ index: this.commands.applied, term: journal.termAt(this.commands.applied)! }),
+        leads: () => this.leads,
+        encode: part => this.xdr.encode(savedPartXdr, part),
+        compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),
+        touch: () => this.commands.propose({ kind: CommandKind.FOUND, cluster: this.cluster }),
+      },
+      options,
+    )
+    this.watches = new Watches()
+    this.locked = new LockWaits(options, () => this.commands.hurry())
+    this.clock = new LeaseClock(options.clock, options.timers, lease => this.revoke(lease))
+    this.leasesById = new LeasesById(state.leases, this.clock)
+    this.joint = new JointTxns(state, this.commands, holder => this.checkTime(holder))
+    if (this.leads) this.startClock()
+  }
+
+  /** @throws StackError as `Journal.open` */
+  static async open(options: StoreOptions): Promise<Store> {
+    const { name, ...rest } = options
+    const journal = await Journal.open({ ...rest, owner: name })
+    try {
+      const restored = await restore(journal)
+      if (restored.members !== null) throw ofSeveral(options.folder)
+      const xdr = new XdrBytes()
+      for await (const { data } of journal.read(restored.applied + 1)) {
+        if (!isCommand(data)) throw ofSeveral(options.folder)
+        applyOrRefuse(restored.state, xdr.decode(commandXdr, data), () => {})
+      }
+      const applied = journal.durableIndex
+      const log = new OwnLog(journal, {
+        onCommitted: () => store.apply(),
+        onEnded: error => store.lost(error),
+      })
+      const store: Store = new Store(options, log, { ...restored, applied })
+      await store.found()
+      return store
+    } catch (error) {
+      // Else nobody could open it again while this program lives.
+      await journal.abandon()
+      throw error
+    }
+  }
+
+  /** One of several that have the same log: `lead` and `follow` say what it is, and `apply` that there is more to do. */
+  static join(options: StoreOptions, log: CommandLog, restored: Restored): Store {
+    return new Store(options, log, restored)
+  }
+
+  private async found(): Promise<void> {
+    if (this.state.cluster === 0n)
+      await this.commands.propose({ kind: CommandKind.FOUND, cluster: this.newId() })
+  }
+
+  /** This member answers clients from now on. A lease lasts its whole time again: nobody knows when it was renewed. */
+  async lead(): Promise<void> {
+    this.leads = true
+    this.leadership++
+    this.startClock()
+    await this.found()
+  }
+
+  /** Another member leads. What was under way is in its hands. */
+  follow(): void {
+    this.leads = false
+    this.commands.fail(new StoreRefusal('leader-lost'))
+    this.clock.stopAll()
+    this.watches.follow()
+  }
+
+  private startClock(): void {
+    for (const grant of this.state.leases.grants) this.clock.start(grant)
+  }
+
+  get isLeading(): boolean {
+    return this.leads
+  }
+
+  /** Whether no other member can lead now: see {@link CommandLog.isCertain}. */
+  get isCertain(): boolean {
+    return this.log.isCertain
+  }
+
+  /** Who this store is, wherever it moves. */
+  get cluster(): bigint {
+    return this.state.cluster
+  }
+
+  /** All that keys were since the last compaction: only to be looked at. */
+  get history(): History {
+    return this.state.history
+  }
+
+  /** The last command of its log that it has done. */
+  get applied(): { readonly index: number; readonly term: number } {
+    const index = this.commands.applied
+    return { index, term: this.log.journal.termAt(index) ?? 0 }
+  }
+
+  get revision(): bigint {
+    return this.state.history.revision
+  }
+
+  get compactedRevision(): bigint {
+    return this.state.history.compacted
+  }
+
+  /** Keys that exist. */
+  get keyCount(): number {
+    return this.state.history.count
+  }
+
+  get leaseCount(): number {
+    return this.state.leases.size
+  }
+
+  /**
+   * Does a transaction; when it resolves, its changes are durable.
+   * @param holder - the lease under which it is done: refused if that has ended
+   * @throws StoreRefusal nothing has changed
+   * @throws StackError `ERR_HOST` the journal ended: the transaction may have been done
+   */
+  txn(txn: Txn, holder: Holder | null = null, request: Request | null = null): Promise<TxnDone> {
+    return this.change({ txn, holder, request })
+  }
+
+  /** The same, as clients send it. */
+  change(change: Change): Promise<TxnDone> {
+    try {
+      return this.tryChange(change, true)
+    } catch (refusal) {
+      return isLocked(refusal) ? this.changeLater(change, refusal) : Promise.reject(refusal)
+    }
+  }
+
+  /**
+   * Does several changes, each by itself. Whoever is refused because keys are locked hears so at once.
+   * @param command - has them as the log is to have them; null if nobody has written it yet
+   * @returns a reply for each
+   */
+  changeAll(changes: readonly Change[], command: Uint8Array | null = null): Promise<readonly TxnReply[]> {
+    if (changes.every(({ holder }) => holder === null)) return this.commands.changeEach(changes, command)
+    // A lease may have expired, and the log not know it yet.
+    return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalOf)))
+  }
+
+  /** Keys were locked. */
+  private changeLater(change: Change, refusal: unknown): Promise<TxnDone> {
+    return this.locked.again(refusal, async () => this.tryChange(change, false))
+  }
+
+  private tryChange(change: Change, isPatient: boolean): Promise<TxnDone> {
+    const { txn, holder, request } = change
+    if (holder === null && isReadOnly(txn)) {
+      const confirmed = this.confirm()
+      if (confirmed === null) return Promise.resolve(this.read(txn))
+      const read = confirmed.then(() => this.read(txn))
+      return isPatient ? read.catch(refusal => this.changeLater(change, refusal)) : read
+    }
+    const before = request === null ? null : this.state.leases.answered(request)
+    if (before !== null) return Promise.resolve(before)
+    this.checkTime(holder)
+    return this.commands.ask({ kind: CommandKind.CHANGE, change }, doneOf, isPatient)
+  }
+
+  /** Reads what this member has: if it does not lead, that may be old. */
+  read(txn: Txn): TxnDone {
+    return { revision: this.revision, result: this.state.read(txn) }
+  }
+
+  /** The log learns a moment later that a lease has expired. */
+  private checkTime(holder: Holder | null): void {
+    if (holder !== null) refuseIf(!this.clock.isRunning(holder.lease), 'lease-lost')
+  }
+
+  /** @param id - chosen by the caller; else nobody has had it */
+  grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId()): Promise<Grant> {
+    const { random } = this.options
+    const cookie = Uint8Array.from({ length: COOKIE_BYTES }, () => random.below(256))
+    return this.grantAs({ lease: id, ttlMs, cookie, savepoint })
+  }
+
+  /** The same for a client that chose the number and the cookie: if this comes twice, it is done once. */
+  async grantAs(grant: Grant): Promise<Grant> {
+    const { leases } = this.state
+    if (leases.holds(grant)) return grant
+    leases.checkNew(grant)
+    await this.commands.propose({ kind: CommandKind.GRANT, grant }).catch(error => {
+      if (!leases.holds(grant)) throw error
+    })
+    return grant
+  }
+
+  private newId(): bigint {
+    const { random } = this.options
+    return (BigInt(random.int32() >>> 1) << 32n) | BigInt(random.int32() >>> 0) || this.newId()
+  }
+
+  /** @returns milliseconds that the lease is good for, counted from before the call; null if it has ended */
+  renew(holder: Holder): number | null {
+    return this.state.leases.holds(holder) ? this.clock.renew(holder.lease) : null
+  }
+
+  /** Leases that have keys, for people. */
+  leases(): LeasesTold {
+    const leases: LeaseTold[] = []
+    for (const { grant, keys } of this.state.leases.withKeys()) {
+      if (leases.length === LEASES_TOLD) break
+      const { lease, ttlMs } = grant
+      leases.push({ lease, ttlMs, leftMs: this.clock.leftMs(lease), ...keysTold(keys) })
+    }
+    return { leases, others: this.leaseCount - leases.length }
+  }
+
+  /** Its holder has finished. @throws StoreRefusal `lease-lost` */
+  async release(holder: Holder): Promise<void> {
+    refuseIf(!this.state.leases.holds(holder), 'lease-lost')
+    await this.commands.propose({ kind: CommandKind.FINISH, finished: holder.lease })
+  }
+
+  /** Ends a lease whose holder has not finished. */
+  async revoke(lease: bigint): Promise<void> {
+    await this.commands.propose({ kind: CommandKind.REVOKE, revoked: lease })
+  }
+
+  /** Resolves when it is certain that this store still answers for all. @returns null if nobody else could @throws StoreRefusal `not-leader` */
+  confirm(): Promise<void> | null {
+    const confirmed = this.log.confirm()
+    return confirmed?.catch(refuseToAnswer) ?? null
+  }
+
+  /** See {@link CommandLog.announceCommit}. */
+  announceCommit(caller?: string): void {
+    this.log.announceCommit(caller)
+  }
+
+  /** Forgets what keys were before `revision`. */
+  compact(revision: bigint): Promise<void> {
+    return this.upkeep.compact(revision)
+  }
+
+  /** Goes on at a revision, if that is later, and compacts all before it: clients that knew an earlier one have to read again. */
+  async jump(revision: bigint): Promise<void> {
+    refuseIf(revision > JUMP_MAX, 'future')
+    await this.commands.propose({ kind: CommandKind.JUMP, jumped: revision })
+  }
+
+  /** Makes a snapshot now. */
+  save(): Promise<void> {
+    return this.upkeep.save()
+  }
+
+  /** Rereads its disk, and saves anew what has rotted there. */
+  scrub(pause: Pause): Promise<void> {
+    return this.upkeep.scrub(pause)
+  }
+
+  /** @returns ends it */
+  watch(watch: Watch): () => void {
+    return this.watches.add(watch)
+  }
+
+  /** What happened from a revision on. @throws StoreRefusal `compacted` */
+  changesFrom(place: ChangesPlace): ChangesTold {
+    return changesFrom(this.state.history, place)
+  }
+
+  /** Its log ended. */
+  private lost(error: StackError): void {
+    this.commands.fail(error)
+    if (this.isEnded) return
+    this.stop()
+    this.options.onEnded?.(error)
+  }
+
+  private stop(): void {
+    this.isEnded = true
+    this.clock.stopAll()
+    this.watches.end()
+    this.commands.end()
+  }
+
+  /** There is more in the log that is committed. @returns the last entry that the state has */
+  apply(): number {
+    return this.commands.apply()
+  }
+
+  private after(command: Command, { hasChanged }: Applied): void {
+    if (command.kind === CommandKind.GRANT && this.leads) this.clock.start(command.grant)
+    if (command.kind === CommandKind.REVOKE) this.leaseEnded(command.revoked)
+    if (command.kind === CommandKind.FINISH) this.leaseEnded(command.finished)
+    if (command.kind === CommandKind.JUMP && command.jumped === this.revision)
+      this.watches.skip(command.jumped - 1n)
+    if (FREES_KEYS.has(command.kind)) this.locked.wake()
+    if (hasChanged && this.watches.hasSome) this.watches.publish(this.state.history)
+  }
+
+  private leaseEnded(lease: bigint): void {
+    this.clock.stop(lease)
+    this.options.onLeaseEnded?.(lease)
+  }
+
+  /** Ends as the death of its process does. */
+  abandon(): void {
+    this.stop()
+    void this.log.abandon()
+  }
+
+  async close(): Promise<void> {
+    this.stop()
+    await this.upkeep.end()
+    await this.log.close()
+  }
+}
+
+/** Alone, it could change what the others still have. */
+const ofSeveral = (folder: string): StackError =>
+  new StackError('ERR_CONFLICT', `several nodes have the store in ${folder}`, {
+    hint: 'write "replicated: true" in the configuration of this one, too',
+  })

@@ -1,0 +1,89 @@
+/** Who is told of which changes, as they happen. */
+import { type Change, type History, rangeEnd } from '../state/history.ts'
+
+export interface Watch {
+  readonly key: string
+  /** As in a range. */
+  readonly end: string
+  /** Called with the changes of one revision, in order, none left out. */
+  readonly onChanges: (revision: bigint, changes: readonly Change[]) => void
+  /**
+   * If given, called instead of `onChanges` for a range when a revision has very many changes, and for any watch when the revision jumps.
+   * The watcher reads the history from this revision on.
+   */
+  readonly onBehind?: (revision: bigint) => void
+  /** Nothing more comes: the store has ended, or this member leads no more. */
+  readonly onEnd?: () => void
+  /** It goes on when another member leads: changes are told as this one has them. */
+  readonly isOfMember?: boolean
+}
+
+/** A revision with more changes is not handed to watches that can read it in pieces. */
+const PUBLISHED_MAX = 4_096
+
+export class Watches {
+  private readonly ofKeys = new Map<string, Set<Watch>>()
+  private readonly ofRanges = new Set<Watch>()
+
+  get hasSome(): boolean {
+    return this.ofRanges.size + this.ofKeys.size > 0
+  }
+
+  /** Begins to tell of changes. @returns ends it */
+  add(watch: Watch): () => void {
+    const set = watch.end === '' ? this.setOf(watch.key) : this.ofRanges
+    set.add(watch)
+    return () => {
+      if (set.delete(watch) && watch.end === '' && set.size === 0) this.ofKeys.delete(watch.key)
+    }
+  }
+
+  private setOf(key: string): Set<Watch> {
+    const found = this.ofKeys.get(key) ?? new Set()
+    this.ofKeys.set(key, found)
+    return found
+  }
+
+  end(): void {
+    for (const watch of this.all) watch.onEnd?.()
+  }
+
+  /** Another member leads. */
+  follow(): void {
+    for (const watch of this.all) if (watch.isOfMember !== true) watch.onEnd?.()
+  }
+
+  private get all(): Watch[] {
+    return [this.ofRanges, ...this.ofKeys.values()].flatMap(set => [...set])
+  }
+
+  /** Reports the latest revision. */
+  publish(history: History): void {
+    const { revision } = history
+    const places = history.placesAt(revision)
+    let changes: readonly Change[] | null = null
+    for (const watch of this.ofRanges)
+      if (places.length > PUBLISHED_MAX && watch.onBehind !== undefined) watch.onBehind(revision)
+      else {
+        changes ??= history.changesAt(revision)
+        const isInRange = rangeTest(watch)
+        const found = changes.filter(({ now }) => isInRange(now.key))
+        if (found.length > 0) watch.onChanges(revision, found)
+      }
+    if (this.ofKeys.size === 0) return
+    for (const place of places)
+      for (const watch of this.ofKeys.get(history.keyOf(place)) ?? [])
+        watch.onChanges(revision, [history.changeOf(place)])
+  }
+
+  /** The revision has jumped over this one. */
+  skip(revision: bigint): void {
+    for (const watch of this.all) watch.onBehind?.(revision)
+  }
+}
+
+/** @returns tests whether a key is in a range */
+export function rangeTest(range: { readonly key: string; readonly end: string }): (key: string) => boolean {
+  const end = rangeEnd(range.key, range.end)
+  return key => key >= range.key && (end === null || key < end)
+}

@@ -1,0 +1,54 @@
+/**
+ * What became of the last transactions that this store took part in. A question or decision that comes late, or twice, finds it here and changes
+ * nothing. What a person decided stays apart until the coordinator has said the same.
+ */
+import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
+
+/** A message later than so many further decisions is not told from a new one: by then, its coordinator has long given up. */
+const DECISIONS_MAX = 10_000
+
+export class Decisions {
+  private readonly decided = new Map<string, Decided>()
+  /** Apart, since people need to see them however many others follow. As many at most. */
+  private readonly byHand = new Map<string, Decided>()
+
+  has(name: string): boolean {
+    return this.get(name) !== undefined
+  }
+
+  get(name: string): Decided | undefined {
+    return this.byHand.get(name) ?? this.decided.get(name)
+  }
+
+  /** What a person decided proves nothing to others. @returns null if the coordinator's decision is not known */
+  heard(name: string): boolean | null {
+    const known = this.get(name)
+    return known === undefined || known.byHand !== null ? null : known.isCommitted
+  }
+
+  all(): Decided[] {
+    return [...this.byHand.values(), ...this.decided.values()]
+  }
+
+  /** @param prepared - what waited for it; null if nothing did */
+  add(name: string, { id, isCommitted, byHand }: Decide, prepared: Prepare | null): void {
+    const known = this.get(name)
+    if (known === undefined) {
+      const { coordinator, atMs } = prepared ?? {}
+      const hand =
+        byHand && coordinator !== undefined ? { coordinator, atMs: atMs!, isContradicted: false } : null
+      this.restore(name, { id, isCommitted, byHand: hand })
+    } else if (known.byHand !== null) {
+      const byHand = isCommitted === known.isCommitted ? null : { ...known.byHand, isContradicted: true }
+      this.restore(name, { ...known, byHand })
+    }
+  }
+
+  restore(name: string, decided: Decided): void {
+    if (decided.byHand === null) this.byHand.delete(name)
+    const kept = decided.byHand === null ? this.decided : this.byHand
+    kept.set(name, decided)
+    const [oldest] = kept.keys()
+    if (kept.size > DECISIONS_MAX) kept.delete(oldest!)
+  }
+}

@@ -1,0 +1,418 @@
+/** All values that keys had since the last compaction, by revision. */
+import { assert } from '../../base/assert.ts'
+import { atOnce, Budget, type Steps } from '../../base/steps.ts'
+import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
+import { RevisionLog } from './revision-log.ts'
+import { type Keyed, SortedKeys } from './sorted-keys.ts'
+import { NOWHERE, type Place, Versions } from './versions.ts'
+
+/**
+ * One change of one key: what it is now, and what it was. `now.changes` is 0 for a deletion. Values are views of the store's memory: whoever keeps one
+ * copies it, see {@link owned}.
+ */
+export interface Change {
+  readonly now: KeyValue
+  readonly before: KeyValue | null
+}
+
+interface Key extends Keyed {
+  readonly number: number
+  /** Its last version, a deletion too. */
+  latest: Place
+}
+
+const NOTHING = new Uint8Array(0)
+/** Versions that are read in one go while all values are taken. */
+const PORTION = 1_000
+
+/** What `end` means in a range: see store.x. */
+export function rangeEnd(key: string, end: string): string | null {
+  if (end === '') return `${key}\0`
+  return end === '\0' ? null : end
+}
+
+export const exists = (value: KeyValue): boolean => value.changes > 0n
+
+/** The same for who keeps it. */
+export const owned = (value: KeyValue): KeyValue => ({ ...value, value: value.value.slice() })
+
+export class History {
+  /** Of the last change. An empty store is at 1, as in etcd. */
+  revision = 1n
+  /** The same for what is counted here. */
+  private last = 1
+  /** What keys were at older revisions is forgotten; what changed at this one is not. */
+  compacted = 0n
+  /** Keys that exist. */
+  count = 0
+  /** Of the values that keys had before. */
+  pastBytes = 0
+  private readonly keys = new SortedKeys<Key>()
+  /** By their numbers. */
+  private readonly numbered: Key[] = []
+  private readonly freeNumbers: number[] = []
+  private readonly versions = new Versions()
+  private readonly log = new RevisionLog()
+  /** For each reader that holds the history, the compacted revision when it began. Oldest first. */
+  private readonly holds = new Set<{ readonly compacted: bigint }>()
+  /** The compaction that has been carried out: it lags behind `compacted` while the history is held, or that takes several steps. */
+  private forgotten = 0n
+  private isForgetting = false
+  /** Runs the work of a compaction. No reader can tell how far that is, so a store spreads it over turns. */
+  run: (steps: Steps<void>) => unknown = atOnce
+  /** The key that was loaded last: its values come one after the other. */
+  private loaded: Key | null = null
+  /** Of the transaction that is under way. */
+  private changes: Place[] = []
+
+  /** Memory of all versions. */
+  get bytes(): number {
+    return this.versions.bytes
+  }
+
+  /** What is done from here to {@link commit} is seen as of this revision. */
+  get next(): bigint {
+    return this.revision + 1n
+  }
+
+  /** What a key is now. */
+  get(key: string): KeyValue | null {
+    const found = this.keys.get(key)
+    return found === undefined ? null : this.existing(found.latest)
+  }
+
+  private existing(place: Place): KeyValue | null {
+    return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
+  }
+
+  /** @param place - valid until the next compaction is carried out; the value stays valid */
+  valueOf(place: Place): KeyValue {
+    const { versions } = this
+    return {
+      key: this.numbered[versions.owner(place)]!.key,
+      value: versions.value(place),
+      createRevision: BigInt(versions.created(place)),
+      modRevision: BigInt(versions.modified(place)),
+      changes: BigInt(versions.changes(place)),
+      lease: versions.lease(place),
+    }
+  }
+
+  /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
+  private placeAt({ latest }: Key, revision: number): Place {
+    const { versions } = this
+    let place = latest
+    if (revision <= this.last)
+      while (place !== NOWHERE && versions.modified(place) > revision) place = versions.before(place)
+    return place === NOWHERE || versions.changes(place) === 0 ? NOWHERE : place
+  }
+
+  /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
+  visit(key: string, end: string, revision: bigint, visit: (value: KeyValue) => boolean): void {
+    this.scan(key, end, revision, Number.POSITIVE_INFINITY, place => visit(this.valueOf(place)))
+  }
+
+  /**
+   * Visits a part of a range without making its values: see {@link valueOf}.
+   * @param most - keys that are looked at, deleted ones too
+   * @param visit - returns false to stop
+   * @returns the key at which the next part begins; null if there is none, or `visit` stopped
+   */
+  scan(
+    start: string,
+    end: string,
+    revision: bigint,
+    most: number,
+    visit: (place: Place) => boolean,
+  ): string | null {
+    const last = Number(revision)
+    let next: string | null = null
+    let count = 0
+    this.visitKeys(start, end, found => {
+      if (count++ === most) next = found.key
+      if (next !== null) return false
+      const place = this.placeAt(found, last)
+      return place === NOWHERE || visit(place)
+    })
+    return next
+  }
+
+  private visitKeys(key: string, end: string, visit: (found: Key) => boolean): void {
+    if (end !== '') return this.keys.visit(key, rangeEnd(key, end), visit)
+    const found = this.keys.get(key)
+    if (found !== undefined) visit(found)
+  }
+
+  /**
+   * The latest change in a range, deletions too. Those before the last compaction are forgotten: where there may have been one, that
+   * revision is the answer.
+   */
+  lastChangeIn(key: string, end: string): bigint {
+    const { versions } = this
+    const compacted = Number(this.compacted)
+    let last = 0
+    this.keys.visit(key, rangeEnd(key, end), ({ latest }) => {
+      const modified = versions.modified(latest)
+      // A deletion that a compaction forgot may still be held.
+      const isKnown = versions.changes(latest) > 0 || modified >= compacted
+      if (isKnown && modified > last) last = modified
+      return true
+    })
+    return last > compacted || (last > 0 && end === '') ? BigInt(last) : this.compacted
+  }
+
+  /** Copies the value. @returns the lease that the key had; 0n for none */
+  put(key: string, value: Uint8Array, lease: bigint): bigint {
+    const { versions } = this
+    const next = this.last + 1
+    const known = this.keys.get(key) ?? this.newKey(key)
+    const before = known.latest
+    const changes = before === NOWHERE ? 0 : versions.changes(before)
+    const made = this.follow(known, value)
+    this.changes.push(made)
+    versions.date(made, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
+    if (changes > 0) return versions.lease(before)
+    this.count++
+    return 0n
+  }
+
+  /** @param key - of one that exists */
+  remove(key: string): void {
+    const known = this.keys.get(key)
+    assert(known !== undefined && this.versions.changes(known.latest) > 0, 'only what exists is removed')
+    this.removeKey(known!)
+  }
+
+  /** Removes the keys that exist in a range. @param onLeased - called for each that had a lease @returns how many */
+  removeRange(key: string, end: string, onLeased: (key: string, lease: bigint) => void): number {
+    const { versions, count } = this
+    this.visitKeys(key, end, found => {
+      if (versions.changes(found.latest) === 0) return true
+      const lease = versions.lease(found.latest)
+      this.removeKey(found)
+      if (lease !== 0n) onLeased(found.key, lease)
+      return true
+    })
+    return count - this.count
+  }
+
+  private removeKey(key: Key): void {
+    this.count--
+    const made = this.follow(key, NOTHING)
+    this.changes.push(made)
+    this.versions.date(made, 0, this.last + 1, 0, 0n)
+  }
+
+  private newKey(key: string): Key {
+    const number = this.freeNumbers.pop() ?? this.numbered.length
+    const made = { key, number, latest: NOWHERE }
+    this.numbered[number] = made
+    this.keys.add(made)
+    return made
+  }
+
+  /** Gives a key one more version. */
+  private follow(key: Key, value: Uint8Array): Place {
+    const { latest } = key
+    if (latest !== NOWHERE) this.pastBytes += this.versions.valueBytes(latest)
+    key.latest = this.versions.add(key.number, value, latest)
+    return key.latest
+  }
+
+  /** Ends a transaction, whose changes share a revision. @returns whether there were some */
+  commit(): boolean {
+    const { changes } = this
+    if (changes.length === 0) return false
+    if (changes.length === 1) this.log.push(changes.pop()!)
+    else {
+      this.log.push(changes)
+      this.changes = []
+    }
+    this.last++
+    this.revision = BigInt(this.last)
+    return true
+  }
+
+  /** The versions that a revision made, in the order of its changes. */
+  placesAt(revision: bigint): readonly Place[] {
+    return this.log.at(Number(revision))
+  }
+
+  keyOf(place: Place): string {
+    return this.numbered[this.versions.owner(place)]!.key
+  }
+
+  changeOf(place: Place): Change {
+    return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
+  }
+
+  /** What changed at a revision that is not compacted. */
+  changesAt(revision: bigint): readonly Change[] {
+    return this.placesAt(revision).map(place => this.changeOf(place))
+  }
+
+  /** Forgets what keys were before `revision`. What they are at it stays. */
+  compact(revision: bigint): void {
+    assert(
+      revision > this.compacted && revision <= this.revision,
+      'compaction goes forward, to what is known',
+    )
+    this.compacted = revision
+    this.forgetAll()
+  }
+
+  /** Goes on at a later revision, at which nothing changes, and compacts all before it. */
+  jump(revision: bigint): void {
+    assert(revision > this.revision, 'a jump goes forward')
+    this.revision = revision
+    this.last = Number(revision)
+    this.log.continueAt(this.last + 1)
+    this.compact(revision)
+  }
+
+  /** For a reader that needs several turns: later compactions forget nothing until it is done. @returns ends the hold */
+  hold(): () => void {
+    const hold = { compacted: this.compacted }
+    this.holds.add(hold)
+    return () => {
+      this.holds.delete(hold)
+      this.forgetAll()
+    }
+  }
+
+  /** Whether {@link pastBytes} still counts versions that are compacted. */
+  get isCompacting(): boolean {
+    return this.forgotten < this.compacted
+  }
+
+  private get forgettable(): bigint {
+    return this.holds.values().next().value?.compacted ?? this.compacted
+  }
+
+  private forgetAll(): void {
+    if (!this.isForgetting && this.forgettable > this.forgotten) this.run(this.forgetInSteps())
+  }
+
+  private *forgetInSteps(): Steps<void> {
+    const budget = new Budget()
+    this.isForgetting = true
+    for (let revision = this.forgettable; revision > this.forgotten; revision = this.forgettable) {
+      // Only keys that changed since the last compaction have anything to forget.
+      for (const place of this.log.removeBefore(Number(revision))) {
+        this.forget(place, true)
+        if (budget.spend()) yield
+      }
+      for (const place of this.placesAt(revision)) {
+        this.forget(place, false)
+        if (budget.spend()) yield
+      }
+      yield* this.versions.tidy(budget, (from, to) => this.moved(from, to))
+      this.forgotten = revision
+    }
+    this.isForgetting = false
+  }
+
+  /** Forgets what a key was before a version; and a deletion, if it was done before the compacted revision. */
+  private forget(place: Place, isOlder: boolean): void {
+    const { versions } = this
+    for (let old = versions.before(place); old !== NOWHERE; old = versions.before(place)) {
+      this.pastBytes -= versions.valueBytes(old)
+      versions.drop(old)
+    }
+    if (!isOlder || versions.changes(place) > 0) return
+    const key = this.numbered[versions.owner(place)]!
+    if (key.latest === place) {
+      this.keys.delete(key.key)
+      this.freeNumbers.push(key.number)
+    }
+    versions.drop(place)
+  }
+
+  private moved(from: Place, to: Place): void {
+    const { versions } = this
+    const key = this.numbered[versions.owner(to)]!
+    if (key.latest === from) key.latest = to
+    this.log.move(versions.modified(to), from, to)
+  }
+
+  /** Every value that is not compacted, by key, the oldest first. The history may grow while they are taken; {@link hold} it. */
+  *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
+    for (let start: string | null = ''; start !== null; ) {
+      const portion: KeyValue[] = []
+      const from: string = start
+      start = null
+      this.keys.visit(from, null, key => {
+        if (portion.length >= PORTION) start = key.key
+        else
+          for (const place of this.placesOf(key, Number(revision), Number(compacted)))
+            portion.push(this.valueOf(place))
+        return start === null
+      })
+      yield* portion
+    }
+  }
+
+  /** The versions of a key up to a revision, the oldest first, without those that are only kept for a hold. */
+  private placesOf({ latest }: Key, last: number, compacted: number): Place[] {
+    const { versions } = this
+    const places: Place[] = []
+    for (let place = latest; place !== NOWHERE; place = versions.before(place)) {
+      const modified = versions.modified(place)
+      if (modified <= last && (modified >= compacted || versions.changes(place) > 0)) places.push(place)
+      if (modified <= compacted && modified <= last) break
+    }
+    return places.reverse()
+  }
+
+  /** For revisions whose changes were not made in the order of their keys; taken as {@link values} are. */
+  *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
+    for (let revision = firstKept(compacted); revision <= last; revision++) {
+      const keys = this.placesAt(revision).map(place => this.keyOf(place))
+      if (keys.every((key, i) => i === 0 || keys[i - 1]! < key)) continue
+      const places = Array.from(keys, (_, i) => i)
+      places.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
+      yield { revision, places }
+    }
+  }
+
+  /** Of a revision that was loaded. */
+  arrange({ revision, places }: SavedOrder): void {
+    const changes = this.placesAt(revision)
+    const arranged = [...changes]
+    for (const [i, place] of places.entries()) arranged[place] = changes[i]!
+    this.log.set(Number(revision), arranged)
+  }
+
+  /** An empty history begins with what {@link load} is given then: the values of another one, in order. */
+  begin(revision: bigint, compacted: bigint): void {
+    this.revision = revision
+    this.last = Number(revision)
+    this.compacted = this.forgotten = compacted
+    const first = Number(firstKept(compacted))
+    this.log.continueAt(first)
+    for (let i = first; i <= this.last; i++) this.log.push()
+  }
+
+  /** Copies the value. @returns the lease that the key had before that; 0n for none */
+  load(now: KeyValue): bigint {
+    const { versions } = this
+    const key = this.loaded?.key === now.key ? this.loaded : this.newKey(now.key)
+    const before = key.latest
+    this.loaded = key
+    this.follow(key, now.value)
+    versions.date(
+      key.latest,
+      Number(now.createRevision),
+      Number(now.modRevision),
+      Number(now.changes),
+      now.lease,
+    )
+    const existed = before !== NOWHERE && versions.changes(before) > 0
+    this.count += (exists(now) ? 1 : 0) - (existed ? 1 : 0)
+    this.log.add(Number(now.modRevision), key.latest)
+    return existed ? versions.lease(before) : 0n
+  }
+}
+
+/** The first revision whose changes are known. An empty store is at 1. */
+const firstKept = (compacted: bigint): bigint => (compacted > 2n ? compacted : 2n)

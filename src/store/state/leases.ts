@@ -1,0 +1,238 @@
+/** Leases, as the log knows them: who has which cookie, and what ends with it. Time is not known here. */
+
+import { refuseIf } from '../protocol/refusal.ts'
+import type {
+  Grant,
+  Holder,
+  KeyValue,
+  Request,
+  SavedLease,
+  SavedSettled,
+  TxnDone,
+} from '../protocol/store-types.ts'
+import type { LeaseBook } from './execute.ts'
+import { type Change, owned } from './history.ts'
+
+interface Lease {
+  readonly grant: Grant
+  /** Keys that end with it. This and what follows is made when there is some: a store may have millions of leases. */
+  keys: Set<string> | null
+  /** With a savepoint: what keys were before they were changed under it; null if they did not exist. */
+  undo: Map<string, KeyValue | null> | null
+  session: Session | null
+}
+
+/** What keeps a change that comes twice from being done twice. */
+interface Session {
+  /** Its client has finished with all numbers below, so their answers are gone. */
+  settled: number
+  /** To its changes, by their numbers. */
+  readonly answers: Map<number, TxnDone>
+}
+
+const NONE: readonly never[] = []
+
+const LEASES_MAX = 4_000_000
+const TTL_MS_MAX = 9_000_000_000_000
+
+/** Keys that a lease with a savepoint may change; its last transaction may go beyond. */
+const UNDO_MAX = 100_000
+/** Answers of a session that its client has not settled. */
+const ANSWERS_MAX = 16_384
+
+const inOrder = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
+
+export class Leases implements LeaseBook {
+  private readonly leases = new Map<bigint, Lease>()
+  /** Keys that were changed under a lease with a savepoint, which is not over. */
+  private readonly claims = new Map<string, bigint>()
+  /** The last one that changed something: changes of one client come together. */
+  private latest: Lease | undefined
+
+  get size(): number {
+    return this.leases.size
+  }
+
+  /** Those that have keys. */
+  *withKeys(): Generator<{ readonly grant: Grant; readonly keys: ReadonlySet<string> }> {
+    for (const { grant, keys } of this.leases.values())
+      if (keys !== null && keys.size > 0) yield { grant, keys }
+  }
+
+  get(lease: bigint): { readonly grant: Grant; readonly keys: ReadonlySet<string> | null } | null {
+    return this.leases.get(lease) ?? null
+  }
+
+  has(lease: bigint): boolean {
+    return this.leases.has(lease)
+  }
+
+  private ofSession(session: bigint): Lease | undefined {
+    if (this.latest?.grant.lease !== session) this.latest = this.leases.get(session)
+    return this.latest
+  }
+
+  /** Before it is in the log. @throws StoreRefusal `ttl-range`, `leases-full` */
+  checkNew({ ttlMs }: Grant): void {
+    refuseIf(!(ttlMs >= 1 && ttlMs <= TTL_MS_MAX), 'ttl-range')
+    refuseIf(this.size >= LEASES_MAX, 'leases-full')
+  }
+
+  grant(grant: Grant): void {
+    refuseIf(this.leases.has(grant.lease), 'lease-taken')
+    this.leases.set(grant.lease, { grant, keys: null, undo: null, session: null })
+  }
+
+  /** Forgets a lease. @returns the keys that end with it, and what it changed, in order; null if there is none */
+  end(
+    lease: bigint,
+  ): { readonly keys: string[]; readonly undo: [key: string, before: KeyValue | null][] } | null {
+    const found = this.leases.get(lease)
+    this.leases.delete(lease)
+    this.latest = undefined
+    if (found === undefined) return null
+    const { keys, undo } = found
+    if (undo !== null) for (const key of undo.keys()) this.claims.delete(key)
+    return {
+      keys: inOrder(keys ?? NONE),
+      undo: undo === null ? [] : inOrder(undo.keys()).map(key => [key, undo.get(key)!]),
+    }
+  }
+
+  move(key: string, from: bigint, to: bigint): void {
+    if (from !== 0n) this.leases.get(from)?.keys?.delete(key)
+    const lease = to === 0n ? undefined : this.leases.get(to)
+    if (lease !== undefined) (lease.keys ??= new Set()).add(key)
+  }
+
+  /** Whether that lease is there, with that cookie. */
+  holds({ lease, cookie }: Holder): boolean {
+    const found = this.leases.get(lease)
+    return found !== undefined && isSame(found.grant.cookie, cookie)
+  }
+
+  /** @throws StoreRefusal what is changed under this lease may have to be undone, and other stores could not undo their part */
+  checkShared(holder: Holder | null): void {
+    refuseIf(holder !== null && this.hasSavepoint(holder.lease), 'savepoint-shared')
+  }
+
+  /** @throws StoreRefusal if `holder` may not change anything now */
+  check(holder: Holder): void {
+    refuseIf(!this.holds(holder), 'lease-lost')
+    refuseIf((this.leases.get(holder.lease)!.undo?.size ?? 0) > UNDO_MAX, 'savepoint-full')
+  }
+
+  /** Not if it has ended, since a part was prepared under it perhaps. */
+  hasSavepoint(lease: bigint): boolean {
+    return this.leases.get(lease)?.grant.savepoint === true
+  }
+
+  /** What was changed under a lease that has a savepoint. */
+  note(lease: bigint, changes: readonly Change[]): void {
+    const undo = (this.leases.get(lease)!.undo ??= new Map())
+    for (const { now, before } of changes)
+      if (!undo.has(now.key)) this.claim(lease, undo, now.key, before && owned(before))
+  }
+
+  private claim(
+    lease: bigint,
+    undo: Map<string, KeyValue | null>,
+    key: string,
+    before: KeyValue | null,
+  ): void {
+    undo.set(key, before)
+    this.claims.set(key, lease)
+  }
+
+  get hasClaims(): boolean {
+    return this.claims.size > 0
+  }
+
+  isClaimed(key: string, by: bigint): boolean {
+    return this.claims.size > 0 && (this.claims.get(key) ?? by) !== by
+  }
+
+  /**
+   * Changes nothing, so that a call may look before its change is in the log.
+   * @returns what was answered to a change when it came before; null if it did not
+   * @throws StoreRefusal `session-lost`, `settled`, `session-full`
+   */
+  answered({ session, number }: Request): TxnDone | null {
+    const found = this.ofSession(session)
+    refuseIf(found === undefined, 'session-lost')
+    if (found!.session === null) return null
+    const { settled, answers } = found!.session
+    // A copy that was long on its way would undo what came after it.
+    refuseIf(number < settled, 'settled')
+    const answer = answers.get(number) ?? null
+    refuseIf(answer === null && answers.size >= ANSWERS_MAX, 'session-full')
+    return answer
+  }
+
+  /** Its client has finished with all changes below a number. */
+  settle({ session, settled }: SavedSettled): void {
+    const lease = this.ofSession(session)
+    if (lease === undefined) return
+    const known = sessionOf(lease)
+    if (settled <= known.settled) return
+    known.settled = settled
+    // In the order of their numbers, nearly.
+    for (const old of known.answers.keys()) {
+      if (old >= known.settled) break
+      known.answers.delete(old)
+    }
+  }
+
+  remember({ session, number }: Request, done: TxnDone): void {
+    const lease = this.ofSession(session)
+    if (lease !== undefined) sessionOf(lease).answers.set(number, done)
+  }
+
+  get grants(): Iterable<Grant> {
+    return Array.from(this.leases.values(), ({ grant }) => grant)
+  }
+
+  /** Those that are more than the session of a client, which has its answers there. */
+  get plain(): bigint[] {
+    return Array.from(this.leases.values())
+      .filter(({ session }) => session === null)
+      .map(({ grant }) => grant.lease)
+  }
+
+  save(): SavedLease[] {
+    return Array.from(this.leases.values(), ({ grant, undo, session }) => ({
+      grant,
+      answers: session === null ? NONE : Array.from(session.answers, ([number, done]) => ({ number, done })),
+      undo: undo === null ? NONE : Array.from(undo, ([key, before]) => ({ key, before })),
+    }))
+  }
+
+  /** Of all sessions. */
+  settled(): SavedSettled[] {
+    const settled: SavedSettled[] = []
+    for (const [lease, { session }] of this.leases)
+      if (session !== null) settled.push({ session: lease, settled: session.settled })
+    return settled
+  }
+
+  /** Takes a saved lease, or one more piece of it. */
+  restore({ grant, undo, answers }: SavedLease): void {
+    if (!this.leases.has(grant.lease)) this.grant(grant)
+    const lease = this.leases.get(grant.lease)!
+    for (const { number, done } of answers) sessionOf(lease).answers.set(number, done)
+    if (undo.length > 0) lease.undo ??= new Map()
+    for (const { key, before } of undo) this.claim(grant.lease, lease.undo!, key, before)
+  }
+}
+
+function sessionOf(lease: Lease): Session {
+  lease.session ??= { settled: 0, answers: new Map() }
+  return lease.session
+}
+
+/** Takes as long for any cookie, so that nobody finds one byte by byte. */
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  let difference = a.length ^ b.length
+  for (let i = 0; i < a.length; i++) difference |= a[i]! ^ b[i]!
+  return difference === 0
+}

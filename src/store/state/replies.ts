@@ -1,0 +1,28 @@
+/** What became of a change, as a store tells it. */
+import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import type { TxnDone, TxnReply } from '../protocol/store-types.ts'
+import { weightOfResult } from '../protocol/weight.ts'
+import type { Applied } from './state.ts'
+
+/** Of what is read, over RPC: a message has 4 MiB. */
+const ANSWER_BYTES_MAX = 3 * 1024 * 1024
+const TOO_LONG = 'answer-too-long' satisfies Refusal
+
+export const doneOf = ({ revision, txn }: Applied): TxnDone => ({ revision, result: txn! })
+
+export const replyOf = (done: TxnDone): TxnReply => ({ isDone: true, done })
+
+export const replyThatFits = (done: TxnDone): TxnReply =>
+  weightOfResult(done.result) > ANSWER_BYTES_MAX ? { isDone: false, refusal: TOO_LONG } : replyOf(done)
+
+/** @throws what is no refusal */
+export function refusalOf(refusal: unknown): TxnReply {
+  if (refusal instanceof StoreRefusal) return { isDone: false, refusal: refusal.told }
+  throw refusal
+}
+
+/** @throws StoreRefusal */
+export function doneIn(reply: TxnReply): TxnDone {
+  if (reply.isDone) return reply.done
+  throw new StoreRefusal(reply.refusal)
+}

@@ -1,0 +1,86 @@
+/** What a store's state is made of, and the parts in which a snapshot has it. */
+import {
+  type Answer,
+  type Commit,
+  type Decided,
+  type KeyValue,
+  PartKind,
+  type Prepare,
+  type SavedHead,
+  type SavedLease,
+  type SavedOrder,
+  type SavedPart,
+  type SavedSettled,
+  type SiteState,
+  type Undo,
+} from '../protocol/store-types.ts'
+import { RECORD_BYTES, weightOf, weightOfResult } from '../protocol/weight.ts'
+
+/** Roughly, and never less than one item: the program stands still while a part is encoded. */
+const PART_BYTES = 256 * 1024
+
+export interface SavedState extends SavedHead {
+  readonly leases: Iterable<SavedLease>
+  readonly settled: Iterable<SavedSettled>
+  /** By key, the oldest first. */
+  readonly values: Iterable<KeyValue>
+  readonly orders: Iterable<SavedOrder>
+  readonly prepared: readonly Prepare[]
+  readonly committed: readonly Commit[]
+  readonly decided: readonly Decided[]
+  readonly sites: readonly SiteState[]
+}
+
+/** @param members - who has the log; null if one node has it alone */
+export function* partsOf(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
+  const { cluster, revision, compacted } = saved
+  yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }
+  if (members !== null) yield { kind: PartKind.MEMBERS, members }
+  for (const leases of portions(piecesOf(saved.leases), weightOfLease))
+    yield { kind: PartKind.LEASES, leases }
+  for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }
+  for (const values of portions(saved.values, value => weightOf(value)))
+    yield { kind: PartKind.VALUES, values }
+  for (const orders of portions(saved.orders, ({ places }) => RECORD_BYTES + 4 * places.length))
+    yield { kind: PartKind.ORDERS, orders }
+  for (const prepared of saved.prepared) yield { kind: PartKind.SAVED_PREPARED, prepared: [prepared] }
+  for (const committed of saved.committed) yield { kind: PartKind.SAVED_COMMITTED, committed: [committed] }
+  for (const decided of portions(saved.decided, () => RECORD_BYTES))
+    yield { kind: PartKind.SAVED_DECIDED, decided }
+  for (const site of saved.sites) yield { kind: PartKind.SAVED_SITES, sites: [site] }
+}
+
+/** A lease that has much to undo, or has answered much, comes several times, each time with some of it. */
+function* piecesOf(leases: Iterable<SavedLease>): Generator<SavedLease> {
+  for (const lease of leases) {
+    const { grant, undo, answers } = lease
+    if (undo.length + answers.length <= 1) yield lease
+    else {
+      for (const some of portions(undo, weightOfUndo)) yield { grant, undo: some, answers: [] }
+      for (const some of portions(answers, weightOfAnswer)) yield { grant, undo: [], answers: some }
+    }
+  }
+}
+
+const weightOfUndo = ({ key, before }: Undo): number =>
+  RECORD_BYTES + key.length + (before === null ? 0 : weightOf(before))
+const weightOfAnswer = ({ done }: Answer): number => RECORD_BYTES + weightOfResult(done.result)
+
+function weightOfLease({ undo, answers }: SavedLease): number {
+  let bytes = RECORD_BYTES
+  for (const one of undo) bytes += weightOfUndo(one)
+  for (const one of answers) bytes += weightOfAnswer(one)
+  return bytes
+}
+
+function* portions<T>(items: Iterable<T>, bytesOf: (item: T) => number): Generator<T[]> {
+  let [portion, bytes]: [T[], number] = [[], 0]
+  for (const item of items) {
+    portion.push(item)
+    bytes += bytesOf(item)
+    if (bytes < PART_BYTES) continue
+    yield portion
+    ;[portion, bytes] = [[], 0]
+  }
+  if (portion.length > 0) yield portion
+}

@@ -1,0 +1,192 @@
+/** Clusters in virtual time: what each fault does, alone. */
+import { describe, expect, it } from 'vitest'
+import { pause } from '../../src/cluster/again.ts'
+import type { AssignmentRule, Piece } from '../../src/cluster/index.ts'
+import { timersOf } from '../../src/machine/timers.ts'
+import { running } from './member-faults.ts'
+import { MemberWorld } from './member-world.ts'
+
+const PIECES = Array.from({ length: 12 }, (_, at) => `p${at}`)
+
+const counts = (w: MemberWorld): Record<string, number> =>
+  Object.fromEntries(Object.entries(w.work).map(([name, { length }]) => [name, length]))
+
+describe('cluster', () => {
+  it('suspicion is not death: who is silent for a while keeps its work, and gets nothing new', async () => {
+    const w = await running(['a', 'b', 'c'], 1, PIECES)
+    const before = w.work
+    const { link } = w.processes.get('c')!
+    link.isCut = [true, true]
+    await w.run(3_000)
+    expect(w.work).toEqual(before)
+    await w.world.until(w.member('a').add('w', ['new1', 'new2', 'new3']))
+    await w.run(500)
+    expect(counts(w)).toMatchObject({ c: 4 })
+    expect(Object.values(w.work).flat()).toHaveLength(15)
+    link.isCut = [false, false]
+    await w.run(3_000)
+    expect(counts(w)).toEqual({ a: 5, b: 5, c: 5 })
+    expect([w.views.size, w.problems]).toEqual([w.member('a').view!.number, []])
+  })
+
+  it.each([
+    ['hears nothing', [false, true]],
+    ['is not heard', [true, false]],
+  ] as const)('who %s stops before others have its work', async (_, ways) => {
+    const w = await running(['a', 'b', 'c'], 1, PIECES)
+    const { signal } = w.member('c')
+    w.processes.get('c')!.link.isCut = [...ways]
+    let stoppedMs = 0
+    signal.addEventListener('abort', () => {
+      stoppedMs = w.world.nowMs
+    })
+    let takenMs = 0
+    w.onBegin = () => {
+      takenMs ||= w.world.nowMs
+    }
+    await w.run(8_000)
+    expect(stoppedMs).toBeGreaterThan(0)
+    expect(takenMs).toBeGreaterThan(stoppedMs)
+    expect(() => w.member('c').check()).toThrow('c is no member now')
+    expect([counts(w), w.problems]).toEqual([{ a: 6, b: 6, c: 0 }, []])
+  })
+
+  it('who is slow but not dead is shown by its latency, gets less work, and is no master', async () => {
+    const w = await running(['a', 'b', 'c', 'd'], 1, [...PIECES, 'p12'])
+    const slow = w.successors()[0]!
+    expect(w.member(slow).isMaster).toBe(true)
+    w.processes.get(slow)!.link.delayMs = 100
+    await w.run(20_000)
+    expect([w.member(slow).isMaster, w.work[slow]!.length]).toEqual([false, 1])
+    expect(w.cluster.present.get(slow)!.latencyUs).toBeGreaterThan(100_000)
+    w.processes.get(slow)!.link.delayMs = 1
+    await w.run(60_000)
+    expect([w.work[slow]!.length >= 3, w.problems]).toEqual([true, []])
+  })
+
+  it('a program that starts again is somebody else, and its former self is refused', async () => {
+    const w = await running(['a', 'b'], 1, PIECES)
+    const before = w.processes.get('b')!
+    const { incarnation } = before.member
+    const [piece] = before.runs
+    before.machine.isPaused = true
+    w.processes.delete('b')
+    w.start('b')
+    await w.run(10_000)
+    expect(w.member('b').incarnation).toBeGreaterThan(incarnation!)
+    before.machine.isPaused = false
+    expect(() => piece!.check()).toThrow('nobody renewed it in time')
+    const late = piece!.store.put('result', 'late')
+    await expect(w.world.until(late)).rejects.toMatchObject({ reason: 'lease-lost' })
+    expect([counts(w), w.problems]).toEqual([{ a: 6, b: 6 }, []])
+  })
+
+  it('who leaves gives its work to others first; nobody waits for it, and it is no drop', async () => {
+    const w = await running(['a', 'b', 'c'], 1, PIECES)
+    let begun = 0
+    w.onBegin = () => begun++
+    await w.world.until(w.member('b').leave())
+    expect(begun).toBe(4)
+    w.kill('b')
+    await w.run(1_000)
+    expect([counts(w), w.cluster.drops.size, w.problems]).toEqual([{ a: 6, c: 6 }, 0, []])
+  })
+
+  it('weights; a rule of ones own; a delegate decides about its group until it dies', async () => {
+    const w = await MemberWorld.open()
+    const first: AssignmentRule = (pieces, takers) => {
+      const best = takers.toSorted((x, y) => (x.name < y.name ? 1 : -1))[0]!
+      return new Map(pieces.map(({ name }) => [name, best.incarnation]))
+    }
+    w.start('a', {}, 3)
+    await w.run(1_000)
+    w.start('b')
+    w.start('c', { assign: first })
+    await w.run(1_000)
+    await w.world.until(w.member('a').add('w', PIECES.slice(0, 10)))
+    await w.run(1_000)
+    expect(counts(w)).toEqual({ a: 6, b: 2, c: 2 })
+    await expect(w.world.until(w.member('b').delegate('w', 'c'))).rejects.toThrow('only the master')
+    await expect(w.world.until(w.member('a').delegate('w', 'x'))).rejects.toThrow('x is no member')
+    await w.world.until(w.member('a').delegate('w', 'c'))
+    await w.run(1_000)
+    expect(counts(w)).toEqual({ a: 0, b: 0, c: 10 })
+    w.kill('c')
+    await w.run(8_000)
+    expect([w.member('a').view!.delegates, counts(w), w.problems]).toEqual([[], { a: 8, b: 2 }, []])
+  })
+
+  it('a piece goes on only when its former program has returned; one that is finished or removed is gone', async () => {
+    const w = await MemberWorld.open()
+    const [a, b] = [w.start('a', {}, 0), w.start('b', {}, 0)]
+    const said: string[] = []
+    let failures = 2
+    const program =
+      (name: string) =>
+      async (piece: Piece): Promise<void> => {
+        const time = { clock: a.machine.clock, timers: timersOf(a.machine) }
+        said.push(`${name} begins ${piece.name}`)
+        if (piece.name === 'fails' && failures-- > 0) throw new Error('not yet')
+        if (piece.name === 'job') return piece.finish()
+        await new Promise(resolve => piece.signal.addEventListener('abort', resolve))
+        await pause(time, 3_000)
+        said.push(`${name} ends ${piece.name}`)
+      }
+    await w.run(1_000)
+    await w.world.until(a.member.work('x', program('a')))
+    await w.world.until(a.member.add('x', ['fails']))
+    await w.run(10_000)
+    expect(said.splice(0)).toEqual(['a begins fails', 'a begins fails', 'a begins fails'])
+    await w.world.until(a.member.work('x', program('a'), { weight: 0 }))
+    await w.world.until(b.member.work('x', program('b')))
+    await w.run(2_000)
+    expect(said).toEqual([])
+    await w.run(2_000)
+    expect(said.splice(0)).toEqual(['a ends fails', 'b begins fails'])
+    await w.world.until(a.member.remove('x', ['fails']))
+    await w.world.until(a.member.add('x', ['job']))
+    await w.run(2_500)
+    expect([...w.cluster.pieces.keys()]).toEqual(['x/fails'])
+    await w.run(2_500)
+    expect([said, w.cluster.pieces.size]).toEqual([['b begins job', 'b ends fails'], 0])
+  })
+
+  it('heartbeats write nothing: 100 members with one each 100 ms', async () => {
+    const w = await MemberWorld.open()
+    for (let i = 0; i < 100; i++) w.start(`m${i}`, { heartbeatMs: 100 })
+    await w.run(3_000, 1_000)
+    expect(w.member('m0').view!.members).toHaveLength(100)
+    let writes = 0
+    w.site.disk.settings.fault = operation => {
+      if (operation === 'write') writes++
+      return null
+    }
+    await w.run(4_000, 1_000)
+    expect([writes, w.problems]).toEqual([0, []])
+  })
+
+  it('names and options that cannot be', async () => {
+    const w = await MemberWorld.open()
+    expect(() => w.start('a/b')).toThrow('has no slash')
+    expect(() => w.start('')).toThrow('needs a name')
+    expect(() => w.start('a', { heartbeatMs: 1 })).toThrow('heartbeatMs is a whole number')
+    const { member } = w.start('a', {}, 0)
+    await expect(member.work('x', 1 as never)).rejects.toThrow('needs a function')
+    await expect(member.work('x', () => {}, { weight: 0.5 })).rejects.toThrow('a weight is a whole number')
+    await expect(member.add('x', [''])).rejects.toThrow('needs a name')
+    const many = Array.from({ length: 10_001 }, (_, at) => `${at}`)
+    await expect(member.add('x', many)).rejects.toThrow('at most 10000 pieces')
+  })
+
+  it('what somebody else wrote harms nobody: a value that is none, a presence that was removed', async () => {
+    const w = await running(['a', 'b', 'c'], 1, PIECES)
+    for (const key of ['view', 'here/x', 'work/w/p1', 'work/nothing', 'drops/a', 'what'])
+      await w.world.until(w.site.client.put(`member/c/${key}`, 'no member wrote this'))
+    await w.run(2_000)
+    const { incarnation } = w.member('b')
+    await w.world.until(w.site.client.remove('member/c/here/b'))
+    await w.run(10_000)
+    expect(w.member('b').incarnation).toBeGreaterThan(incarnation!)
+    expect([Object.values(w.work).flat().length, w.problems]).toEqual([11, []])
+  })
+})

@@ -1,0 +1,165 @@
+/** Jobs of a cluster in virtual time. Programs are processes of their own: they go on while the process of their node stands still, or has died. */
+import { after, milliseconds } from '../../src/base/time.ts'
+import { Timer } from '../../src/base/timers.ts'
+import { pause } from '../../src/cluster/again.ts'
+import { Mirror } from '../../src/cluster/mirror.ts'
+import { timersOf } from '../../src/machine/timers.ts'
+import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
+import { Board } from '../../src/service/jobs/board.ts'
+import { isOver, type TaskEnd } from '../../src/service/jobs/job.ts'
+import { JobNode, type Launch, type Leash, type TaskRunner } from '../../src/service/jobs/job-node.ts'
+import type { Job, Order } from '../../src/service/jobs/jobs-types.ts'
+import { MemberWorld, type Process } from '../cluster/member-world.ts'
+
+/** As the guard of real programs: it ends them before others may begin. */
+const EARLY_MS = 500
+const TOLD_MS = 100
+
+export interface Program extends Launch {
+  readonly on: Process
+  /** When it ends by itself. */
+  readonly endMs: number
+  /** When it is ended unless its node tells more. */
+  untilMs: number
+  end: TaskEnd | null
+}
+
+export const order = (more: Partial<Order> = {}): Order => ({
+  ...{ name: 'test', command: ['true'], files: [], environment: [], nodes: 1, cpus: 1, memory: 0 },
+  ...{ retries: 0, timeoutMs: 0, onStack: false, ...more },
+})
+
+export class JobWorld {
+  readonly members: MemberWorld
+  readonly nodes = new Map<string, JobNode>()
+  readonly programs: Program[] = []
+  /** As the store has it. */
+  readonly board = new Board('c', new XdrBytes())
+  /** What a program does, by the name of its job. */
+  behave: (launch: Launch) => { readonly ms: number; readonly exitCode: number } = () => ({
+    ms: 1_000,
+    exitCode: 0,
+  })
+  readonly events: string[] = []
+  private readonly ended = new Map<number, string>()
+
+  private constructor(members: MemberWorld) {
+    this.members = members
+    const { client, time } = members.site
+    const mirror = new Mirror(client, time, this.board)
+    mirror.listen(() => this.look())
+    void mirror.run()
+  }
+
+  static async open(seed = 1): Promise<JobWorld> {
+    return new JobWorld(await MemberWorld.open(seed))
+  }
+
+  start(name: string, cpus = 2): Process {
+    const process = this.members.start(name, {}, 0)
+    const { machine, member, store } = process
+    const time = {
+      clock: machine.clock,
+      timers: timersOf(machine),
+      wallMs: () => this.members.world.nowMs + 1,
+    }
+    const runner: TaskRunner = { run: (launch, leash) => this.begin(process, launch, leash) }
+    const offer = { address: `at ${name}`, addresses: [], port: 1, cpus, memory: 0, submitters: [] }
+    this.nodes.set(
+      name,
+      new JobNode({
+        cluster: 'c',
+        member,
+        store,
+        time,
+        runner,
+        offer,
+        onEvent: (...said) => this.events.push(said.join(' ')),
+      }),
+    )
+    return process
+  }
+
+  private async begin(on: Process, launch: Launch, { kill, stop, remainingMs }: Leash): Promise<TaskEnd> {
+    const { world } = this.members
+    const { machine } = on
+    const time = { clock: machine.clock, timers: timersOf(machine) }
+    const told = (): number => world.nowMs + remainingMs() / machine.clockSpeed - EARLY_MS
+    const { ms, exitCode } = this.behave(launch)
+    const program: Program = { ...launch, on, endMs: world.nowMs + ms, untilMs: told(), end: null }
+    this.programs.push(program)
+    const ended = (end: TaskEnd): void => {
+      program.end ??= end
+    }
+    // What the guard does, in a process of its own.
+    const guard = (): void => {
+      if (program.end !== null) return
+      if (world.nowMs >= program.untilMs) return ended({ exitCode: -1, trouble: 'its node was cut off' })
+      if (world.nowMs >= program.endMs) return ended({ exitCode, trouble: '' })
+      world.at(world.nowMs + 10, guard)
+    }
+    guard()
+    const tell = new Timer(() => {
+      program.untilMs = told()
+      time.timers.arm(tell, after(time.clock.now(), milliseconds(TOLD_MS)))
+    })
+    time.timers.arm(tell, time.clock.now())
+    kill.addEventListener('abort', () => ended({ exitCode: -1, trouble: 'killed' }))
+    stop.addEventListener('abort', () => ended({ exitCode: 143, trouble: 'cancelled' }))
+    while (program.end === null) await pause(time, 10)
+    time.timers.cancel(tell)
+    return program.end
+  }
+
+  /** A job that is over stays what it is. */
+  private look(): void {
+    for (const [id, job] of this.board.jobs) {
+      if (!isOver(job)) {
+        if (this.ended.has(id)) this.members.fail(`job ${id} goes on after its end`)
+        continue
+      }
+      const text = JSON.stringify(job, (_, value) => (typeof value === 'bigint' ? `${value}` : value))
+      if ((this.ended.get(id) ?? text) !== text) this.members.fail(`job ${id} ends twice`)
+      this.ended.set(id, text)
+    }
+  }
+
+  get running(): Program[] {
+    return this.programs.filter(({ end }) => end === null)
+  }
+
+  /** Never twice at once. */
+  check(): void {
+    const seen = new Map<string, Program>()
+    for (const program of this.running) {
+      const key = `${program.id}.${program.task}`
+      const other = seen.get(key)
+      if (other !== undefined) this.members.fail(`${key} runs on ${other.on.name} and ${program.on.name}`)
+      seen.set(key, program)
+    }
+  }
+
+  async run(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= 20) {
+      await this.members.run(Math.min(left, 20))
+      this.check()
+    }
+  }
+
+  /** Its process dies; what it started ends when its guard notices. */
+  kill(name: string): void {
+    const process = this.members.processes.get(name)!
+    this.members.kill(name)
+    this.nodes.delete(name)
+    for (const program of this.running)
+      if (program.on === process) program.end = { exitCode: -1, trouble: 'its node died' }
+  }
+
+  submit(by: string, more: Partial<Order> = {}, request?: string): Promise<number> {
+    return this.members.world.until(this.nodes.get(by)!.submit(order(more), '', request))
+  }
+
+  job(id: number): Job {
+    return this.board.jobs.get(id)!
+  }
+}

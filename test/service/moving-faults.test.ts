@@ -1,0 +1,272 @@
+/** Services that move while nodes die, stand still and are cut off: one instance runs at a time, and no call runs twice. */
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { Prng } from '../../src/base/prng.ts'
+import { parseLab } from '../../src/lab/lab-file.ts'
+import type { RpcClient } from '../../src/rpc/client.ts'
+import { RpcError } from '../../src/rpc/outcome.ts'
+import { rpcHandler } from '../../src/rpc/stub-types.ts'
+import { xdrInt } from '../../src/rpc/xdr/index.ts'
+import { callByName } from '../../src/service/moving/follow.ts'
+import { HostedService } from '../../src/service/moving/hosted-service.ts'
+import { listServices, moveService } from '../../src/service/moving/move.ts'
+import type { ServiceModule } from '../../src/service/moving/service.ts'
+import { Simulation } from '../../src/sim/lab.ts'
+import type { StoreClient } from '../../src/store/client/client.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
+import { seedsOf } from '../support/nightly.ts'
+
+const NODES = ['a', 'b', 'c'] as const
+type Name = (typeof NODES)[number]
+const LAB = `version: 1
+name: moving
+nodes:
+  keeper: { services: { store: { directory: /store } } }
+  a: &able { services: { names: { store: keeper } } }
+  b: *able
+  c: *able
+  caller: *able
+links: [{ segment: lan, members: [keeper, a, b, c, caller] }]
+`
+const PROGRAM = { program: 0x2000_0206, version: 1 }
+const RUN = {
+  ...{ ...PROGRAM, name: 'RUN', procedure: 1, isIdempotent: false },
+  ...{ argument: xdrInt, result: xdrInt },
+}
+
+let lab: Simulation
+let store: StoreClient
+let client: RpcClient
+/** Which instance ran which call, in the order of time. */
+let ran: [instance: bigint, call: number][]
+const hosted = new Map<Name, HostedService>()
+const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)
+
+/** Counts calls. */
+const tally = (more: Partial<ServiceModule> & { save?: () => Uint8Array } = {}): ServiceModule => ({
+  start: ({ state, number }) => {
+    let count = state?.[0] ?? 0
+    const handlers = [
+      rpcHandler(RUN, call => {
+        ran.push([number, call])
+        return ++count
+      }),
+    ]
+    return {
+      services: [{ ...PROGRAM, name: 'TALLY', handlers }],
+      save: more.save ?? (() => Uint8Array.of(count)),
+    }
+  },
+  ...more,
+})
+
+async function host(name: Name, module = tally(), latest = () => module): Promise<void> {
+  const node = lab.lab.node(name)
+  const own = await until(connectStore(node, { address: node.config.services.names!.store[0]! }))
+  hosted.set(
+    name,
+    new HostedService({
+      ...{ name: 'tally', node: name, module, latest },
+      ...{ host: node, store: own, names: node.names! },
+    }),
+  )
+}
+
+async function kill(name: Name): Promise<void> {
+  hosted.get(name)?.abandon()
+  hosted.delete(name)
+  await lab.lab.killNode(name)
+}
+
+const runsOn = async (): Promise<string | null> => (await until(listServices(store)))[0]!.node
+
+beforeEach(async () => {
+  ran = []
+  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  const caller = lab.lab.node('caller')
+  store = await until(connectStore(caller, { address: caller.config.services.names!.store[0]! }))
+  client = callByName(caller, caller.names!, 'tally', { ...PROGRAM, atMostOnce: 'required' })
+})
+afterEach(async () => {
+  client.close()
+  for (const service of hosted.values()) await until(service.close())
+  hosted.clear()
+  await lab.end()
+})
+
+describe('services that move, and faults', () => {
+  it('the new node dies before it has begun: another one goes on with the state', async () => {
+    await host('a')
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    const stuck = tally({ start: () => new Promise(() => {}) })
+    await host('b', stuck)
+    await lab.world.run(1_000)
+    const moved = moveService(store, 'tally', 'b')
+    const refused = expect(moved).rejects.toThrow('tally runs on a')
+    const called = client.call(RUN, 2)
+    await lab.world.run(1_000)
+    expect(hosted.get('a')!.isRunning).toBe(false)
+    await kill('b')
+    expect(await until(called)).toBe(2)
+    await until(refused)
+    expect(await runsOn()).toBe('a')
+  })
+
+  it('the old node dies: the new one begins when nobody else can run it, and calls in flight do not run again', async () => {
+    await host('a')
+    await until(client.call(RUN, 1))
+    await host('b')
+    await lab.world.run(1_000)
+    lab.lab.setPartition([['a'], ['b', 'c', 'keeper', 'caller']])
+    const moved = moveService(store, 'tally', 'b')
+    const called = client.call(RUN, 2).catch((error: unknown) => error)
+    await lab.world.run(1_000)
+    await kill('a')
+    lab.lab.setPartition(null)
+    await until(moved)
+    expect(await until(called)).toMatchObject({ outcome: 'unknown' })
+    expect(await until(client.call(RUN, 3))).toBe(1)
+    expect(ran.map(([, call]) => call)).toEqual([1, 3])
+  })
+
+  it('a node that stood still does not run calls any more', async () => {
+    await host('a')
+    await until(client.call(RUN, 1))
+    await host('b')
+    await lab.world.run(1_000)
+    lab.world.machine('a').isPaused = true
+    const called = client.call(RUN, 2).catch((error: unknown) => error)
+    await lab.world.run(30_000)
+    expect(await runsOn()).toBe('b')
+    expect(await until(client.call(RUN, 3))).toBe(1)
+    lab.world.machine('a').isPaused = false
+    await lab.world.run(5_000)
+    expect(await until(called)).toMatchObject({ outcome: 'unknown' })
+    expect(ran.map(([, call]) => call)).toEqual([1, 3])
+    expect([hosted.get('a')!.isRunning, hosted.get('b')!.isRunning]).toEqual([false, true])
+  })
+
+  it('what cannot be saved or started stays where it is, and the one who asked is told', async () => {
+    await host('a', tally({ save: () => new Uint8Array(1_000_001) }))
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    await host('b')
+    await lab.world.run(1_000)
+    const tooLong = 'tally runs on a: the state of tally has 1000001 bytes, and 1000000 are allowed'
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow(tooLong)
+    expect(await until(client.call(RUN, 2))).toBe(2)
+    await expect(until(moveService(store, 'tally', 'x'))).rejects.toThrow('x cannot run tally')
+    await expect(until(moveService(store, 'taly', 'b'))).rejects.toThrow('no node can run taly')
+  })
+
+  it('a new version that does not load goes back to where the old one ran, and is looked at again for each move', async () => {
+    let trouble = ''
+    const latest = (): ServiceModule => {
+      if (trouble !== '') throw new Error(trouble)
+      return tally()
+    }
+    for (const name of NODES) await host(name, tally(), latest)
+    await lab.world.run(1_000)
+    for (const name of ['b', 'c'] as const) await until(moveService(store, 'tally', name))
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    trouble = 'oops'
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow('tally runs on c: oops')
+    expect(await until(client.call(RUN, 2))).toBe(2)
+    trouble = 'once more'
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow('tally runs on c: once more')
+    expect(await until(client.call(RUN, 3))).toBe(3)
+    // The second time nobody had to stop for it.
+    expect(ran[2]![0]).toBe(ran[1]![0])
+    trouble = ''
+    await until(moveService(store, 'tally', 'b'))
+    expect(await until(client.call(RUN, 4))).toBe(4)
+    expect(await runsOn()).toBe('b')
+  })
+
+  it('if the old node is gone, the former version goes on', async () => {
+    let isBroken = false
+    const latest = (): ServiceModule => {
+      if (isBroken) throw new Error('oops')
+      return tally()
+    }
+    for (const name of ['a', 'b'] as const) await host(name, tally(), latest)
+    await lab.world.run(1_000)
+    for (const name of ['b', 'a'] as const) await until(moveService(store, 'tally', name))
+    isBroken = true
+    await kill('a')
+    await lab.world.run(15_000)
+    expect(await runsOn()).toBe('b')
+    expect(await until(client.call(RUN, 1))).toBe(1)
+  })
+
+  it('a move of what can start nowhere fails with the reason of now', async () => {
+    let trouble = 'oops'
+    const module = tally({
+      start: () => {
+        throw new Error(trouble)
+      },
+    })
+    for (const name of ['a', 'b'] as const) await host(name, module)
+    await lab.world.run(2_000)
+    trouble = 'once more'
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow('tally does not run: once more')
+  })
+
+  it('a state of a later version goes to no older module', async () => {
+    await host('a', tally({ stateVersion: 2 }))
+    await until(client.call(RUN, 1))
+    await host('b')
+    await lab.world.run(1_000)
+    const older = 'tally runs on a: the state of tally has version 2, and this module knows 1'
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow(older)
+    expect(await until(client.call(RUN, 2))).toBe(2)
+    expect((await until(listServices(store)))[0]).toMatchObject({ node: 'a', candidates: ['a', 'b'] })
+  })
+
+  it.each(seedsOf(6))(
+    'whatever happens, calls run once, and by one instance after the other (seed %i)',
+    async seed => {
+      const random = new Prng(seed)
+      const oneOf = <T>(things: readonly T[]): T => things[random.below(things.length)]!
+      for (const name of NODES) await host(name)
+      let call = 0
+      let answered = 0
+      let isOver = false
+      const caller = async (): Promise<void> => {
+        while (!isOver) {
+          await lab.world.delay(50)
+          try {
+            await client.call(RUN, ++call)
+            answered++
+          } catch (error) {
+            expect(error).toBeInstanceOf(RpcError)
+          }
+        }
+      }
+      const callers = [caller(), caller(), caller()]
+      for (let step = 0; step < 12; step++) {
+        await lab.world.run(random.below(8_000))
+        const name = oneOf(NODES)
+        const what = random.below(4)
+        if (what < 2) void moveService(store, 'tally', name).catch(() => {})
+        else if (what === 2 && hosted.has(name)) {
+          await kill(name)
+          await lab.lab.startNode(name)
+          await host(name)
+        } else {
+          lab.lab.setPartition([[name], ['keeper', 'caller', ...NODES.filter(one => one !== name)]])
+          await lab.world.run(random.below(20_000))
+          lab.lab.setPartition(null)
+        }
+      }
+      await lab.world.run(60_000)
+      const before = answered
+      await lab.world.run(1_000)
+      expect(answered).toBeGreaterThan(before)
+      isOver = true
+      await until(Promise.all(callers))
+      expect([...hosted.values()].filter(({ isRunning }) => isRunning)).toHaveLength(1)
+      expect(new Set(ran.map(([, one]) => one)).size).toBe(ran.length)
+      for (const [i, [instance]] of ran.entries())
+        if (i > 0) expect(instance).toBeGreaterThanOrEqual(ran[i - 1]![0])
+    },
+  )
+})

@@ -1,0 +1,98 @@
+/** What one member does with the answers of its core, on a disk in virtual time. */
+import { expect, it } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import { milliseconds } from '../../../src/base/time.ts'
+import { timersOf } from '../../../src/machine/timers.ts'
+import { World } from '../../../src/sim/world.ts'
+import { Journal } from '../../../src/store/journal/journal.ts'
+import { MemberLog, type MemberLogOptions, type Others } from '../../../src/store/raft/member-log.ts'
+import { type Members, RaftKind } from '../../../src/store/raft/raft-types.ts'
+
+const [LEADER, LATE] = [1n, 2n]
+const place = { address: '192.0.2.1', port: 1 }
+const members: Members = {
+  all: [LEADER, LATE].map(id => ({ id, name: `m${id}`, ...place })),
+  ...{ voters: [LEADER], leaving: [], removed: [], witness: null, level: 1 },
+}
+const LAST = 10
+
+/** Without other `parts`, the only voter; it has what the other member lacks in a snapshot only. */
+async function member(
+  world: World,
+  others: Partial<Others>,
+  parts: Partial<MemberLogOptions> = {},
+): Promise<MemberLog> {
+  const machine = world.machine('n1')
+  const { clock } = machine
+  const random = new Prng(1)
+  const nothing = (): void => {}
+  const opened = async (): Promise<MemberLog> => {
+    const place = { disk: machine.disk.mount(), folder: '/j', owner: 'n1' }
+    const journal = await Journal.open({ ...place, random, found: true })
+    for (let i = 0; i < LAST; i++) journal.append(1, Uint8Array.of(i))
+    await journal.flush()
+    await journal.saveSnapshot({ index: LAST, term: 1 }, [Uint8Array.of(1)])
+    await journal.compact()
+    return MemberLog.open({
+      ...{ id: LEADER, journal, members: { index: LAST, members }, keptBytes: 0, random, clock },
+      settings: { electionTimeout: milliseconds(500), heartbeat: milliseconds(20) },
+      timers: timersOf(machine),
+      others: { send: nothing, ...others } as Others,
+      ...{
+        onCommitted: () => Number.POSITIVE_INFINITY,
+        onLeads: nothing,
+        onDamaged: nothing,
+        onEnded: nothing,
+      },
+      ...parts,
+    })
+  }
+  const log = await world.until(opened())
+  log.begin()
+  await world.run(100)
+  return log
+}
+
+it('one snapshot at a time is on its way to a member, also if that seems out of reach meanwhile', async () => {
+  const world = new World({ seed: 1 })
+  const arrivals: ((last: number | null) => void)[] = []
+  const sendSnapshot = (): Promise<number | null> => new Promise(resolve => arrivals.push(resolve))
+  const log = await member(world, { sendSnapshot })
+  expect(log.core.role).toBe('leader')
+  const appended = { isAccepted: false, index: 0, term: 0, round: 0, forgot: 0 }
+  const body = { kind: RaftKind.RAFT_APPENDED, appended }
+  log.receive([{ from: LATE, to: LEADER, term: log.core.term, body }])
+  await world.run(100)
+  expect(arrivals).toHaveLength(1)
+  for (let i = 0; i < 10; i++) {
+    log.unreachable(LATE)
+    await world.run(100)
+  }
+  expect(arrivals).toHaveLength(1)
+  arrivals[0]!(null)
+  await world.run(1_000)
+  expect(arrivals).toHaveLength(2)
+  arrivals[1]!(LAST)
+  await world.run(1_000)
+  expect(arrivals).toHaveLength(2)
+  await world.until(log.close())
+  await world.end()
+})
+
+it('a member stands for no election while it still applies what it knows to be committed', async () => {
+  const world = new World({ seed: 1 })
+  let applied = LAST - 1
+  const sent: RaftKind[] = []
+  const log = await member(
+    world,
+    { send: messages => sent.push(...messages.map(({ body }) => body.kind)) },
+    { members: { index: LAST, members: { ...members, voters: [LEADER, LATE] } }, onCommitted: () => applied },
+  )
+  await world.run(5_000)
+  expect(sent).toEqual([])
+  applied = LAST
+  await world.run(1_000)
+  expect(sent).toContain(RaftKind.RAFT_PRE_VOTE)
+  await world.until(log.close())
+  await world.end()
+})

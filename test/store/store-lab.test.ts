@@ -1,0 +1,30 @@
+/** A store on a node with a stack of its own, in virtual time. */
+import { expect, it } from 'vitest'
+import { World } from '../../src/sim/world.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
+import { Leases } from '../../src/store/lease/index.ts'
+import { routerConfig, storeConfig, text } from './site.ts'
+
+it('a store keeps what it acknowledged over a loss of power; a lease is held over it', async () => {
+  const world = new World()
+  await world.start(storeConfig(1))
+  const caller = await world.start(routerConfig(1))
+  const client = await world.until(connectStore(caller, { address: '10.0.1.2' }))
+  const lease = await world.until(new Leases(client, caller.runtime).acquire('job', { ttlMs: 30_000 }))
+  await world.until(client.put('a', '1', { holder: lease.holder }))
+  await world.losePower('n1')
+  const late = client.put('b', '2', { holder: lease.holder })
+  await world.run(2_000)
+  await world.start(storeConfig(1))
+  await world.until(late)
+  const { values } = await world.until(client.list(''))
+  expect(values.map(({ key, value }) => [key, text(value)])).toEqual([
+    ['a', '1'],
+    ['b', '2'],
+    [expect.stringMatching('^lease/job/'), ''],
+  ])
+  expect(lease.signal.aborted).toBe(false)
+  await world.until(lease.release())
+  await world.until(client.close())
+  await world.end()
+})
