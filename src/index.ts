@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
-/** What most programs need; each folder's own subpath (`putnext/streams`, `putnext/dgram`, …) has the rest. */
+/**
+ * The exports that most programs need; each folder's own subpath (`putnext/streams`, `putnext/dgram`, …) has the rest.
+ */
 export * from './base/index.ts'
 export { InetStack } from './inet/stack.ts'
 export { NodeLoop } from './node/loop.ts'

@@ -233,8 +233,9 @@ export function isUnspecified({ family, words }: IpAddress): boolean {
 }
 
 /**
- * Whom a program means: the unspecified address as a destination is this host, as on Linux. People paste what a server prints.
- * @param local - what the program is bound to; null for any
+ * The address a program means: as on Linux, the unspecified address as a destination is this host. Users paste the
+ * address that a server prints.
+ * @param local - the address the program is bound to; null for any
  */
 export function destinationOf(remote: IpAddress, local: IpAddress | null): IpAddress {
   if (!isUnspecified(remote)) return remote

@@ -1,6 +1,6 @@
 /** CRC32C (Castagnoli), as in RFC 3720 §12.1: eight tables take eight bytes at a step. */
 
-/** Of the polynomial, with its bits turned round. */
+/** The polynomial, with its bits reversed. */
 const POLYNOMIAL = 0x82f6_3b78
 const TABLE_SIZE = 256
 const TABLES = 8

@@ -1,6 +1,6 @@
 /**
- * What a caller asked and cannot have, or what the host refused. What a peer sent is never an error but a
- * drop reason with a counter; what cannot be is an assertion.
+ * Errors are for requests that cannot be met, and for refusals by the host. Bad input from a peer is never an error but
+ * a drop reason with a counter; an impossible state is an assertion.
  */
 
 /** Every code a caller can meet, with the errno name that Node and POSIX programs know for it. */
@@ -48,7 +48,7 @@ export const ERROR_CODES = {
 export type ErrorCode = keyof typeof ERROR_CODES
 
 export interface StackErrorOptions extends ErrorOptions {
-  /** What the reader can do about it, as one sentence. */
+  /** The remedy, as one sentence. */
   readonly hint?: string
 }
 
@@ -60,7 +60,7 @@ export class StackError extends Error {
   override readonly name: string = 'StackError'
   /** For programs: it stays when the message is put in other words. */
   readonly code: ErrorCode
-  /** What the reader can do about it. Declared alone: an error without a hint is printed without `hint: undefined`. */
+  /** The remedy. Only declared, so that an error without a hint is printed without `hint: undefined`. */
   declare readonly hint: string | undefined
 
   constructor(code: ErrorCode, message: string, options?: StackErrorOptions) {

@@ -1,4 +1,4 @@
-/** Random numbers that nobody can guess and no other run gets again: the host's, fetched by the thousand. */
+/** Unpredictable random numbers that differ in every run: the host's, fetched about a thousand at a time. */
 import type { Random } from './prng.ts'
 
 export class HostRandom implements Random {

@@ -24,7 +24,7 @@ export function formatMac(high: number, low: number): string {
   return digits.match(/../g)!.join(':')
 }
 
-/** Whether frames to the address are for several hosts (IEEE 802: the first bit on the wire). */
+/** Whether this is a multicast or broadcast address (IEEE 802: the first bit on the wire). */
 export const isGroupMac = (high: number): boolean => (high & 0x0100) !== 0
 
 /** Whether a host can have the address. */
@@ -40,7 +40,7 @@ export function macOfName(name: string): MacAddress {
   return localMac(hash(0x811c9dc5), hash(0x2f0b4c47))
 }
 
-/** An address of nobody's from 46 random bits: unicast, and locally administered. @param high - any int32 */
+/** A locally administered unicast address from 46 random bits. @param high - any int32 */
 export const localMac = (high: number, low: number): MacAddress => ({
   high: (high & 0xfcff) | 0x0200,
   low: low | 0,

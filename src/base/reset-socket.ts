@@ -8,8 +8,8 @@ interface NodeSocket {
 }
 
 /**
- * While a socket's end is on its way to the kernel, libuv refuses a reset (EINVAL), and Node then neither closes the socket nor tells of it. `destroy` does both, and the
- * kernel answers with a reset whatever the peer sends from then on.
+ * While a socket's shutdown is pending, libuv refuses a reset (EINVAL), and Node then neither closes the socket nor
+ * emits an event. `destroy` does both, and the kernel answers any later data from the peer with a reset.
  */
 export function resetSocket(socket: NodeSocket): void {
   if (socket.writableEnded && !socket.writableFinished) socket.destroy()

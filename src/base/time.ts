@@ -26,7 +26,7 @@ export interface Clock {
   now(): Instant
 }
 
-/** A clock that moves only when it is told to. */
+/** A clock that moves only when its owner advances it. */
 export class ManualClock implements Clock {
   private at: Instant
 

@@ -33,7 +33,7 @@ export class Timers {
     this.wake = wake
   }
 
-  /** No deadline is set: nobody has to look at the clock. */
+  /** No deadline is set, so the clock need not be read. */
   get idle(): boolean {
     return this.size === 0
   }

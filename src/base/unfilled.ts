@@ -1,7 +1,7 @@
 /** Below this, filling costs less than asking for it to be left out. */
 const FILLED_BYTES = 4_096
 
-/** Memory that its owner writes before anybody reads it: there may be anything in it. */
+/** Uninitialized memory: it may contain anything, so its owner must write it before it is read. */
 export function unfilled(bytes: number): Uint8Array {
   if (bytes < FILLED_BYTES) return new Uint8Array(bytes)
   return new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer, 0, bytes)

@@ -1,8 +1,9 @@
 /**
- * Zones of IPv6 (RFC 4007): `fe80::1` is another host on every link, so text names the link too, `fe80::1%eth0`. Inside the
- * stack the zone is a number in the second word of the address, which is zero on every wire (RFC 4291 §2.5.6). Whatever compares, hashes
- * or keeps four words tells the links apart that way, and no table has a field more; BSD's KAME stack did the same.
- * The number is made of the link's name alone, so that two processes agree upon it.
+ * IPv6 zones (RFC 4007): `fe80::1` is a different host on every link, so the text form also names the link,
+ * `fe80::1%eth0`. Inside the stack the zone is a number in the second word of the address, which is always zero on the
+ * wire (RFC 4291 §2.5.6). Code that compares, hashes or stores four words thus distinguishes links, and no table needs
+ * an extra field; BSD's KAME stack did the same. The number is derived from the link's name alone, so that two
+ * processes agree on it.
  */
 
 /** fe80::/32: the first word of every link-local address that a host may have. */
@@ -11,7 +12,10 @@ export const LINK_LOCAL_WORD = 0xfe800000 | 0
 const LINK_GROUP_WORD = 0xff020000 | 0
 const INTERFACE_GROUP_WORD = 0xff010000 | 0
 
-/** Names that were read from text or told by the kernel and are kept for printing; beyond, the one that was read first is forgotten. */
+/**
+ * Most names, parsed from text or reported by the kernel, that are kept for printing. Beyond this the oldest is
+ * dropped.
+ */
 export const ZONE_NAMES_MAX = 4_096
 const NAME = /^[^\s/%]{1,15}$/
 
@@ -19,7 +23,7 @@ const NAME = /^[^\s/%]{1,15}$/
 const linked = new Map<number, { readonly name: string; count: number }>()
 const read = new Map<number, string>()
 
-/** Whether an address that begins with this word means something on one link only, and has room for its zone. */
+/** Whether an address that begins with this word is valid on one link only, and has room for its zone. */
 export function hasZone(w0: number): boolean {
   return w0 === LINK_LOCAL_WORD || w0 === LINK_GROUP_WORD || w0 === INTERFACE_GROUP_WORD
 }
@@ -51,7 +55,7 @@ export function linkZone(name: string): number {
   return number
 }
 
-/** A link has gone. What still has its zone can be printed. */
+/** Called when a link is removed. Addresses that still have its zone remain printable. */
 export function unlinkZone(number: number): void {
   const known = linked.get(number)
   if (known === undefined || --known.count > 0) return
@@ -64,12 +68,15 @@ export function linkNames(): string[] {
   return [...linked.values()].map(({ name }) => name)
 }
 
-/** The name behind a number; null if nobody has named it. */
+/** The name of a zone number; null if it is unknown. */
 export function zoneName(number: number): string | null {
   return linked.get(number)?.name ?? read.get(number) ?? null
 }
 
-/** What the zones of two addresses add to a sum over their words; no checksum counts them. @param at - where the first begins */
+/**
+ * The amount that the zones of two addresses add to a sum over their words; checksums must exclude it. @param at -
+ * index of the first address
+ */
 export function zoneSum(words: Int32Array, at: number, other: number): number {
   return (
     (words[at] === LINK_LOCAL_WORD ? halves(words[at + 1]!) : 0) +

@@ -20,7 +20,7 @@ export interface Calls {
   end(): void
 }
 
-/** Of all servers but those of ONC RPC. */
+/** Port of all servers except those of ONC RPC. */
 export const PORT_CALLS = 8_080
 const BODY = 'hello\n'
 
@@ -60,7 +60,7 @@ export async function serveCalls(kind: CallKind, host: SocketHost | null, addres
   }
 }
 
-/** @param isBlob - calls whose results are 1 MiB, instead of null calls @throws if nobody is there */
+/** @param isBlob - calls whose results are 1 MiB, instead of null calls @throws if no server is listening */
 export async function openCalls(
   kind: CallKind,
   host: SocketHost | null,

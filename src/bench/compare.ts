@@ -10,7 +10,7 @@ import { type BenchReport, reportIn } from './saved.ts'
 import { ROUNDS_MIN, type Summary, summarize } from './statistics.ts'
 import { cellOf, textTable, verdictText } from './tables.ts'
 
-/** What the second run is against the first. `unclear`: the ranges overlap, or there are too few rounds. */
+/** How the second run compares with the first. `unclear`: the ranges overlap, or there are too few rounds. */
 export type Change = 'better' | 'worse' | 'same' | 'changed' | 'unclear'
 
 interface ComparedRow {
@@ -33,7 +33,7 @@ export interface Comparison {
   /** Below it nothing counts as a change: a part of 1. */
   readonly tolerance: number
   readonly rows: readonly ComparedRow[]
-  /** What the two runs decided, where they differ. */
+  /** Verdicts on which the two runs differ. */
   readonly conclusions: readonly { readonly name: string; readonly a: string; readonly b: string }[]
   /** How many conclusions both runs have, alike or not. */
   readonly concluded: number
@@ -102,7 +102,7 @@ export function compareRuns(
 const byName = ({ figures }: Run): Map<string, Figure> =>
   new Map(figures.map(one => [`${one.scenario}: ${one.arm}, ${nameOf(one.figure)}`, one]))
 
-/** What was required, and what was compared within the run, by name. */
+/** Verdicts of the requirements and of the comparisons within the run, by name. */
 const conclusionsOf = ({ requirements, ratios }: Run): Map<string, string> =>
   new Map(
     [...requirements, ...ratios.filter(({ verdict }) => verdict !== '')].map(one => [one.name, one.verdict]),
@@ -204,7 +204,7 @@ const headText = (letter: string, { name, machine, startedAt, commit, rounds }: 
 function conclusionsText({ conclusions, concluded }: Comparison): string {
   if (concluded === 0) return ''
   if (conclusions.length === 0) return `Both runs come to the same conclusions, all ${concluded}.`
-  // What one run could not tell contradicts nothing that the other says.
+  // An unclear verdict in one run does not contradict the other run.
   const moved = conclusions.filter(({ a, b }) => a !== 'unclear' && b !== 'unclear')
   const undecided = conclusions.filter(one => !moved.includes(one))
   const rows = [...moved, ...undecided].map(({ name, a, b }) => [name, verdictText(a), verdictText(b)])

@@ -21,13 +21,13 @@ export interface Transfer {
   readonly parts: readonly Part[]
   /** The only size that it has; any by default. */
   readonly onlyBytes?: number
-  /** Moves known bytes; absent for an arm that nobody checks. */
+  /** Transfers known bytes; absent for an arm that is not verified. */
   readonly check?: () => Promise<CopiesCheck>
   send(bytes: number, times: LoadTimes, way?: Way): Promise<Figures>
   pingpong(times: LoadTimes): Promise<Figures>
 }
 
-/** What the arms of one run share. */
+/** Resources shared by the arms of one run. */
 export interface CopiesSite {
   /** Null without root: wires and the loopback then. */
   readonly site: BenchSite | null

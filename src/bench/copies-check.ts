@@ -32,7 +32,7 @@ export function copyTotals(metrics: string): CopyTotals {
   return { stack: of('stack'), edge: of('edge'), kernel: of('kernel') }
 }
 
-/** What was copied while so many datagrams were echoed. */
+/** Copies made while a number of datagrams were echoed. */
 export interface CopiesPerDatagram {
   readonly datagrams: number
   readonly perDatagram: CopyTotals

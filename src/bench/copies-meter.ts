@@ -1,4 +1,4 @@
-/** What a process used while bytes were moved: read from inside, at two moments that several processes agree on. */
+/** Resources a process used during a transfer: read from inside, at two moments that several processes agree on. */
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
@@ -13,7 +13,7 @@ export interface Used {
   readonly seconds: number
   readonly bytes: number
   readonly cpuUs: number
-  /** Of these, outside the kernel. */
+  /** The part of `cpuUs` spent outside the kernel. */
   readonly userUs: number
   readonly copied: CopiedBytes
   /** Reads and writes that the process asked of the kernel; null if the kernel does not count them. */
@@ -31,7 +31,7 @@ export interface Window {
 
 /** How often the heap is looked at: what a collection takes away between two looks is not seen. */
 const LOOK_MS = 20
-/** The observer hears of collections a turn of the event loop later. */
+/** Delay for the observer, which receives garbage collections one event loop turn late, in ms. */
 const OBSERVER_MS = 25
 
 interface Moment {
@@ -127,9 +127,9 @@ class HeapLooks {
 }
 
 /**
- * Calls of read(2), write(2) and their kin that a process made since it began, as the kernel counts them (proc_pid_io(5)).
- * Not among them: waiting (epoll), and what goes by sendmsg(2) or recvmsg(2).
- * @returns null if it does not tell
+ * Calls of read(2), write(2) and their variants that a process has made, as the kernel counts them (proc_pid_io(5)).
+ * Not included: waiting (epoll), sendmsg(2) and recvmsg(2).
+ * @returns null if the kernel does not report them
  */
 export function readCalls(pid: number | 'self'): number | null {
   try {

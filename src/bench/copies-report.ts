@@ -77,7 +77,7 @@ function samplesOf(
   return rounds?.every(Number.isFinite) ? rounds : null
 }
 
-/** Of an arm's messages, ascending. */
+/** Message sizes of an arm, ascending. */
 const sizesOf = (figures: readonly Figure[], arm: string): number[] =>
   [...new Set(figures.filter(one => one.arm === arm).map(({ scenario }) => Number(scenario)))]
     .filter(Number.isFinite)
@@ -117,7 +117,7 @@ function seriesOf(figures: readonly Figure[], modules: ModulesReport | null): Co
         return samples === null ? [] : [{ x: size, y: summarize(samples) }]
       }),
     }))
-    // Those that have it at one size only are no lines.
+    // An arm with only one point gets no line.
     return { id, title, x, figure, lines: lines.filter(({ points }) => points.length > 1) }
   })
   if (modules === null) return series
@@ -211,7 +211,7 @@ function requirementsOf(
   ]
 }
 
-/** As far as the figures tell. */
+/** The reason, as far as the figures show it. */
 function whyNot({ ratio, user }: CopiesComparison): string {
   const spread = Math.round((ratio.max / ratio.min - 1) * 100)
   const rounds =

@@ -3,7 +3,7 @@ import type { FIGURES } from './figures.ts'
 import type { Machine } from './machine.ts'
 import type { Limit, Ratio, Summary, Verdict } from './statistics.ts'
 
-/** Of this document; a reader refuses others. */
+/** Format version of this document; a reader refuses other versions. */
 export const COPIES_VERSION = 1
 
 /**
@@ -18,12 +18,12 @@ export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'own'
 
 export type CopiesFigure = keyof typeof FIGURES
 
-/** What was moved once and compared, before anything was timed. */
+/** A transfer that was verified once, before anything was timed. */
 export interface CopiesCheck {
   readonly bytes: number
-  /** Of what was sent, hexadecimal. */
+  /** Digest of the bytes sent, hexadecimal. */
   readonly sent: string
-  /** Of what the other end had; equal to `sent`, or the arm would not be here. */
+  /** Digest of the bytes received; equal to `sent`, or the arm would not be listed. */
   readonly arrived: string
 }
 
@@ -32,9 +32,9 @@ export interface CopiesArm {
   readonly title: string
   /** In a sentence: what is different here. */
   readonly what: string
-  /** Null for those beside the experiment, which nobody checked. */
+  /** Null for arms outside the experiment, which are not verified. */
   readonly check: CopiesCheck | null
-  /** With messages of {@link CopiesResult.messageBytes}. What cannot be counted for an arm is absent. */
+  /** Figures for messages of {@link CopiesResult.messageBytes}. Those that cannot be measured for an arm are absent. */
   readonly figures: Readonly<Partial<Record<CopiesFigure, Summary>>>
 }
 
@@ -84,7 +84,7 @@ export interface CopiesCrossover {
   readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: Order }[]
 }
 
-/** What the rounds say of one arm against another: `unclear` if they contradict each other, or are too few. */
+/** How one arm compares with another: `unclear` if the rounds contradict each other, or are too few. */
 export type Order = 'faster' | 'slower' | 'unclear'
 
 /** One step of the experiment: what is different between two arms, and what that is worth. */
@@ -97,7 +97,7 @@ export interface CopiesComparison {
   /** `arm` over `against`, by round. */
   readonly ratio: Ratio
   readonly verdict: Order
-  /** Processor time per byte outside the kernel, `arm` over `against`: for who wants to know why. */
+  /** Processor time per byte outside the kernel, `arm` over `against`. Helps to explain the verdict. */
   readonly user: Ratio | null
 }
 
@@ -108,7 +108,7 @@ export interface CopiesRequirement {
   readonly measured: number
   readonly range: readonly [number, number] | null
   readonly verdict: Verdict
-  /** Why it is not held, where the measurement can tell; null else. */
+  /** Why the requirement is not met, if the measurement shows it; otherwise null. */
   readonly why: string | null
 }
 
@@ -117,12 +117,12 @@ interface CopiesOperation {
   readonly nanoseconds: Summary
 }
 
-/** What a run says of itself. */
+/** Metadata of a run. */
 export interface CopiesRun {
   readonly machine: Machine
-  /** Of the working copy, if it is one and git is there. */
+  /** Commit of the working copy, if this is one and git is installed. */
   readonly commit: string | null
-  /** What to type to do it again; the first is this run's. */
+  /** Commands that repeat the measurement; the first is this run's. */
   readonly commands: readonly string[]
   /** Over a TUN device with the kernel as the other end, or two stacks of one process over a wire. */
   readonly mode: 'tun' | 'wire'
@@ -130,11 +130,11 @@ export interface CopiesRun {
   /** How each figure was taken, in sentences: what is counted, and what is not. */
   readonly method: readonly string[]
   readonly rounds: number
-  /** Of each measurement in a round. */
+  /** Duration of each measurement in a round. */
   readonly seconds: number
   /** The whole run. */
   readonly elapsedSeconds: number
-  /** Of the messages in `arms` and `comparisons`. */
+  /** Size of the messages in `arms` and `comparisons`. */
   readonly messageBytes: number
   readonly missing: readonly MissingArm[]
   readonly warnings: readonly string[]
@@ -146,9 +146,9 @@ export interface CopiesResult extends CopiesRun {
   readonly arms: readonly CopiesArm[]
   readonly series: readonly CopiesSeries[]
   readonly comparisons: readonly CopiesComparison[]
-  /** Of writing at the program's edge: `write` copies, `sendOwned` does not. */
+  /** Crossover for writes by the program: `write` copies, `sendOwned` does not. */
   readonly crossover: CopiesCrossover | null
-  /** Of packets: `d` makes them contiguous, `e` leaves them chains, which cost by the piece. */
+  /** Crossover for packets: `d` makes them contiguous, `e` leaves them as chains, which have a cost per piece. */
   readonly chainCrossover: CopiesCrossover | null
   /** Nanoseconds for each module in the way: the slope of the series `modules`, by round. */
   readonly moduleSlope: Summary | null

@@ -22,13 +22,13 @@ import type { CopyHow } from './copy-module.ts'
 
 export type Offload = 'none' | 'checksum' | 'segmentation'
 
-/** What makes an arm of the experiment. */
+/** Settings that define an arm of the experiment. */
 export interface Steps {
   readonly head: CopyHow
   readonly transport: CopyHow
   readonly link: CopyHow
   readonly offload: Offload
-  /** Of the link, in bytes. */
+  /** MTU of the link, in bytes. */
   readonly mtu: number
 }
 
@@ -125,10 +125,10 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
   },
 }
 
-/** In the order in which they are told. */
+/** The arms, in the order in which they are reported. */
 export const COPIES_ARMS = Object.keys(ARM_TEXTS) as readonly CopiesArmId[]
 
-/** Neighbours that are told: what changes from `against` to `arm`. */
+/** Pairs of neighbouring arms that are reported, each with the change from `against` to `arm`. */
 export const COMPARED: readonly {
   readonly arm: CopiesArmId
   readonly against: CopiesArmId

@@ -45,7 +45,7 @@ export interface CopiesBenchOptions {
   readonly only?: readonly CopiesArmId[]
   /** Path of a module file for one more arm: `g` with this module on the link. */
   readonly module?: string
-  /** What the module is opened with; by default what its tests open it with. */
+  /** Options for opening the module; by default those that its tests use. */
   readonly moduleOptions?: Readonly<Record<string, unknown>>
   /** Overrides of the times, for tests. */
   readonly plan?: Partial<CopiesPlan>
@@ -57,7 +57,10 @@ export interface CopiesBenchOptions {
 interface CopiesPlan {
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
-  /** Of a load with messages of {@link MESSAGE_BYTES}, of any other load, of round trips, of each point of `bench modules`. */
+  /**
+   * Durations of: a load with messages of {@link MESSAGE_BYTES}, any other load, round trips, each point of
+   * `bench modules`.
+   */
   readonly mainSeconds: number
   readonly seconds: number
   readonly turnSeconds: number
@@ -66,13 +69,13 @@ interface CopiesPlan {
   /** In front of each load; and once, when a process has begun. */
   readonly warmupSeconds: number
   readonly firstWarmupSeconds: number
-  /** Whether processes live on from round to round. */
+  /** Whether processes are kept from round to round. */
   readonly keep: boolean
   /** After so long, on a machine that is slow or busy, only what arms are compared by is measured. */
   readonly extrasUntilSeconds: number
 }
 
-/** Of the messages by which arms are compared. */
+/** Size of the messages by which arms are compared. */
 const MESSAGE_BYTES = 64 * 1024
 const ROUNDS = 5
 const LATE =
@@ -134,7 +137,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
         beside.missing.push({ id, title: ARM_TEXTS[id].title, reason: make })
         return []
       })
-      // Who asked for a module hears at once that it carries nothing.
+      // The user's module runs first, so that one that passes no data is reported at once.
       .sort((one, other) => Number(other.name === 'own') - Number(one.name === 'own'))
     const times = { seconds: plan.mainSeconds, warmupSeconds: plan.warmupSeconds, signal, onProgress }
     const measured = await measure([{ name: 'copies', arms }], {
@@ -208,7 +211,7 @@ async function peersOrWhyNot(onProgress: OnProgress | undefined): Promise<string
   }
 }
 
-/** Ports of the loopback that nobody has. */
+/** Unused ports on the loopback interface. */
 async function freePorts(): Promise<Record<string, number>> {
   const ports: Record<string, number> = {}
   for (const port of [PORT_DISCARD, PORT_ECHO]) {
@@ -222,7 +225,7 @@ async function freePorts(): Promise<Record<string, number>> {
 
 function commitOfThis(): string | null {
   const root = fileURLToPath(new URL('../../', import.meta.url))
-  // Installed in somebody's project, git would tell of that.
+  // If we are installed in another project, git would report that project's commit.
   if (!existsSync(join(root, '.git'))) return null
   try {
     const text = execFileSync('git', ['rev-parse', 'HEAD'], {
@@ -279,7 +282,7 @@ function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
   ]
 }
 
-/** What the arms give beside figures. */
+/** Results of the arms other than figures. */
 interface Beside {
   readonly checks: Map<CopiesArmId, CopiesCheck>
   readonly missing: MissingArm[]

@@ -31,7 +31,7 @@ export type CopyHow = 'pass' | 'copy' | 'linearise'
 export interface CopyOptions {
   /** `pass` by default. */
   readonly how?: CopyHow
-  /** `LINK_*` bits that are not told to who is above; none by default. */
+  /** `LINK_*` bits that are hidden from the modules above; none by default. */
   readonly hide?: number
 }
 
@@ -71,7 +71,7 @@ function put(q: Queue<CopyState>, mp: Mblk): void {
   putnext(q, mp)
 }
 
-/** @param mp - consumed @returns the same bytes in blocks that are nobody else's; `mp` itself if there is no block */
+/** @param mp - consumed @returns the same bytes in unshared blocks; `mp` itself if no block is available */
 function copied(state: CopyState, mp: Mblk): Mblk {
   const size = messageBytes(mp)
   if (size === 0 || (state.how === 'linearise' && mp.cont === null)) return mp

@@ -1,4 +1,4 @@
-/** What a program needs that writes documents from saved runs: scripts/figures does. */
+/** Exports for programs that write documents from saved runs, such as scripts/figures. */
 export { nameOf } from './figures.ts'
 export { digits } from './numbers.ts'
 export { copiesFigures } from './report/copies-figures.ts'

@@ -1,6 +1,7 @@
 /**
- * The measuring process: one end of whatever is measured, on a stack of ours, on one in another process, or on the kernel's sockets of its
- * namespace. It serves, and sends or calls when it is told to. Started by `processes.ts` with its description as the only argument.
+ * The measuring process: one end of the measurement, on a stack of ours, on one in another process, or on the kernel's
+ * sockets of its namespace. It serves, and sends or calls on request. Started by `processes.ts` with its description as
+ * the only argument.
  */
 import * as kernelNet from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -25,7 +26,7 @@ import { type BenchStack, openStack, type StackOptions } from './stack.ts'
 import { quantile } from './statistics.ts'
 
 export interface EndOptions {
-  /** Of ours; else it is on the kernel's sockets, or attached to a port. */
+  /** Options of its own stack. Without them it uses the kernel's sockets, or attaches to a port. */
   readonly stack?: StackOptions
   /** For other processes if there is a stack, else that of another process. */
   readonly port?: { readonly path: string; readonly isMapped: boolean }
@@ -56,7 +57,7 @@ export type EndQuestion =
     } & Window)
   | ({ readonly ask: 'pingpong' } & Window)
   | { readonly ask: 'check' }
-  /** What the process uses in the window, whatever it does. */
+  /** Resources that the process uses during the window, whatever it is doing. */
   | ({ readonly ask: 'watch' } & Window)
   /** Bytes that were copied in user space, by place. */
   | { readonly ask: 'copies' }
@@ -66,7 +67,7 @@ export type EndQuestion =
       readonly inFlight: number
     } & LoadSeconds)
 
-/** Of a `send` and of a `watch`. */
+/** Result of a `send` and of a `watch`. */
 export interface EndUsed extends Used {
   /** Packets that the device read and wrote; null without one. */
   readonly packets: number | null
@@ -79,7 +80,7 @@ export interface EndCopies {
   readonly edge: number
 }
 
-/** Of a stack whose memory others map. */
+/** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024
 const REPEATED_BYTES = 64 * 1024
 

@@ -10,11 +10,11 @@ import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 import { BLOB_CALL, PORT_RPC } from './rpc-program.ts'
 
 export interface FarmCosts {
-  /** Of a server's processor, for each request. */
+  /** Processor time of a server per request. */
   readonly requestUs: number
-  /** Of the balancer's processor, for each packet. */
+  /** Processor time of the balancer per packet. */
   readonly packetUs: number
-  /** Of the balancer's link, each way. */
+  /** Rate of the balancer's link in each direction, in bits per second. */
   readonly linkBits: number
   /** Fits into a packet. */
   readonly answerBytes: number
@@ -28,7 +28,7 @@ export const FARM_COSTS: FarmCosts = {
   answerBytes: 1_200,
 }
 
-/** What may hold a farm back. */
+/** Possible bottlenecks of a farm. */
 export const PARTS = ['servers', 'link', 'balancer'] as const
 type Part = (typeof PARTS)[number]
 
@@ -43,7 +43,7 @@ export interface Capacity {
 
 export type FarmMode = 'direct' | 'nat'
 
-/** So many that none of the servers is without. */
+/** Enough connections that every server gets some. */
 const CONNECTIONS_PER_SERVER = 12
 /** Calls that a connection always waits for. */
 const CALLS = 2
@@ -129,7 +129,7 @@ class CapacityFarm {
   async measure(): Promise<Capacity> {
     const { world } = this.farm
     const host = world.node('clients')
-    // Few packets wait until it is known who has the address.
+    // Resolve the address first: only a few packets are queued while that is pending.
     await world.until(host.network.ping({ address: VIRTUAL, sequence: 1, bytes: 8, timeoutMs: 1_000 }))
     let answers = 0
     let isOver = false

@@ -16,7 +16,7 @@ import { summarize } from './statistics.ts'
 
 export const SIZES = [1, 2, 4, 8, 16, 32, 64, 100] as const
 const MODES: Readonly<Record<FarmMode, string>> = { nat: 'translation', direct: 'direct return' }
-/** Of what so many servers give by themselves. */
+/** Least throughput that counts as linear growth, as a share of what the servers deliver on their own. */
 const LINEAR = 0.95
 /** A part that is busy for so much of the time holds the farm back. */
 const FULL = 0.95

@@ -1,4 +1,4 @@
-/** What every benchmark gives, whatever it measures; and how its quantities are named and read. */
+/** The result type common to all benchmarks, and how its quantities are named and interpreted. */
 
 /** One quantity of one arm, a value for each round. */
 export interface Figure {
@@ -9,7 +9,7 @@ export interface Figure {
   readonly rounds: readonly number[]
 }
 
-/** Which way a figure should go; null where that is nobody's business. */
+/** Which way a figure should go; null if neither is better. */
 export type Better = 'more' | 'less' | null
 
 interface FigureInfo {

@@ -35,13 +35,13 @@ export interface Arm {
 interface ArmsOf {
   readonly name: string
   readonly arms: readonly Arm[]
-  /** Of each load, where the scenario has its own. */
+  /** Duration of each load, if the scenario sets its own. */
   readonly seconds?: number
 }
 
 export interface MeasureOptions extends LoadTimes {
   readonly rounds: number
-  /** Of an arm in a round, about: for the time that is left. */
+  /** Approximate duration of one arm in one round, used to estimate the remaining time. */
   readonly stepSeconds: number
   /** Processes live on from round to round. */
   readonly keep?: boolean

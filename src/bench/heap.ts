@@ -1,4 +1,4 @@
-/** What a piece of a program leaves on the JavaScript heap, read from inside the process. */
+/** Measures, from inside the process, how much a piece of a program leaves on the JavaScript heap. */
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
@@ -66,7 +66,7 @@ export class HeapWatch {
     return { usedBytes: getHeapStatistics().used_heap_size, collections: this.collections }
   }
 
-  /** The observer hears of a collection a turn of the event loop later. */
+  /** The observer receives a garbage collection one event loop turn late. */
   private observed(): Promise<void> {
     return new Promise(resolve => setTimeout(resolve, 20))
   }

@@ -13,7 +13,7 @@ export interface TurnsResult {
 
 export interface FlightResult {
   readonly perSecond: number
-  /** Bytes of results a second, as Gbit; 0 if the calls do not tell any. */
+  /** Throughput of results in Gbit/s; 0 if the calls report no bytes. */
   readonly gbitPerSecond: number
 }
 

@@ -74,7 +74,7 @@ async function command(
   return output
 }
 
-/** Of the lines in their order, whatever the order in which they were written. */
+/** Digest of the sorted lines, so that the order in which they were written does not matter. */
 const digestOf = (lines: string[]): string =>
   createHash('sha256').update(lines.toSorted().join('\n')).digest('hex')
 

@@ -19,7 +19,7 @@ const MEMBERS = 3
 const CLIENTS = [1, 256, 1_000] as const
 export const ETCD_PORT = 23_790
 const ETCD_PEER_PORT = 23_800
-/** Leaders that are ended in a round, each some time after its clients have begun, who go on for so long. */
+/** Leaders stopped per round. Each is stopped `BEFORE_MS` after its clients start, which run for `TRIAL_SECONDS`. */
 const TRIALS = 10
 /** So that five rounds have two hundred. */
 const QUICK_TRIALS = 40
@@ -132,7 +132,7 @@ function endingLeaders(
   const run = async (): Promise<Readonly<Record<string, number>>> => {
     const pauses: number[] = []
     for (let trial = 0; trial < trials; trial++) {
-      // Who came back has its log to read and to apply.
+      // A restarted member must first read and apply its log.
       await caller.ask({ ask: 'settled', ...place }, READY_MS)
       const leader = await caller.ask<number>({ ask: 'leader', ...place }, READY_MS)
       const pause = caller.ask<number>({ ask: 'pause', seconds: TRIAL_SECONDS, ...place }, READY_MS)

@@ -92,7 +92,7 @@ export function routedTunMembersArm(site: BenchSite): Arm {
   return armOf('tunrouted', `over TUN devices, ${ONE_BEHIND}`, [router, ...members], caller, addresses)
 }
 
-/** Joins a router to the kernel of a namespace. @param beyond - whom the kernel reaches through it */
+/** Joins a router to the kernel of a namespace. @param beyond - the destination that the kernel reaches through it */
 const tunTo = ({ namespace }: Place, name: string, net: string, beyond: string) => ({
   ...{ name, driver: 'tun' as const, netns: namespace, addresses: [`${net}.2/24`] },
   kernel: { addresses: [`${net}.1/24`], routes: [{ to: beyond, via: `${net}.2` }] },

@@ -66,7 +66,7 @@ export async function fillMembers(
   await store.close()
 }
 
-/** Whether a member has nearly all that the leader has. */
+/** Whether a member has nearly caught up with the leader. */
 export async function hasAll(
   host: SocketHost,
   addresses: readonly string[],
@@ -93,7 +93,7 @@ export async function foundMembers(host: SocketHost, addresses: readonly string[
 export const localPlaces = (ports: readonly number[]): Place[] =>
   ports.map(port => ({ address: '127.0.0.1', port }))
 
-/** Longest time between two answers, in milliseconds, for who does one thing after the other. */
+/** Longest time between two answers, in milliseconds, for a client that makes one call at a time. */
 export async function longestPause(call: OneCall, seconds: number): Promise<number> {
   const end = performance.now() + seconds * 1_000
   let longest = 0

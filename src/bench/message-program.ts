@@ -7,7 +7,7 @@ import { CHECK_ROUNDS, CHECK_SIZES, Digest, MessagePool, patternBytes } from './
 import type { CopiesCheck } from './copies-result.ts'
 import { PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from './services.ts'
 
-/** What the program needs of a connection. */
+/** The part of a connection that the program uses. */
 type ProgramConnection = Pick<
   TcpConnection,
   | 'putmsg'
@@ -29,16 +29,16 @@ type ProgramConnection = Pick<
 export type Way = 'messages' | 'write' | 'owned'
 
 export interface Sending {
-  /** What the other end of each connection has so far. */
+  /** Bytes that the other end of each connection has received so far. */
   readonly bytes: () => readonly number[]
   readonly stop: () => void
 }
 
-/** What a measurement asks of a program. */
+/** Operations that a measurement needs from a program. */
 export interface Program {
   /** Sends messages of one size on some connections, until it is stopped. */
   send(bytes: number, way: Way, connections: number): Promise<Sending>
-  /** Moves known bytes and has the other end tell their digest. */
+  /** Transfers known bytes and has the other end report their digest. */
   check(): Promise<CopiesCheck>
   /** One byte at a time, there and back. @returns microseconds, ascending */
   pingpong(startAt: number, seconds: number): Promise<Float64Array>

@@ -1,4 +1,4 @@
-/** What a user's own module costs, in a sentence: the answer that `bench copies --module FILE` was run for. */
+/** The cost of a user's own module in one sentence: the main result of `bench copies --module FILE`. */
 import type { CopiesResult } from './copies-result.ts'
 import { digits, rangeText } from './numbers.ts'
 import { compareCommon, type Ratio, ROUNDS_MIN } from './statistics.ts'

@@ -23,7 +23,7 @@ import { fitLine, type Summary, summarize } from './statistics.ts'
 export interface ModulesBenchOptions {
   /** 7 by default, fewer than 5 decide nothing. */
   readonly rounds?: number
-  /** Of each point in a round; 0.2 by default. */
+  /** Duration of each point in a round; 0.2 by default. */
   readonly seconds?: number
   /** Messages around which the heap is looked at in each round; 1,000,000 by default. */
   readonly heapMessages?: number
@@ -41,7 +41,7 @@ export interface ModulesReport {
   /** Nanoseconds for each module: the slope of a straight line through the points, by round. */
   readonly slope: Summary
   readonly operations: readonly { readonly name: string; readonly nanoseconds: Summary }[]
-  /** What moves bytes: the shim from 256 bytes on, or portable code. */
+  /** The code that copies bytes: the shim from 256 bytes on, or portable code. */
   readonly memory: 'shim' | 'portable'
   /** Through all 16 modules, by round. */
   readonly heap: readonly HeapGrowth[]

@@ -1,4 +1,7 @@
-/** What `bench names` compares: a node that has names and answers DNS, and dnsmasq. Both are reached over the same pair of Ethernet devices. */
+/**
+ * The arms of `bench names`: a node that has names and answers DNS, and dnsmasq. Both are reached over the same pair of
+ * Ethernet devices.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -11,7 +11,7 @@ import { openStack, type StackOptions } from './stack.ts'
 
 export interface NamesEndOptions {
   readonly stack: StackOptions
-  /** Of the node that has the store. */
+  /** Address of the node that has the store. */
   readonly address: string
   readonly watchers: number
 }
@@ -23,7 +23,7 @@ export interface NamesQuestion {
   readonly changes: number
 }
 
-/** From each change to the last watcher that was told, in milliseconds. */
+/** Time from each change until the last watcher was notified, in milliseconds. */
 export type ToldMs = readonly number[]
 
 const SERVICE = 'watched'

@@ -1,4 +1,4 @@
-/** `putnext bench names`: answers of DNS against dnsmasq, and how soon everybody knows of a change. Needs root. */
+/** `putnext bench names`: DNS answers compared with dnsmasq, and how soon a change reaches all watchers. Needs root. */
 import { requireDnsperf } from './dnsperf.ts'
 import { dnsmasqArm, hasDnsmasq, nodeQueriesArm, QUERIES, TOLD, watchersArm } from './names-arms.ts'
 import {

@@ -31,23 +31,23 @@ const PATIENCE_MS = 300_000
 const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs' }
 /** Copied there and back before a round counts: V8 compiles meanwhile, and every server opens what it needs. */
 const WARM_UP_COPIES = 10
-/** Of the file. */
+/** Size of the warm-up file, as a fraction of the measured file. */
 const WARM_UP_PART = 1 / 10
 const PIECE_BYTES = 1024 * 1024
-/** Of the times in /proc. */
+/** Unit of the times in /proc. */
 const TICK_MS = 10
 
 interface Served {
   readonly client: Place
   readonly parts: readonly Part[]
   readonly server: { readonly pid: number }
-  /** Of a file of this name. */
+  /** URL of the file with this name. */
   readonly url: (name: string) => string
-  /** Bytes that the server has copied in user space so far; absent where nobody counts. */
+  /** Bytes that the server has copied in user space so far; absent if it does not count them. */
   readonly copied?: () => Promise<number>
 }
 
-/** Of a process itself, and of its children that have ended. */
+/** Processor time of a process itself, and of its children that have ended. */
 function processorMs(pid: number | 'self'): { readonly own: number; readonly children: number } {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').map(Number)
   const [user, system, childUser, childSystem] = fields.slice(11, 15) as [number, number, number, number]

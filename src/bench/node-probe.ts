@@ -1,6 +1,6 @@
 /**
- * Loaded into the measured node's process in front of its program (`node --import`): answers questions about its heap
- * over the channel to the parent. It costs nothing while nobody asks. A node whose bench has died ends.
+ * Preloaded into the measured node's process (`node --import`): answers queries about its heap over the channel to the
+ * parent. It costs nothing between queries. The node exits if its benchmark has died.
  */
 import { HeapWatch } from './heap.ts'
 

@@ -7,7 +7,7 @@ export function digits(value: number): string {
   if (!Number.isFinite(value)) return '?'
   const size = Math.abs(value)
   if (size >= 1_000) return Number(value.toPrecision(DIGITS)).toLocaleString('en')
-  // What arithmetic left behind the ninth digit is not there.
+  // Drop floating-point noise beyond the ninth digit.
   const rounded = Number(value.toPrecision(9))
   if (Number.isInteger(rounded)) return String(rounded)
   return size < 1e-4 ? value.toExponential(DIGITS - 1) : value.toPrecision(DIGITS)
@@ -19,7 +19,7 @@ export function rangeText(min: number, max: number): string {
   return readAlike(min, max) ? low : `${low} to ${high}`
 }
 
-/** Whether two values cannot be told apart by the digits that are written: `1` and `1.00`. */
+/** Whether two values are equal to the printed precision: `1` and `1.00`. */
 const readAlike = (one: number, other: number): boolean =>
   Number.isFinite(one) &&
   Number.isFinite(other) &&

@@ -129,7 +129,7 @@ function pullUp(arena: Arena, count: number): void {
   for (let i = 0; i < count; i++) freemsg(pullupmsg(makeChain(arena), PAYLOAD_BYTES)!)
 }
 
-/** On a queue whose service procedure does not run: nobody turns the runtime meanwhile. */
+/** The queue's service procedure does not run here, because the runtime gets no turn. */
 function queueAndTake(stream: Stream, mp: Mblk, count: number): void {
   const q = stream.bottom
   for (let i = 0; i < count; i++) {

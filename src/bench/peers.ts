@@ -22,11 +22,11 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const BUILD_SCRIPT = 'scripts/build-peers'
 /** Microseconds that peers in C look for the next packet before they sleep, at least as long as the loop of a node does. */
 export const LINGER_US = 1.5 * SPIN_US
-/** What a peer may take beyond the time it was asked for. */
+/** Extra time allowed for a peer beyond the requested duration. */
 const PATIENCE_MS = 15_000
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
-/** `rpc-load` needs libtirpc and `sqlite-load` SQLite, and whoever uses them looks for them. */
+/** `rpc-load` needs libtirpc and `sqlite-load` SQLite, so their callers check that they exist. */
 export type PeerName = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
 
 export const peerPath = (name: PeerName): string => `${ROOT}build/peers-bin/${name}`
@@ -52,7 +52,7 @@ export interface Place {
   readonly shim: Shim
   /** Path of a network namespace. */
   readonly namespace: string
-  /** Whose processor it runs on; by default the scheduler decides. */
+  /** The end whose processor it runs on; by default the scheduler decides. */
   readonly end?: End
 }
 
@@ -123,7 +123,7 @@ export async function outputIn(
 }
 
 /**
- * Runs a load for as long as it is told to.
+ * Runs a load for the given time.
  * @returns the numbers of its last line of JSON
  * @throws StackError `ERR_HOST` if it failed
  */
@@ -142,7 +142,7 @@ export async function runPeer(
   throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(told['error'] ?? stderr.trim())}`)
 }
 
-/** What ping(8) tells in its last lines. */
+/** The summary that ping(8) prints in its last lines. */
 export interface PingResult {
   readonly address: string
   readonly sent: number

@@ -99,7 +99,7 @@ abstract class AskedProcess<Question extends object | string> extends Process {
   }
 }
 
-/** A program of this folder, told in its only argument what it is. */
+/** A program in this folder, which gets its description as its only argument. */
 class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
   private readonly place: Place | null
   private readonly program: string
@@ -188,7 +188,7 @@ export class LoggingProcess extends Process {
   }
 }
 
-/** What the node has counted since it began. */
+/** The node's counters since it started. */
 interface NodeTotals {
   readonly copies: CopyTotals
   /** Datagrams that came to an endpoint. */
@@ -204,7 +204,7 @@ interface NodeProcessOptions {
   readonly directory: string
   /** The file of the command line; this package's own by default. */
   readonly program?: string
-  /** Whose processor it runs on; by default the scheduler decides. */
+  /** The end whose processor it runs on; by default the scheduler decides. */
   readonly end?: End
 }
 

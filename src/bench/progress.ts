@@ -1,4 +1,4 @@
-/** What a long measurement says of itself while it runs: where it is, and how long it will take. */
+/** Receives the progress of a long measurement: where it is, and how long it will take. */
 
 export type OnProgress = (text: string) => void
 

@@ -1,6 +1,6 @@
-/** How a measuring process hears what to do, and answers: see `AskedProcess`. */
+/** How a measuring process receives commands and answers them: see `AskedProcess`. */
 
-/** Says that it is ready. It ends when whoever started it does. */
+/** Reports that the process is ready. The process exits when its parent does. */
 export function answerQuestions<Question>(answer: (question: Question) => Promise<unknown>): void {
   process.on('message', (question: Question) => {
     answer(question).then(

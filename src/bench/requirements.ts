@@ -1,4 +1,4 @@
-/** What a measurement must show, and whether it did. */
+/** Requirements of a measurement, and whether they were met. */
 import { judge, type Limit, median, ROUNDS_MIN, type Verdict } from './statistics.ts'
 
 export interface Requirement {

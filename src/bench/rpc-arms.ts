@@ -1,4 +1,4 @@
-/** What the scenarios of `bench rpc` compare: clients and servers from namespace to namespace. */
+/** The arms of the `bench rpc` scenarios: clients and servers in different namespaces. */
 import { existsSync } from 'node:fs'
 import type { CallKind } from './calls.ts'
 import type { EndCopies } from './end.ts'
@@ -27,7 +27,7 @@ const BLOBS_IN_FLIGHT = 4
 
 type Figures = Readonly<Record<string, number>>
 
-/** Client and server in JavaScript: ours, or somebody else's. */
+/** Client and server in JavaScript: ours, or a third party's. */
 export function callsArm(
   site: BenchSite,
   load: RpcLoad,

@@ -25,7 +25,7 @@ export async function hasGrpc(): Promise<boolean> {
   )
 }
 
-/** A server of null calls and blobs that nobody can reach yet. */
+/** A server for null calls and blobs that is not listening yet. */
 export async function makeGrpcServer(): Promise<Server> {
   const { Server } = await import('@grpc/grpc-js')
   const blob = Buffer.alloc(BLOB_BYTES, 'x')

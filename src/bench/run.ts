@@ -9,14 +9,14 @@ import type { TcpReport } from './scenario-run.ts'
 import type { Ratio, Summary } from './statistics.ts'
 import type { UdpReport } from './udp.ts'
 
-/** What is shown in a table of its own. */
+/** A scenario, shown in a table of its own. */
 export interface Scenario {
   readonly name: string
   readonly title: string
   readonly arms: readonly {
     readonly name: string
     readonly title: string
-    /** What no number tells, by name: the last columns. */
+    /** Non-numeric results by name, shown as the last columns. */
     readonly words?: Readonly<Record<string, string>>
   }[]
   /** Figures that are shown; all by default. */
@@ -25,7 +25,7 @@ export interface Scenario {
 
 /** One arm over another. */
 interface Compared {
-  /** That of the requirement, if there is one for it. */
+  /** Name of the comparison; the requirement's name if it has one. */
   readonly name: string
   readonly scenario: string
   readonly figure: string
@@ -40,7 +40,7 @@ export interface Run {
   readonly machine: Machine
   readonly rounds: number
   readonly seconds: number
-  /** What else the figures depend on, in words. */
+  /** Other conditions that the figures depend on, in words. */
   readonly setting: string
   readonly figures: readonly Figure[]
   readonly scenarios: readonly Scenario[]
@@ -211,7 +211,7 @@ function ofUdp(report: UdpReport): Told {
   }
 }
 
-/** Those of a terminal's width. */
+/** The columns that fit a terminal's width. */
 const COPIES_COLUMNS = [
   'gbitPerSecond',
   'cpuNsPerByte',

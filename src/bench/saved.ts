@@ -1,4 +1,7 @@
-/** What `putnext bench … --json` writes, as far as it is read again. Files are cut off, or edited by hand: the reader is told what is wrong. */
+/**
+ * Schema of the parts of `putnext bench … --json` output that are read back. Files may be truncated or edited by hand,
+ * so errors say what is wrong.
+ */
 import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { COPIES_VERSION, type CopiesResult } from './copies-result.ts'
@@ -9,7 +12,7 @@ import type { UdpReport } from './udp.ts'
 export type BenchReport = CopiesResult | ModulesReport | TcpReport | UdpReport
 
 const text = v.string()
-/** What could not be measured is null: JSON has no other word for it. */
+/** A value that could not be measured is null, since JSON has no NaN. */
 const number = v.nullable(v.number())
 const summary = v.object({
   median: number,

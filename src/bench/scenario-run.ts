@@ -25,7 +25,7 @@ export interface Scenario {
   readonly asked?: boolean
   /** The kernel sends by CUBIC, which it may not be permitted to. */
   readonly needsCubic?: boolean
-  /** Of each load, where the scenario has its own. */
+  /** Duration of each load, if the scenario sets its own. */
   readonly seconds?: number
   readonly demands: readonly Demand[]
   /** Makes namespaces. */
@@ -35,7 +35,7 @@ export interface Scenario {
 export interface ScenarioOptions {
   /** Each round starts every arm anew; 5 by default, fewer decide nothing. */
   readonly rounds?: number
-  /** Of each load. */
+  /** Duration of each load. */
   readonly seconds?: number
   /** Before each load, and not counted. */
   readonly warmupSeconds?: number
@@ -53,7 +53,7 @@ export interface ScenarioReport {
     readonly title: string
     /** By name of the figure, which names its unit. */
     readonly figures: Readonly<Record<string, Summary>>
-    /** What no number tells, by name. */
+    /** Non-numeric results, by name. */
     readonly words?: Readonly<Record<string, string>>
   }[]
   readonly ratios: readonly {

@@ -30,7 +30,7 @@ export function requirePrivileges(): Shim {
   return loadShim()
 }
 
-/** Whether `name` bears the number of a process that is no more. */
+/** Whether `name` contains the id of a process that no longer exists. */
 function isLeftOver(name: string, pattern: RegExp): boolean {
   const pid = pattern.exec(name)?.[1]
   return pid !== undefined && !existsSync(`/proc/${pid}`)

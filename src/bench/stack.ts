@@ -24,16 +24,16 @@ export interface StackOptions {
   readonly namespace: string | null
   /** `tun0` by default. */
   readonly device?: string
-  /** Of the stack and of the kernel, or of the stack at the other end of the wire. */
+  /** Addresses of the stack and of its peer: the kernel, or the stack at the other end of the wire. */
   readonly address?: string
   readonly peer?: string
-  /** Whether its peer passes packets on for it. */
+  /** Whether the peer is its default gateway. */
   readonly isRouted?: boolean
   /** The device is an Ethernet interface that is there and up, and the stack has neighbours. */
   readonly isEthernet?: boolean
   /** Through which large frames pass to the neighbour. */
   readonly memory?: BypassOptions
-  /** What stands at the layer boundaries; no modules by default. */
+  /** Modules at the layer boundaries; none by default. */
   readonly steps?: Steps
   /** Path of a module file: what it has stands between IP and link, on a wire at both ends. */
   readonly module?: string
@@ -50,8 +50,8 @@ export interface BenchStack {
 }
 
 /**
- * @param arena - for a stack whose memory others map
- * @returns once the links have told that they are up
+ * @param arena - for a stack whose memory other processes map
+ * @returns once the links have reported that they are up
  */
 export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
   const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)

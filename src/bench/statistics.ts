@@ -1,4 +1,4 @@
-/** What is said of samples: medians and ranges, ratios between candidates, slopes, and whether all that tells anything. */
+/** Statistics of samples: medians and ranges, ratios between candidates, slopes, and whether they are conclusive. */
 import { assert } from '../base/assert.ts'
 
 /** Rounds from which a comparison may be decided. */
@@ -45,7 +45,7 @@ export function quantile(sorted: ArrayLike<number>, part: number): number {
 /** One candidate's values over another's, measured in the same rounds. */
 export interface Ratio {
   readonly ratioOfMedians: number
-  /** What counts: each round has its own conditions, and both candidates met them. */
+  /** The decisive value: conditions vary between rounds, but within a round they are the same for both candidates. */
   readonly medianOfRatios: number
   readonly min: number
   readonly max: number
@@ -67,14 +67,14 @@ export function compareCommon(over: readonly number[], under: readonly number[])
   return compare(over.slice(0, rounds), under.slice(0, rounds))
 }
 
-/** What the rounds say of a limit. `unclear`: too few rounds, or they contradict each other. */
+/** Whether the rounds meet a limit. `unclear`: too few rounds, or they contradict each other. */
 export type Verdict = 'held' | 'missed' | 'unclear'
 
 /** A limit, at least or at most. */
 export type Limit = { readonly atLeast: number } | { readonly atMost: number }
 
 /**
- * Decides only what every round says: where the limit lies inside the spread, the measurement cannot tell.
+ * Decides only if all rounds agree: a limit inside their spread gives `unclear`.
  * @param samples - by round
  */
 export function judge(samples: readonly number[], limit: Limit, roundsMin = ROUNDS_MIN): Verdict {

@@ -1,4 +1,4 @@
-/** What the scenarios of `bench store` compare. */
+/** The arms of the `bench store` scenarios. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Arm, LoadTimes, Part } from './harness.ts'
@@ -61,7 +61,7 @@ export const hasSqlite = (): boolean => existsSync(peerPath('sqlite-load'))
 export function sqliteArm(site: BenchSite): Arm {
   const rate = async (times: LoadTimes): Promise<number> =>
     (await runPeer(null, 'sqlite-load', [join(site.directory, 'sqlite')], times))['perSecond']!
-  // One writer at a time: whoever commits, there is one line.
+  // SQLite has one writer at a time, so many clients commit in sequence just as one does.
   const run = async (times: LoadTimes): Promise<Figures> => ({
     [ONE]: await rate(times),
     [MANY]: await rate(times),

@@ -1,4 +1,4 @@
-/** What `bench store` calls on another node's store, and what a transaction over two stores has to wait for. */
+/** The calls that `bench store` makes to another node's store, and the waits of a transaction over two stores. */
 
 import { HostMachine } from '../machine/host.ts'
 import type { RpcClient } from '../rpc/client.ts'
@@ -39,9 +39,9 @@ export async function renewal(rpc: RpcClient): Promise<OneCall> {
 }
 
 export interface Places {
-  /** Of the store that coordinates. */
+  /** Address of the coordinating store. */
   readonly address: string
-  /** Of the one that takes part. */
+  /** Address of the participating store. */
   readonly own: string
 }
 

@@ -5,7 +5,7 @@ import { type LocalStore, putUnder } from './store-local.ts'
 export interface HeldLeases {
   /** All at the same time. */
   readonly held: number
-  /** Of memory for each, with its key. */
+  /** Memory per lease, including its key. */
   readonly bytes: number
   /** Ended before its time. */
   readonly early: number

@@ -40,7 +40,7 @@ export function putUnder(keys: readonly { readonly key: string; readonly lease: 
   return { compares: [], success, failure: [] }
 }
 
-/** Those of a store that was filled. */
+/** The key with this number in a filled store. */
 const keyOf = (number: number): string => `key/${String(number).padStart(9, '0')}`
 
 /** Keys all over a store, each far from the one before. */

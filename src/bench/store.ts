@@ -62,9 +62,9 @@ const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 1 }
 const LEASES = 1_000_000
 const KEYS = 100_000
 const QUICK_ELECTION_MS = 250
-/** What the larger store has more. */
+/** Factor by which the larger store has more keys. */
 const TIMES_MORE = 10
-/** Of the file system that keeps files in memory. */
+/** Magic number of tmpfs, the in-memory file system. */
 const TMPFS = 0x0102_1994
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if temporary files are on no disk; see {@link runScenarios} */

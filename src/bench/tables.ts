@@ -67,14 +67,14 @@ export function scenarioTable(
   }
 }
 
-/** What was compared within the run. */
+/** Table of the comparisons within the run. */
 const ratiosTable = ({ ratios }: Run): Table => ({
   caption: 'One over the other, by round',
   head: ['', 'ratio', 'verdict'],
   rows: ratios.map(({ name, ratio, verdict }) => [name, ratioCell(ratio), verdictText(verdict)]),
 })
 
-/** Of a number that was chosen, not measured. */
+/** Formats a number that was chosen, not measured. */
 export const exact = (value: number): string => value.toLocaleString('en', { maximumFractionDigits: 9 })
 
 const limitText = ({ limit }: Pick<Requirement, 'limit'>): string =>
@@ -109,7 +109,7 @@ export function markdownTable({ head, rows }: Pick<Table, 'head' | 'rows'>): str
   return [line(head), line(rule), ...rows.map(row => line(row.map(plain)))].join('\n')
 }
 
-/** What a command prints for a person. */
+/** The human-readable report that a command prints. */
 export function runText(run: Run): string {
   const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine

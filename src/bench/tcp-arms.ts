@@ -1,4 +1,4 @@
-/** What the scenarios of `bench tcp` compare. Each arm makes its own namespaces once. */
+/** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
 import type { EndCopies, EndUsed } from './end.ts'
 import type { Arm, LoadTimes } from './harness.ts'
 import { at, FAR, LINGER_US, NEAR, outputIn, type Place, runPeer, TUN } from './peers.ts'
@@ -7,7 +7,7 @@ import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { LEFT_STACK, pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } from './tcp-site.ts'
 
-/** What processes may take beyond their time. */
+/** Extra time allowed for processes beyond their duration. */
 export const PATIENCE_MS = 15_000
 export const HOUR = '--seconds=3600'
 const CHUNK_BYTES = 64 * 1024

@@ -32,8 +32,9 @@ export function receiveAtEnd({ shim, namespace, end }: Place): void {
 const ALLOWED = '/proc/sys/net/ipv4/tcp_allowed_congestion_control'
 
 /**
- * Namespaces may use what the first one permits. That is a setting of the whole machine, so it is told and not changed.
- * @param allowed - names with spaces between them
+ * Namespaces may only use algorithms that the initial namespace permits. That setting is machine-wide, so it is
+ * reported rather than changed.
+ * @param allowed - names separated by spaces
  * @throws StackError `ERR_PERMISSION` with the command that permits it
  */
 export function requireCubic(allowed: string = readFileSync(ALLOWED, 'utf8')): void {

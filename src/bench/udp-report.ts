@@ -24,7 +24,7 @@ export interface UdpPlan {
   readonly onProgress: OnProgress | undefined
 }
 
-/** What the node counted during one load. */
+/** The node's counters for one load. */
 export interface NodeCount {
   readonly copies: CopiesPerDatagram
   readonly heap: HeapGrowth
@@ -40,7 +40,7 @@ interface CandidateReport {
   readonly pingpongPerSecond: Summary
   /** Datagrams that never came back, in all rounds, of both loads. */
   readonly lost: number
-  /** Those that came when the load had given them up. */
+  /** Datagrams that arrived after the load had given up on them. */
   readonly late: number
   readonly wrong: number
 }
@@ -78,7 +78,7 @@ export interface UdpNamespaceReport {
 const WINDOW_RATIO_MIN = 0.6
 const PINGPONG_RATIO_MAX = 1.3
 
-/** What was counted beside the figures. */
+/** Counts that accompany the figures. */
 interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
 
 export function reportOf(

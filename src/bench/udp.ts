@@ -29,11 +29,11 @@ export type UdpReport = UdpNamespaceReport | UdpInprocReport
 export interface UdpBenchOptions {
   /** Each round starts every candidate anew; 5 by default, fewer decide nothing. */
   readonly rounds?: number
-  /** Of each load; 3 by default. */
+  /** Duration of each load; 3 by default. */
   readonly seconds?: number
   /** Two stacks in this process: no device, no kernel, no ceiling. */
   readonly inproc?: boolean
-  /** Of each datagram, 8 to 1,400; 64 by default. */
+  /** Size of each datagram, 8 to 1,400; 64 by default. */
   readonly bytes?: number
   /** Datagrams in flight, 1 to 1,024; 64 by default. */
   readonly window?: number
@@ -95,7 +95,7 @@ function planOf(options: UdpBenchOptions): UdpPlan {
   within('rounds', rounds, 1, 1_000)
   within('seconds', seconds, 0.1, 3_600)
   within('bytes', bytes, 8, 1_400)
-  // What `udp-load` keeps track of.
+  // The most that `udp-load` can track.
   within('window', window, 1, 1_024)
   const { signal, onProgress } = options
   return { rounds, seconds, bytes, window, family, pings, signal, onProgress }
@@ -178,7 +178,7 @@ function echoArm(
     // Enough for the compiler of the node's JavaScript.
     await load('window', 1.5, 0)
     await load('pingpong', 0.5, 0)
-    // What asking the first time leaves on the heap is not the datagrams'.
+    // The first query allocates on the heap, which must not be charged to the datagrams.
     await inside?.node.totals()
   }
   const run: Arm['run'] = async ({ seconds, warmupSeconds }) => {

@@ -4,7 +4,7 @@ import { findProgram } from '../host/privilege.ts'
 import type { LoadTimes } from './harness.ts'
 import { outputIn, type Place } from './peers.ts'
 
-/** What it may take beyond the time it was asked for. */
+/** Extra time allowed for wrk beyond the requested duration. */
 const PATIENCE_MS = 15_000
 
 /** @throws StackError `ERR_NOT_FOUND` that says how to install it */

@@ -1,14 +1,14 @@
 /** A command line as its command reads it. */
 import { assert } from '../base/assert.ts'
 
-/** What an option was given. */
+/** The value of an option. */
 export type Value = string | number | boolean | readonly string[]
 
 /** The arguments and options of one command line, checked against the command's declaration. */
 export class Arguments {
   private readonly positionals: ReadonlyMap<string, string | readonly string[]>
   private readonly values: ReadonlyMap<string, Value>
-  /** What stood behind `--`, of a command that passes it on. */
+  /** The words after `--`, for a command that passes them on. */
   readonly rest: readonly string[]
 
   constructor(

@@ -8,7 +8,7 @@ import { cachedDataVersionTag } from 'node:v8'
 import { Script } from 'node:vm'
 
 const PLACE = new URL('../bundle/commands/', import.meta.url)
-/** Of the compiler. */
+/** The compiler's settings. */
 const SETTINGS = new URL('../../tsconfig.json', import.meta.url)
 const FIRST = './run-process.cjs'
 /** They load modules of their users, which share this package's code with them. */
@@ -25,7 +25,7 @@ type Run = (load: Load, exports: object, part: Part, importModule: Import, place
 /** Where V8 of this Node, on this processor, finds what it has compiled of a part. */
 export const compiledPlace = (name: string): URL => new URL(`${name}-${cachedDataVersionTag()}.bin`, PLACE)
 
-/** @param opened - told of each part before it runs */
+/** @param opened - called with each part before it runs */
 export function runParts(
   opened: (name: string, script: Script) => void = () => {},
   first = openPart(FIRST),

@@ -1,6 +1,6 @@
 /**
- * What a command declares. One table of these gives parsing, usage errors, help, completion and the manual. A
- * table entry is data only: what a command does is imported when it is run, so that starting stays fast.
+ * Declarations of commands. One table of them drives parsing, usage errors, help, completion and the manual. An entry
+ * is data only: a command's code is imported when it runs, so that startup stays fast.
  */
 
 import type { Arguments } from './arguments.ts'
@@ -18,7 +18,7 @@ export interface OptionSpec {
   readonly summary: string
   /** One letter. */
   readonly short?: string
-  /** What stands for the value in help: `FILE`, `N`. Not for flags. */
+  /** Placeholder for the value in help: `FILE`, `N`. Not for flags. */
   readonly value?: string
   /** May be given several times; read with `Arguments.strings`. Strings only. */
   readonly repeat?: boolean
@@ -30,7 +30,7 @@ export interface OptionSpec {
   readonly fallback?: string
 }
 
-/** What runs now: nodes; all nodes of labs that have namespaces, kernel hosts too; labs. */
+/** Kinds of running things: nodes; all nodes of labs that have namespaces, including kernel hosts; labs. */
 export type NamesKind = 'nodes' | 'lab-nodes' | 'labs'
 
 export interface ArgumentSpec {
@@ -40,7 +40,7 @@ export interface ArgumentSpec {
   readonly optional?: boolean
   /** One of them may take all that the others leave; read with `Arguments.list`. */
   readonly repeat?: boolean
-  /** What completion offers for it, if it is the first one; files by default. */
+  /** The names that completion offers, if this is the first argument; files by default. */
   readonly names?: NamesKind
 }
 
@@ -50,7 +50,7 @@ interface Example {
   readonly text: string
 }
 
-/** What a running command is given. */
+/** The context of a running command. */
 export interface Invocation {
   readonly args: Arguments
   readonly out: Output
@@ -75,7 +75,10 @@ export interface CommandSpec {
   readonly arguments?: readonly ArgumentSpec[]
   readonly options?: Readonly<Record<string, OptionSpec>>
   readonly examples: readonly Example[]
-  /** What stands behind `--` belongs to another program; read with `Arguments.rest`. Its name in the usage line: `COMMAND...`. */
+  /**
+   * Name in the usage line, such as `COMMAND...`, for the words after `--`. They belong to another program; read them
+   * with `Arguments.rest`.
+   */
   readonly passThrough?: string
   /** With `--json` it writes one JSON document a line as it goes, not one at the end. */
   readonly streams?: boolean
@@ -117,7 +120,7 @@ export const GLOBAL_OPTIONS: Readonly<Record<string, OptionSpec>> = {
   help: { type: 'flag', short: 'h', summary: 'help, examples first' },
 }
 
-/** Of commands that take {@link STORE}. */
+/** Options of commands that take {@link STORE}. */
 export const STORE_OPTIONS: Readonly<Record<string, OptionSpec>> = {
   port: portOption("the store's port", '7379'),
   node: {

@@ -23,7 +23,7 @@ function byFirstWord(commands: readonly CommandSpec[]): Map<string, CommandSpec[
 
 const secondWord = (command: CommandSpec): string | undefined => command.name.split(' ')[1]
 
-/** What runs now is asked for names, if the first argument is one. */
+/** The shell command that lists the names of running nodes or labs, if the first argument is such a name. */
 function namesOf({ arguments: [first] = [] }: CommandSpec): string | null {
   return first?.names === undefined ? null : `putnext names ${first.names} 2>/dev/null`
 }

@@ -45,7 +45,7 @@ export class UsageError extends Error {
   }
 }
 
-/** An error that has an exit code of its own, which {@link StackError.code} does not tell. */
+/** An error with an exit code of its own, which does not follow from {@link StackError.code}. */
 export class ExitError extends StackError {
   readonly exitCode: number
 

@@ -29,7 +29,7 @@ export function optionForm(name: string, spec: OptionSpec): string {
   return `${short}--${name}${value}`
 }
 
-/** What an option does, with its choices and what happens without it. */
+/** An option's description, with its choices and its default. */
 export function optionText(spec: OptionSpec): string {
   const choices = spec.choices === undefined ? '' : `: ${spec.choices.join(', ')}`
   const repeat = spec.repeat === true ? ' (may be repeated)' : ''

@@ -1,6 +1,6 @@
 /**
- * What a command says: data on stdout, talk on stderr. With `--json` there is exactly one document on stdout,
- * an envelope that says how it went, written when the command has ended.
+ * A command's output: data on stdout, messages on stderr. With `--json` stdout has exactly one document, an envelope
+ * with the outcome, written when the command has ended.
  */
 
 import { styleText } from 'node:util'
@@ -21,7 +21,7 @@ interface OutputSettings {
 /** A format of `util.styleText`. */
 type Style = Parameters<typeof styleText>[0]
 
-/** The error of a command, as JSON documents and the control port tell it. */
+/** A command's error, as it appears in JSON documents and on the control port. */
 export interface ErrorDocument {
   readonly code: string
   readonly message: string
@@ -126,9 +126,9 @@ export class Output {
   }
 
   /**
-   * What is going on now: on a terminal it is drawn over by the next one, elsewhere there is a line
-   * now and then, or each of them with `--verbose`. End with {@link progressDone}.
-   * @param isNews - not to be left out
+   * Shows the current activity. On a terminal each text overwrites the last; elsewhere a line is printed now and then,
+   * or every one with `--verbose`. End with {@link progressDone}.
+   * @param isNews - never skip this text
    */
   progress(text: string, isNews = false): void {
     if (this.quiet) return
@@ -150,9 +150,9 @@ export class Output {
   }
 
   /**
-   * Says what is waited for once it takes longer than a moment, on a terminal alone: nobody else wonders.
-   * @param pauseMs - what goes before the wait and is none
-   * @returns ends it; to be called before anything is written to stdout past this class
+   * Shows what the command is waiting for once that takes longer than a moment. Only on a terminal.
+   * @param pauseMs - an expected delay that does not count as waiting
+   * @returns a function that ends it; call it before writing to stdout other than through this class
    */
   waiting(text: string, pauseMs = 0): () => void {
     if (!this.live || this.quiet) return () => {}

@@ -1,4 +1,4 @@
-/** A command line against the table: util.parseArgs cuts it up, what is wrong is told in our own words. */
+/** Parses a command line against the table: util.parseArgs splits it, and errors are reported in our own words. */
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { bytesOf } from '../base/size.ts'
 import { withPackagePaths } from '../host/package-path.ts'
@@ -7,7 +7,10 @@ import { Arguments, type Value } from './arguments.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { UsageError } from './exit-codes.ts'
 
-/** What the words in front ask for. `args` is what is left behind the command's name, global flags included. */
+/**
+ * The command or group that the leading words select. `args` is the rest after the command's name, global flags
+ * included.
+ */
 type Resolved =
   | { readonly kind: 'command'; readonly command: CommandSpec; readonly args: readonly string[] }
   | { readonly kind: 'group'; readonly group: GroupSpec; readonly args: readonly string[] }
@@ -47,7 +50,7 @@ export function resolveCommand(
   throw new UsageError(`there is no command "${first} ${second}"`, didYouMean(meant, known))
 }
 
-/** What other programs call it; the spelling alone would lead from "lab start" to "lab status". */
+/** Synonyms from other programs; spelling alone would suggest "lab status" for "lab start". */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
   ...{ start: 'up', create: 'up', stop: 'down', delete: 'down', remove: 'down', destroy: 'down' },
   ...{ list: 'status', ls: 'status', ps: 'status' },
@@ -208,7 +211,7 @@ function boundsText(spec: OptionSpec, unit: string): string {
 }
 
 function missing(command: CommandSpec, name: string, summary: string, given: readonly string[]): UsageError {
-  // Who knows curl writes the URL first.
+  // Users of curl write the URL first.
   if (name === 'URL' && given[0]?.includes('://') === true)
     return new UsageError(
       'NODE is missing',

@@ -23,7 +23,7 @@ export function packageVersion(): string {
   return (JSON.parse(text) as { version: string }).version
 }
 
-/** What the words in front of the command ask for, before anything can be parsed with its options. */
+/** Output as the global flags request it, for use before the command's own options can be parsed. */
 function earlyOutput(argv: readonly string[], host: CommandHost): Output {
   const end = argv.indexOf('--')
   const own = end < 0 ? argv : argv.slice(0, end)
@@ -36,7 +36,7 @@ function earlyOutput(argv: readonly string[], host: CommandHost): Output {
   })
 }
 
-/** An error as documents tell it. */
+/** Converts an error for JSON documents. */
 function errorDocument(error: unknown): ErrorDocument {
   const hint = error instanceof StackError || error instanceof UsageError ? error.hint : undefined
   const message = error instanceof Error ? error.message : String(error)

@@ -18,7 +18,7 @@ process.on('SIGTERM', interrupted)
 // The terminal is gone.
 process.on('SIGHUP', interrupted)
 
-// Who reads our output may stop: `putnext capture n1 -w - | head`. There is nobody left to tell.
+// The reader of our output may stop: `putnext capture n1 -w - | head`. There is then nowhere to report an error.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // It ends in order already, and a terminal may be gone.

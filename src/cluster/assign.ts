@@ -1,4 +1,4 @@
-/** Rules that say who does which piece of work. */
+/** Rules that assign pieces of work to members. */
 
 /** A member that takes work. */
 export interface Taker {
@@ -10,7 +10,7 @@ export interface Taker {
 
 export interface Assigned {
   readonly name: string
-  /** Null if nobody has it who takes work. */
+  /** Null unless its owner is a member that takes work. */
   readonly owner: bigint | null
 }
 
@@ -52,7 +52,10 @@ export const balanced: AssignmentRule = (pieces, takers) => {
   return result
 }
 
-/** So many pieces for each; what does not divide goes where the most is missing, then to who has more already. */
+/**
+ * Pieces per member by weight. The remainder goes to the members furthest below their share, then to those that already
+ * have more.
+ */
 function quotasOf(
   count: number,
   takers: readonly Taker[],

@@ -25,7 +25,7 @@ const GONE_MAX = 1_024
 
 export class Cluster {
   readonly keys: ClusterKeys
-  /** Of the last change here. */
+  /** Revision of the last change applied here. */
   revision = 0n
   view: View | null = null
   viewRevision = 0n
@@ -40,7 +40,7 @@ export class Cluster {
   private readonly xdr: XdrBytes
   private readonly onUnreadable: (key: string) => void
 
-  /** @param onUnreadable - told of a value that no member wrote, which counts as missing */
+  /** @param onUnreadable - called for a value that no member wrote, which counts as missing */
   constructor(keys: ClusterKeys, xdr: XdrBytes, onUnreadable: (key: string) => void = () => {}) {
     this.keys = keys
     this.xdr = xdr
@@ -96,7 +96,7 @@ export class Cluster {
     }
   }
 
-  /** Whoever sees the numbers go back sees the work of somebody who is no member. */
+  /** View numbers only grow. A lower one was not written by a member: ignore it. */
   private setView(view: View | null, revision: bigint): void {
     this.viewRevision = revision
     if (view !== null && view.number > (this.view?.number ?? 0)) this.view = view

@@ -73,7 +73,7 @@ export class Decider {
     if (view === null) return
     const changes = changesOfWork(cluster, view, incarnation, rule)
     if (next !== null || changes.length > 0) {
-      // Whatever becomes of this: it is looked at again if nothing is heard of it.
+      // Whatever the outcome, check again unless a change arrives first.
       this.again.in(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
@@ -115,14 +115,14 @@ export class Decider {
       return ifUnchanged(key, before.revision, change)
     })
     if (next !== null) operations.push(put(keys.view, xdr.encode(viewXdr, next)))
-    // Before anybody can take the place, this member does not act in it any more.
+    // Stop acting as master before another member can take over.
     if (next !== null && view?.master === incarnation && next.master !== incarnation)
       this.resignedAt = viewRevision
     const { result } = await doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)
     return result.succeeded
   }
 
-  /** Counts who dropped out. The store forgets it when the member was well for a while. */
+  /** Counts members that dropped out. The store forgets the count once a member has been healthy for a while. */
   private async countDrops(): Promise<void> {
     const { cluster, store, xdr, heartbeatMs } = this.place
     for (const [name, incarnation] of [...cluster.gone]) {
@@ -139,7 +139,7 @@ export class Decider {
     }
   }
 
-  /** @returns false if this member is not the master, or somebody else changed the view */
+  /** @returns false if this member is not the master, or another member changed the view */
   delegate(group: string, member: bigint | null): Promise<boolean> {
     const { view } = this.place.cluster
     if (view === null || !this.isMaster) return Promise.resolve(false)

@@ -8,12 +8,12 @@ export interface MemberTold {
   readonly incarnation: string
   /** `master`, `silent`, `slow`, `leaving`, `outside`: all that apply. */
   readonly is: readonly string[]
-  /** Of its heartbeats, as it last told; null if it has not yet. */
+  /** Latency of its heartbeats, as last reported; null before the first report. */
   readonly latencyMs: number | null
   readonly heartbeatMs: number
   /** How often it dropped out lately. */
   readonly drops: number
-  /** What it does, as GROUP/NAME. */
+  /** Its pieces of work, as GROUP/NAME. */
   readonly work: readonly string[]
 }
 
@@ -22,9 +22,9 @@ export interface ClusterTold {
   readonly view: number
   readonly master: string | null
   readonly members: readonly MemberTold[]
-  /** Who decides about the work of a group, if not the master. */
+  /** The member that assigns a group's work, where that is not the master. */
   readonly delegates: Readonly<Record<string, string>>
-  /** Work that nobody does. */
+  /** Unassigned work. */
   readonly waiting: readonly string[]
 }
 

@@ -1,29 +1,32 @@
 /** Members that are slow but not dead: noticed by how long their heartbeats take. */
 import type { Cluster, Present } from './cluster.ts'
 
-/** Slow is who takes so many times as long as the member in the middle... */
+/** A member is slow if it takes this many times as long as the median member... */
 const SLOW_TIMES = 4
 /** ...and at least this part of the time between two heartbeats. */
 const SLOW_SHARE = 0.1
 /** A change of less than this part of a heartbeat is noise. */
 const NOISE_SHARE = 0.01
-/** Of the mean, in which later heartbeats count more. */
+/** Smoothing factor of the moving average, in which later heartbeats count more. */
 const SMOOTHING = 8
-/** Heartbeats until a change for the worse is told, and for the better: who is good now and then is not good. */
+/** Heartbeats before a change for the worse is reported, and for the better: occasional fast ones are no recovery. */
 const WORSE_AFTER = 8
 const BETTER_AFTER = 64
 
-/** How long a member's heartbeats take, and what it told of that. */
+/** A member's heartbeat latency, as measured and as last reported. */
 export interface Latency {
   readonly meanUs: number
   readonly toldUs: number
-  /** Heartbeats in a row that were far from what was told: above 0 for worse, below for better. */
+  /** Consecutive heartbeats far from the reported latency: above 0 for worse, below for better. */
   readonly apart: number
 }
 
 export const UNKNOWN: Latency = { meanUs: 0, toldUs: 0, apart: 0 }
 
-/** One more heartbeat was answered. `toldUs` changes seldom, since others hear of each change: only to twice or half of what it was. */
+/**
+ * Records an answered heartbeat. Each change of `toldUs` is sent to the other members, so it changes only when the
+ * latency has doubled or halved.
+ */
 export function measured({ meanUs, toldUs, apart }: Latency, us: number, heartbeatMs: number): Latency {
   const mean = meanUs === 0 ? us : meanUs + (us - meanUs) / SMOOTHING
   const noiseUs = heartbeatMs * 1_000 * NOISE_SHARE

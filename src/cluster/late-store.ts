@@ -8,7 +8,7 @@ import { pause } from './again.ts'
 /** Between two attempts to reach the store. */
 const RETRY_MS = 500
 
-/** @param onFailed - told why it could not be reached, once */
+/** @param onFailed - called once, with the reason why the store could not be reached */
 export function lateStore(
   host: SocketHost,
   options: StoreConnectOptions,
@@ -24,7 +24,7 @@ export function lateStore(
       } catch (error) {
         if (attempt === 1) onFailed(error)
         await pause(host.runtime, RETRY_MS)
-        // Nobody waits for it any more.
+        // No caller is waiting any more.
         if (isClosed) return new Promise(() => {})
       }
   })()

@@ -20,13 +20,13 @@ import { type Program, type Run, Worker } from './worker.ts'
 
 export interface MemberOptions {
   readonly cluster: string
-  /** Of this member: no other one has it. */
+  /** Unique name of this member. */
   readonly name: string
   /** Where others reach it: for them to read, nothing here uses it. */
   readonly address?: string
-  /** Between two signs of life; 500 by default. Who misses nine has dropped out. */
+  /** Interval between heartbeats; 500 by default. A member that misses nine has dropped out. */
   readonly heartbeatMs?: number
-  /** Who does what; the same on all members. Everybody gets as much as its weight says by default. */
+  /** The rule that assigns work; the same on all members. By default each gets a share by its weight. */
   readonly assign?: AssignmentRule
   /** Told of each view, in order, none left out. */
   readonly onView?: (view: View) => void
@@ -60,7 +60,7 @@ export class Member {
   /** Another array after each change. */
   private serves: readonly Served[] = []
   private readonly running = new Map<string, Run>()
-  /** What it does beside pieces of work. */
+  /** Running activities other than pieces of work. */
   private readonly acts = new Set<Piece>()
   private place: Place | null = null
   private toldView = 0
@@ -98,7 +98,7 @@ export class Member {
     return this.cluster.view
   }
 
-  /** Who this member is since it last came; null while it is out. */
+  /** Id of this member since it last joined; null while it is out. */
   get incarnation(): bigint | null {
     return this.place?.seat.incarnation ?? null
   }
@@ -150,10 +150,10 @@ export class Member {
   }
 
   /**
-   * Does something as this member that is no piece of work. Nobody takes this incarnation for gone before `program` has returned, or its time is over:
-   * stop when `act.signal` is aborted.
-   * @param program - its argument is as that of a piece; `number` is the incarnation
-   * @throws StackError `ERR_NOT_CONNECTED`, `ERR_TIMED_OUT` it is out; and what `program` throws
+   * Runs something as this member that is not a piece of work. This incarnation is not considered gone until `program`
+   * has returned or its time is over: stop when `act.signal` is aborted.
+   * @param program - its argument is like that of a piece; `number` is the incarnation
+   * @throws StackError `ERR_NOT_CONNECTED`, `ERR_TIMED_OUT` the member is out; and any error of `program`
    */
   async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
     const seat = this.seat()
@@ -171,7 +171,7 @@ export class Member {
     }
   }
 
-  /** Adds pieces of work, which somebody does from then on. Those that are there already stay what they are. */
+  /** Adds pieces of work, which are then assigned to members. Existing pieces are unchanged. */
   async add(group: string, names: readonly string[]): Promise<void> {
     checkName(group, 'group of work')
     for (const name of names) checkPieceName(name)
@@ -188,7 +188,7 @@ export class Member {
     await doIf(this.store, [], operations)
   }
 
-  /** Removes pieces of work. Who does them stops first. */
+  /** Removes pieces of work. Their owners stop first. */
   async remove(group: string, names: readonly string[]): Promise<void> {
     checkName(group, 'group of work')
     for (const name of names) checkPieceName(name)
@@ -203,8 +203,8 @@ export class Member {
   }
 
   /**
-   * Lets another member decide who does the work of a group, as long as it is there. Only the master can.
-   * @param name - of the member; null: the master decides again
+   * Lets another member assign the work of a group, as long as that member is present. Only the master can do this.
+   * @param name - the member's name; null: the master decides again
    * @throws StackError `ERR_PERMISSION`, `ERR_NOT_FOUND`
    */
   async delegate(group: string, name: string | null): Promise<void> {
@@ -230,7 +230,7 @@ export class Member {
     const { view, present } = this.cluster
     if (view !== null && view.number > this.toldView) this.tellView(view)
     const { place } = this
-    // Somebody removed what shows that this member is there: others may act for it.
+    // This member's presence key was removed, so others may take over for it.
     if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
       if (this.cluster.revision >= place.seat.incarnation) place.seat.life.lose()
     }
@@ -266,7 +266,7 @@ export class Member {
       }
       if (this.leaving !== null) return void (await seat.release().catch(() => {}))
       const { decider, worker } = (this.place = this.placeOf(seat))
-      // It was told to work while it was on its way.
+      // It was asked to serve work while it was still joining.
       if (seat.presence.serves !== this.serves) void seat.tell({ serves: this.serves }).catch(() => {})
       this.look()
       await anyAborted(seat.signal)
@@ -342,7 +342,7 @@ export class Member {
     const hasWork = (): boolean =>
       [...this.cluster.pieces.values()].some(({ owner }) => owner === seat.incarnation)
     while (!seat.signal.aborted && hasWork() && hasOthers()) await this.changed()
-    // What nobody took stops here.
+    // Work that no other member took over stops here.
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
     worker.close(reason)
     for (const act of this.acts) act.stop(reason)

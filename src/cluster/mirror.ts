@@ -1,4 +1,4 @@
-/** Keeps something as the store has it: reads it once, and hears of each change from then on. */
+/** Mirrors data from the store: reads it once, then applies each change. */
 
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -10,7 +10,7 @@ import { pause } from './again.ts'
 /** A cluster, or what else lies under one prefix. */
 export interface Mirrored {
   readonly keys: { readonly prefix: string }
-  /** Of the last change here. */
+  /** Revision of the last change applied here. */
   readonly revision: bigint
   load(values: readonly KeyValue[], revision: bigint): void
   apply(told: ChangesOfRevision): void
@@ -49,7 +49,8 @@ export class Mirror {
         if (!this.isKnown) await this.read()
         await this.follow()
       } catch (error) {
-        // What happened since is forgotten: all is read again. Else it goes on where it was, so that nothing is left out.
+        // If the missed changes were compacted, read everything again. Otherwise resume at the last revision, so that
+        // none is skipped.
         if (error instanceof StoreRefusal && error.reason === 'compacted') this.isKnown = false
         if (!this.isOver) await pause(this.time, RETRY_MS)
       }

@@ -1,13 +1,13 @@
-/** What a cluster's keys in the store are called, and what may be a name. */
+/** The names of a cluster's keys in the store, and the rules for valid names. */
 import { StackError } from '../base/errors.ts'
 import { keyBytes, keyOf } from '../store/protocol/bytes.ts'
 import { NAME_BYTES } from './member-types.ts'
 
-/** Of a piece of work. */
+/** Longest name of a piece of work. */
 const PIECE_BYTES = 255
 
 export interface ClusterKeys {
-  /** Of all keys. */
+  /** Prefix of all keys. */
   readonly prefix: string
   readonly view: string
   readonly here: (member: string) => string

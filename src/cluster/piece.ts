@@ -1,4 +1,4 @@
-/** A piece of work as whoever does it has it. */
+/** A piece of work, as seen by the member that does it. */
 import { StackError } from '../base/errors.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { Seat } from './seat.ts'
@@ -8,7 +8,7 @@ export class Piece {
   readonly name: string
   /** Larger for each member that has had this piece. Show it to resources that are not in the store, see `Fence` of `putnext/lease`. */
   readonly number: bigint
-  /** What is changed by this client is refused once this member has dropped out. */
+  /** Changes through this client are refused once this member has dropped out. */
   readonly store: StoreClient
   private readonly seat: Seat
   private readonly controller = new AbortController()
@@ -23,7 +23,10 @@ export class Piece {
     this.store = seat.store
   }
 
-  /** Aborted when somebody else is to have this piece: stop then. Nobody else begins before the program of this piece has returned, or its member has dropped out. */
+  /**
+   * Aborted when this piece is to move to another member: stop then. No other member begins before the program of this
+   * piece has returned, or its member has dropped out.
+   */
   get signal(): AbortSignal {
     return this.controller.signal
   }
@@ -34,8 +37,8 @@ export class Piece {
   }
 
   /**
-   * Call it right before what only one may do. A program that was stopped and goes on learns here that others have its work, before {@link signal} can
-   * tell it.
+   * Call it right before an action that only one member may take. A program that was suspended learns here that others
+   * have its work, before {@link signal} is aborted.
    * @throws StackError `ERR_TIMED_OUT`, `ERR_CONFLICT`
    */
   check(): void {

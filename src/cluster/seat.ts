@@ -1,6 +1,7 @@
 /**
- * One incarnation of a member, from when the store has it until nobody renews it. Two leases are renewed: the short one is the pulse, which shows others that
- * it is well; the long one is its life. While that lasts, nobody else gets what it has.
+ * One incarnation of a member, from its registration in the store until it is no longer renewed. It renews two leases:
+ * the short one is the pulse, which shows others that it is healthy; the long one is its life. While that lasts, no
+ * other member gets what it owns.
  */
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
@@ -26,13 +27,13 @@ export interface SeatPlace {
 }
 
 export class Seat {
-  /** Larger for who comes later. */
+  /** Larger for members that join later. */
   readonly incarnation: bigint
   readonly life: KeptLease
-  /** What is changed by this client is refused once this incarnation has dropped out. */
+  /** Changes through this client are refused once this incarnation has dropped out. */
   readonly store: StoreClient
   private readonly place: SeatPlace
-  /** As this member last told it. */
+  /** The presence that this member last reported. */
   presence: Presence
   private latency: Latency = UNKNOWN
   private telling: Promise<unknown> = Promise.resolve()
@@ -45,7 +46,7 @@ export class Seat {
     this.store = place.store.under(life.grant)
   }
 
-  /** @returns null if somebody has this name @throws StackError the store does not answer */
+  /** @returns null if the name is taken @throws StackError the store does not answer */
   static async take(place: SeatPlace, presence: Presence): Promise<Seat | null> {
     const { store, time, keys, xdr, name } = place
     const askedAt = time.clock.now()

@@ -11,7 +11,7 @@ import {
 
 const NOTHING = new Uint8Array(0)
 
-/** Nobody has changed it since. @param revision - 0: it does not exist */
+/** Condition that a key is unchanged since a revision. @param revision - 0: the key does not exist */
 export const unchanged = (key: string, revision: bigint): Compare => ({
   ...{ key, end: '', target: CompareTarget.COMPARE_MOD, result: Comparison.EQUAL, number: revision },
   value: NOTHING,

@@ -1,12 +1,12 @@
-/** Who is a member, and who is the master: the next view, from what the store has. */
+/** Computes the next view, its members and its master, from the store's data. */
 import type { Cluster, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
 import { type Delegate, MEMBERS, type Seat, type View } from './member-types.ts'
 
-/** Who dropped out so often stays outside until it was well for a while. */
+/** A member that dropped out this often stays outside until it has been healthy for a while. */
 export const DROPS_MAX = 3
 
-/** Those who are there and may take part: whoever was let in, and newcomers that do not come and go all the time. */
+/** Present members that may take part: those already admitted, and newcomers that are not flapping. */
 function admitted(cluster: Cluster): Present[] {
   const before = new Set(cluster.view?.members.map(({ incarnation }) => incarnation))
   const present = [...cluster.present.values()].sort(byIncarnation)
@@ -15,15 +15,15 @@ function admitted(cluster: Cluster): Present[] {
     ({ incarnation, name }) => !before.has(incarnation) && (cluster.drops.get(name)?.count ?? 0) < DROPS_MAX,
   )
   const kept = [...inside, ...steady]
-  // If most come and go, it is the store, or the way there: nobody is to blame then.
+  // If most members are flapping, the fault lies with the store or the path to it, so exclude none.
   return (kept.length * 2 >= present.length ? kept : present).slice(0, MEMBERS).sort(byIncarnation)
 }
 
-/** Whether there is a master who can act, or give that to another. */
+/** Whether there is a master that can act, or hand over to another. */
 export const hasMaster = (cluster: Cluster): boolean =>
   cluster.view !== null && cluster.find(cluster.view.master) !== null
 
-/** Who is to be master, the best first. The same for all who see the same. */
+/** Candidates for master, the best first. The same on all members that see the same state. */
 export function successors(cluster: Cluster): readonly Present[] {
   const slow = slowOnes(cluster)
   const flaws = (member: Present): number =>
@@ -32,7 +32,7 @@ export function successors(cluster: Cluster): readonly Present[] {
 }
 
 /**
- * What follows the present view, if its master is there and writes it, or is gone and `self` takes its place.
+ * The view after the present one, written by its master, or by `self` taking over from a master that is gone.
  * @returns null if nothing has changed
  */
 export function nextView(cluster: Cluster, self: bigint): View | null {
@@ -47,7 +47,7 @@ export function nextView(cluster: Cluster, self: bigint): View | null {
   return isSame ? null : { number: (view?.number ?? 0) + 1, members: seats, master, delegates }
 }
 
-/** A master who leaves or is slow hands over, to somebody who is better. */
+/** A master that is leaving or slow hands over to a better candidate. */
 function masterAfter(cluster: Cluster, master: Present): bigint {
   const isPoor = master.isLeaving || slowOnes(cluster).has(master.incarnation)
   const [best] = successors(cluster)
@@ -56,7 +56,7 @@ function masterAfter(cluster: Cluster, master: Present): bigint {
     : master.incarnation
 }
 
-/** The same view, but `member` decides who does the work of a group; null: the master does. */
+/** The same view, but `member` assigns the work of a group; null: the master does. */
 export function delegated(view: View, group: string, member: bigint | null): View {
   const others = view.delegates.filter(delegate => delegate.group !== group)
   const delegates = member === null ? others : [...others, { group, member }]

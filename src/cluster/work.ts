@@ -4,13 +4,13 @@ import type { Cluster, KnownPiece, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
 import type { Piece, View } from './member-types.ts'
 
-/** What a piece becomes; null: it is removed. */
+/** A piece's old and new state; null: it is removed. */
 export interface PieceChange {
   readonly before: KnownPiece
   readonly now: Piece | null
 }
 
-/** Who is slow gets this part of the work that it would get. */
+/** Factor on the weight of a slow member. */
 const SLOW_WEIGHT = 0.25
 /** In one transaction. */
 const CHANGES_MAX = 4_096
@@ -43,7 +43,7 @@ export function changesOfWork(
 export const deciderOf = (view: View, group: string): bigint =>
   view.delegates.find(delegate => delegate.group === group)?.member ?? view.master
 
-/** Who may have work of this group. */
+/** The members that may get work of this group. */
 function takersOf(
   cluster: Cluster,
   { members }: View,
@@ -59,7 +59,7 @@ function takersOf(
     const weight = served.weight * (slow.has(incarnation) ? SLOW_WEIGHT : 1)
     takers.push({ incarnation, name, weight })
   }
-  // Suspicion is not death: whoever is silent keeps what it has, and gets nothing new.
+  // A suspect member may still be alive: it keeps its work, but gets nothing new.
   const heard = takers.filter(({ incarnation }) => !cluster.isSuspect(present.get(incarnation)!))
   return heard.length > 0 ? heard : takers
 }

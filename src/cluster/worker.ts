@@ -19,10 +19,13 @@ export interface WorkerPlace {
   readonly heartbeatMs: number
   /** By group. */
   readonly programs: ReadonlyMap<string, Program>
-  /** What runs here, by GROUP/NAME, also of former incarnations: nothing is begun before its former run has stopped. */
+  /**
+   * Runs on this member by GROUP/NAME, including those of former incarnations: a piece starts only after its former run
+   * has stopped.
+   */
   readonly running: Map<string, Run>
   readonly onFailed: (piece: Piece, error: unknown) => void
-  /** A program has returned: whoever has its piece now may begin. */
+  /** Called when a program has returned: the piece's new owner may begin. */
   readonly onStopped: () => void
 }
 
@@ -53,7 +56,7 @@ export class Worker {
   /** Something has changed. */
   look(): void {
     const { cluster, running } = this.place
-    // A machine that stood still has not heard yet that its time is over.
+    // After a stall, the member may not have been notified yet that its time is over.
     if (this.isClosed || this.seat.life.remainingMs === 0) return
     for (const [key, piece] of cluster.pieces) {
       if (piece.owner !== this.seat.incarnation) continue

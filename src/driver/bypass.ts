@@ -27,11 +27,11 @@ const TYPE = 12
 /** IEEE 802, local experimental. No kernel looks into it. */
 const NOTE_TYPE_HIGH = 0x88
 const NOTE_TYPE_LOW = 0xb5
-/** Frames that one note tells of. */
+/** Most frames announced by one note. */
 const FRAMES_MAX = 16
 /** Notes taken in one go, if so many wait. */
 const NOTES_MAX = 4
-// Of each frame, behind the note's own header: whose memory and which slot, the frame's number, its size.
+// Fields of each frame's entry, after the note's header: memory and slot, the frame's number, its size.
 const PLACE = 0
 const NUMBER = 4
 const SIZE = 8
@@ -49,7 +49,7 @@ const COUNTERS = [
 ] as const
 
 export interface BypassOptions {
-  /** Of the files that the nodes of one network map. */
+  /** Folder of the files that the nodes of one network map. */
   readonly folder: string
   /** The number of the file for what is sent, and of that for what comes; the other end has them the other way round. */
   readonly out: number
@@ -59,7 +59,7 @@ export interface BypassOptions {
 /** The files of one folder, by number. */
 class Memories {
   readonly all: (Slots | undefined)[] = []
-  /** As a block's `cookie` has it. */
+  /** Frees a slot. `place` is in the form of a block's `cookie`. */
   readonly release = (_bytes: Uint8Array, place: number): void =>
     this.all[Math.floor(place / SLOTS)]!.giveBack(place % SLOTS)
   private readonly files: SharedFiles
@@ -92,7 +92,7 @@ class Bypass {
   readonly memories: Memories
   readonly incoming: Slots
   readonly outgoing: Slots
-  /** Of `outgoing`. */
+  /** File number of `outgoing`. */
   readonly out: number
   readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
 
@@ -142,7 +142,7 @@ function writePut(q: Queue<Bypass>, mp: Mblk): void {
     if (mp.type === M_FLUSH) flushAsAsked(q, mp)
     return putnext(q, mp)
   }
-  // Large frames wait for each other, so that one note tells of many.
+  // Queue large frames, so that one note can announce many.
   if (q.first !== null || isLarge(mp) || !canputnext(q)) return putq(q, mp)
   putnext(q, mp)
 }
@@ -170,7 +170,7 @@ function writeService(q: Queue<Bypass>): void {
         continue
       }
     }
-    // What was told of before comes first.
+    // Frames already in the note must go first.
     if (note !== null) sendNote(q, note)
     note = null
     putnext(q, mp)
@@ -195,9 +195,9 @@ function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
 }
 
 /**
- * Leaves a frame in the memory, and says so in the note.
- * @param mp - consumed if it is told of
- * @returns false if there is no room: it takes the device's way
+ * Leaves a frame in the shared memory, and adds it to the note.
+ * @param mp - consumed on success
+ * @returns false if there is no room: the frame goes through the device
  */
 function tell(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   const { counters, memories, out, outgoing } = q.state
@@ -229,7 +229,9 @@ function tell(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   return true
 }
 
-/** Copies a frame behind its virtio header. @param mp - stays the caller's, who has no more use for its offload fields */
+/**
+ * Copies a frame after its virtio header. @param mp - stays the caller's, but its offload fields are no longer valid
+ */
 function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
   const { bytes } = q.state.outgoing
   const { arena } = q.stream.runtime
@@ -243,7 +245,10 @@ function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
   writeVirtioHeader(bytes, start, mp)
 }
 
-/** Where a frame lies that came by another link, if all of it but its first headers is still there, and nobody else needs it. @returns -1 otherwise */
+/**
+ * The place of a frame that arrived on another link, if all of it but its first headers is still there and it is not
+ * shared. @returns -1 otherwise
+ */
 function placeOf(memories: Memories, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body
@@ -280,8 +285,8 @@ function readPut(q: Queue<Bypass>, mp: Mblk): void {
 }
 
 /**
- * Takes the frames of a few notes at a time. What they bring about leaves before the next ones come, so that all nodes on the way work at once;
- * and a node that is behind acknowledges, and tells the next one, less often.
+ * Takes the frames of a few notes at a time. Their resulting output leaves before the next ones are read, so that all
+ * nodes on the path work in parallel; and a node that is behind acknowledges, and notifies the next one, less often.
  */
 function readService(q: Queue<Bypass>): void {
   let notes = 0

@@ -1,4 +1,4 @@
-/** What every driver of this folder does with the messages that are no packets. */
+/** Handling of messages other than packets, shared by all drivers in this folder. */
 import { StackError } from '../base/errors.ts'
 import {
   type AnyQueue,
@@ -18,11 +18,11 @@ import {
 } from '../streams/index.ts'
 
 /**
- * Handles a message that came down and that this driver does not send: M_FLUSH is obeyed and turned round, a link
- * query is answered, an unknown request is refused, everything else is freed.
+ * Handles a message that came down and that this driver does not send: M_FLUSH is obeyed and turned round, a link query
+ * is answered, an unknown request is refused, everything else is freed.
  * @param q - the driver's write queue
  * @param mp - consumed
- * @param info - what the link tells of itself
+ * @param info - the link's properties, for answering a query
  * @see open(9E) and the driver rules of the flush handling chapter of STREAMS
  */
 export function driverControl(q: AnyQueue, mp: Mblk, info: LinkInfo): void {

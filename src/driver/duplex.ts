@@ -93,7 +93,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
     close: ({ state }) => {
       state.gone = true
       state.detach()
-      // It may still fail while it is torn down, and nobody else listens.
+      // It may still fail while it is torn down, and there is no other error listener.
       duplex.on('error', () => {})
       duplex.destroy()
     },
@@ -138,7 +138,7 @@ function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerByte
   return link
 }
 
-/** The duplex ended or failed: the stream hears of it from the run queue, once. */
+/** The duplex ended or failed: the stream is notified once, from the run queue. */
 function down(q: Queue<DuplexLink>, link: DuplexLink, error: Error | null): void {
   if (link.gone) return
   link.gone = true

@@ -41,7 +41,7 @@ export interface KernelCapture {
   readonly stop: () => CaptureTotals
 }
 
-/** What we use of the package `cap`. */
+/** The part of the package `cap` that we use. */
 interface CapSocket {
   open(device: string, filter: string, bufferBytes: number, packet: Buffer): string
   close(): void
@@ -79,7 +79,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     settle = resolve
     fail = reject
   })
-  // Whoever only calls `stop` hears of a failure there.
+  // A caller that only uses `stop` gets the failure there.
   done.catch(() => {})
   let running = true
   const stop = (): CaptureTotals => {
@@ -161,7 +161,7 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
   return socket
 }
 
-/** libpcap tells what is wrong in words only. */
+/** libpcap reports errors only as text. */
 function refusal(name: string, cause: Error): StackError {
   const text = `capture on ${name}: ${cause.message}`
   if (/permi/i.test(cause.message))

@@ -30,7 +30,7 @@ export const nullModule: ModuleInfo<null> = {
 
 const COUNTERS = ['messages', 'bytes'] as const
 
-/** What a `discard` driver has taken. */
+/** Counters of a `discard` driver. */
 export interface Discard {
   readonly counters: Counters<(typeof COUNTERS)[number]>
 }

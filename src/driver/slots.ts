@@ -1,11 +1,12 @@
 /**
- * Memory that processes of one host map, and in which the frames lie that one of them has sent on one link: slots of one frame each. The sender fills a free slot
- * and tells its number. Whoever takes it has it until its last reader is done, or passes it on to the next node as it is.
+ * Memory shared by processes of one host, holding the frames that one of them has sent on one link, one per slot. The
+ * sender fills a free slot and announces its number. The receiver owns the slot until its last reader is done, or
+ * passes it on unchanged to the next node.
  */
 
-/** Of one folder: one for each end of a link. */
+/** Most files in one folder: one for each end of a link. */
 export const FILES_MAX = 65_536
-/** Frames on their way, or in somebody's hands. */
+/** Most frames in transit or held by a receiver. */
 export const SLOTS = 128
 /** A virtio header, and a frame with the largest packet. */
 export const SLOT_BYTES = 68 * 1024
@@ -21,7 +22,10 @@ export const SLOTS_BYTES = FIRST_SLOT + SLOTS * SLOT_BYTES
 /** A state; else the frame's number, or minus the number of the process that has taken it. */
 const FREE = 0
 const NUMBERS = 0x3fff_ffff
-/** What was sent so long ago and not taken was lost on the way; and how often to look for holders that have ended, in microseconds. */
+/**
+ * Time after which a frame that was not taken counts as lost; also the interval between checks for holders that have
+ * ended. In microseconds.
+ */
 const LOST_US = 1_000_000
 
 const stateOf = (slot: number): number => FIRST_STATE + slot * WORDS_A_LINE
@@ -52,7 +56,7 @@ export class Slots {
     Atomics.store(this.words, READER, this.processes.own)
   }
 
-  /** It takes no more. What was taken can still be given back. */
+  /** Stops receiving. Slots that were taken can still be given back. */
   close(): void {
     Atomics.compareExchange(this.words, READER, this.processes.own, 0)
   }
@@ -88,7 +92,7 @@ export class Slots {
     return found
   }
 
-  /** The slot is filled. @returns the number to be told with it */
+  /** Marks a filled slot as sent. @returns the number to announce with it */
   send(slot: number, now: number): number {
     const { words } = this
     this.number = (this.number & NUMBERS) + 1
@@ -98,13 +102,13 @@ export class Slots {
     return this.number
   }
 
-  /** @returns false if there is no such frame: it was given up, or somebody else told of it */
+  /** @returns false if there is no such frame: it was given up, or another sender announced it */
   take(slot: number, number: number): boolean {
     if (slot < 0 || slot >= SLOTS || number <= 0) return false
     return Atomics.compareExchange(this.words, stateOf(slot), number, -this.processes.own) === number
   }
 
-  /** Leaves a frame that was taken to the next node. @returns the number to be told with it */
+  /** Passes a frame that was taken on to the next node. @returns the number to announce with it */
   passOn(slot: number): number {
     const number = this.words[stateOf(slot) + NUMBER]!
     Atomics.store(this.words, stateOf(slot), number)

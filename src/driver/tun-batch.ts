@@ -45,14 +45,14 @@ const TX_BASE = TAG_BASE + BATCH_PACKETS
 const PACKET_WORDS_MAX = 1 + 3 * FRAGMENT_MAX
 const DESC_SIZE = TX_BASE + BATCH_PACKETS * 7 + PACKET_WORDS_MAX
 
-/** What is read into, for all devices of an arena: only one reads at a time, and a switch has hundreds. */
+/** Read buffers shared by all devices of an arena: only one reads at a time, and a switch has hundreds. */
 class ReadBlocks {
   readonly heads: (Mblk | null)[] = new Array(BATCH_PACKETS).fill(null)
   readonly spills: (Mblk | null)[] = new Array(SPILL_BLOCKS).fill(null)
   /** Blocks that the last exchange used up: those before these indices are to be replaced. */
   headsUsed = BATCH_PACKETS
   spillsUsed = SPILL_BLOCKS
-  /** Whose descriptor array has their offsets. */
+  /** The batch whose descriptor array has their offsets. */
   reader: TunBatch | null = null
   devices = 0
 
@@ -124,7 +124,7 @@ export class TunBatch {
     this.pins = 0
   }
 
-  /** Whether one more packet has its place: in the batch, in the descriptor array, among the pinned regions. */
+  /** Whether there is room for one more packet: in the batch, in the descriptor array, among the pinned regions. */
   fits(mp: Mblk): boolean {
     if (this.txCount === BATCH_PACKETS || this.txWords + PACKET_WORDS_MAX > DESC_SIZE) return false
     if (this.pins === 0) return true

@@ -1,4 +1,4 @@
-/** What a TUN or TAP stream is opened with, checked; and what its device can do, in the words of links. */
+/** The checked options of a TUN or TAP stream, and its device's features as link capabilities. */
 import { StackError } from '../base/errors.ts'
 import { parseMac } from '../base/mac.ts'
 import {

@@ -35,7 +35,7 @@ const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 /** A packet up to this size is a question or an answer, or the end of one. */
 const SHORT_BYTES = 1_400
 
-/** What the driver needs of the process it runs in. */
+/** Services that the driver needs from its process. */
 export interface TunHost {
   readonly shim: Shim
   /** The shim's number for the runtime's arena. */
@@ -139,7 +139,8 @@ export class Tun {
   }
 
   private ready(q: Queue<Tun>, status: number): void {
-    // For any error of a socket libuv says EBADF, also when its interface is down for now: reading tells which it is.
+    // libuv reports any socket error as EBADF, even when the interface is only temporarily down: a read shows which it
+    // is.
     if (status < 0 && this.kind === 'ethernet') this.rest(q)
     else if (status < 0) this.fail(q, -status)
     if (this.waitingToWrite) {
@@ -158,7 +159,7 @@ export class Tun {
     timers.arm(this.retry, after(clock.now(), milliseconds(50)))
   }
 
-  /** The device is gone, or cannot be read any more: the stream hears of it once, and polling ends. */
+  /** The device is gone, or cannot be read any more: the stream is notified once, and polling ends. */
   fail(q: Queue<Tun>, errno: number): void {
     if (this.gone) return
     this.gone = true
@@ -250,7 +251,8 @@ function service(q: Queue<Tun>): void {
   const { batch, counters } = tun
   gather(q, tun)
   if (batch.txCount === 0 && tun.gotShort && !tun.answering && q.scheduler.programEvents > 0) {
-    // Whoever sent it waits for the answer: the exchange that sends it looks for more, or the next that the poll asks for.
+    // The sender is waiting for the answer. Leave further reads to the exchange that sends it, or to the next one that
+    // the poll triggers.
     tun.answering = true
     return
   }
@@ -273,7 +275,7 @@ function service(q: Queue<Tun>): void {
 
 /** How many packets an exchange is to read. */
 function readsAtMost({ answering, batch, kind, lastRead }: Tun, room: number): number {
-  // Of a socket the same call tells that there is no more.
+  // On a socket, the same call also shows that nothing more is waiting.
   if (kind === 'ethernet') return room
   // After a lone packet the next one is likely to be alone too: a look whether there are more can wait for the
   // exchange that sends the answer.
@@ -297,11 +299,11 @@ function gather(q: Queue<Tun>, tun: Tun): void {
       counters['tx-no-buffers']++
     }
   }
-  // What the packets read in this exchange cause to be sent enables this procedure again.
+  // Any output caused by the packets read in this exchange enables this procedure again.
   q.wantsReader = true
 }
 
-/** Whether a packet needs nothing that only a virtio header can ask for. */
+/** Whether a packet can be sent without a virtio header. */
 const plain = (mp: Mblk): boolean => (mp.offload & ~OFFLOAD_CSUM_VALID) === 0
 
 function settleWrites(q: Queue<Tun>, tun: Tun): number {
@@ -332,7 +334,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   const mp = tun.batch.takeFirst()
   if (mp === null) return
   tun.counters['tx-errors']++
-  // A packet socket hears in no other way that its interface was removed.
+  // This is the only way in which a packet socket learns that its interface was removed.
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
     // Kernels from 6.10.3 on refuse some super-packets; go on without, and say so once.

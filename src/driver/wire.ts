@@ -1,7 +1,7 @@
 /**
- * Driver "wire": a link whose two ends are streams of one process, of one runtime or of two. What is written at one
- * end waits on the read queue of the other until that end's run queue serves it: no call goes from stack to stack.
- * Flow control reaches across: a far end that is full stops the near writer, and enables it again when it drains.
+ * Driver "wire": a link whose two ends are streams of one process, in one runtime or two. Messages written at one end
+ * wait on the read queue of the other until that end's run queue serves it: no call goes from stack to stack. Flow
+ * control reaches across: a far end that is full stops the near writer, and enables it again when it drains.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -57,16 +57,16 @@ export interface WireOptions {
   readonly mtu?: number
   /** It carries Ethernet frames, for the module "ether": the MTU is that of the packets within. */
   readonly frames?: boolean
-  /** `LINK_*` bits told to both ends; {@link WIRE_CAPABILITIES} by default. */
+  /** `LINK_*` bits reported to both ends; {@link WIRE_CAPABILITIES} by default. */
   readonly capabilities?: number
   /**
-   * An end is up whether or not the other is open, as behind a switch: one may be closed and opened again, and the other
-   * only hears silence. By default a link is up while both are open, and hangs up with the first that closes.
+   * An end is up whether or not the other is open, as behind a switch: one may be closed and reopened, and the other
+   * merely receives nothing. By default a link is up while both are open, and hangs up when the first closes.
    */
   readonly alwaysUp?: boolean
   /**
-   * Asked before an end hands up a packet, for receivers that need time for each: if the answer is false, the packet stays, and whoever
-   * said so enables the queue later. By default all go up at once.
+   * Called before an end hands up a packet, for receivers that need time for each. If it returns false, the packet
+   * stays, and the callback's owner must enable the queue later. By default all packets go up at once.
    */
   readonly takes?: (q: AnyQueue) => boolean
 }
@@ -98,8 +98,9 @@ export interface WireEnd {
 }
 
 /**
- * Makes a wire. Each of the two drivers opens one end, once at a time. Between runtimes that share one arena messages go without
- * a copy; else each is copied into the memory of its receiver, so that one who reads nothing holds no memory but his own.
+ * Makes a wire. Each of the two drivers opens one end, once at a time. Between runtimes that share an arena, messages
+ * pass without a copy. Otherwise each is copied into the receiver's memory, so that a receiver that does not read ties
+ * up only its own.
  * @throws StackError `ERR_BAD_CONFIG` for an MTU out of range
  */
 export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDriver] {
@@ -174,7 +175,7 @@ function closeEnd(end: WireEnd): void {
   enableWriter(end.peer!)
 }
 
-/** Queues what an end has to hear; its own run queue hands it up. */
+/** Queues a message for an end; its own run queue hands it up. */
 function tell(far: Queue<WireEnd>, mp: Mblk | null): void {
   if (mp !== null) putq(far, mp)
 }

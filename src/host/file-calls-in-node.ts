@@ -1,4 +1,6 @@
-/** What Node can do of `file-calls` where the shim is missing: no other identities, handles, special files or locks. */
+/**
+ * The subset of `file-calls` that Node can do without the shim: no other identities, handles, special files or locks.
+ */
 import fs from 'node:fs'
 
 type Call = (numbers: readonly number[], name: string, data: string, pieces: readonly Uint8Array[]) => unknown

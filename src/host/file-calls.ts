@@ -16,7 +16,7 @@ export const OWN_IDENTITY: Identity = new Uint32Array(0)
 
 /** Opens a file without access to its content. The same number on all processors that Node runs on. */
 export const O_PATH = 0o10_000_000
-/** Asks for a handle that only tells files apart, and opens none (Linux 6.5). */
+/** Asks for a handle that only identifies a file, and cannot open it (Linux 6.5). */
 export const AT_HANDLE_FID = 0x200
 
 export type FileTime = readonly [seconds: number, nanoseconds: number]

@@ -45,7 +45,8 @@ export class GuardedPrograms {
   private last = 0
 
   /**
-   * @param earlyMs - programs are ended so long before their time is over; the guard hears the time left twice as often
+   * @param earlyMs - programs are ended this long before their time is over; the guard is sent the remaining time twice
+   * per `earlyMs`
    * @param streams - standard input, output and error of the only program, which runs in the foreground
    */
   constructor(earlyMs: number, streams: readonly number[] | null = null) {
@@ -87,7 +88,9 @@ export class GuardedPrograms {
     })
   }
 
-  /** Somebody follows an output, and has all before `from`: the program waits before anything is lost that comes then. */
+  /**
+   * A reader follows an output, and has everything before `from`. The program pauses rather than lose any later output.
+   */
   asked(path: string, reader: number, from: number): void {
     this.order({ kind: 'asked', path, reader, from })
   }
@@ -106,7 +109,8 @@ export class GuardedPrograms {
     delete env['NODE_OPTIONS']
     const { streams } = this
     if (streams === null) withholdDescriptors()
-    // Ctrl-C is not for the guard. That of a foreground program leaves our process group when it has started the program.
+    // Ctrl-C is not for the guard. The guard of a foreground program leaves our process group once it has started the
+    // program.
     const guard = spawn(process.execPath, [GUARD], {
       env,
       detached: streams === null,
@@ -180,7 +184,7 @@ export class GuardedPrograms {
   close(): void {
     const { guard } = this
     this.rest()
-    // It ends its programs when nobody is at the other end.
+    // The guard ends its programs when the channel closes.
     if (guard?.connected === true) guard.disconnect()
   }
 }

@@ -1,4 +1,4 @@
-/** What the host refused, as a {@link StackError} that says what to do about it. */
+/** Converts a refusal by the host into a {@link StackError} with a remedy. */
 
 import { constants } from 'node:os'
 import { getSystemErrorName } from 'node:util'
@@ -41,9 +41,9 @@ export function errnoName(positive: number): string {
   }
 }
 
-/** What to say for an errno of one particular call. */
+/** The message for an errno of one particular call. */
 export interface ErrnoAdvice {
-  /** What it means here; the errno's name is added. */
+  /** The errno's meaning for this call; its name is added. */
   readonly meaning: string
   readonly hint?: string
   /** Used instead of the errno's usual code. */

@@ -41,10 +41,10 @@ import type { ShimNamespaces, ShimPorts } from './shim.ts'
 
 /** The kernel makes no dump datagram longer than this. */
 const REPLY_BYTES = 65_536
-/** A list of a busy machine may change while it is read; that it does so each time is somebody's mistake. */
+/** On a busy machine a list may change while it is read. If it does so this many times, something is wrong. */
 const LIST_TRIES = 20
 const NOTHING = new Uint8Array(0)
-/** Shared by all: a reply is copied out before anybody can ask again. */
+/** Shared by all: a reply is copied out before the next request can be made. */
 const REPLY = new Uint8Array(REPLY_BYTES)
 /** Routes in one request: 64 bytes each, and far from what a socket holds. */
 const ROUTES_AT_ONCE = 256

@@ -1,6 +1,6 @@
 /**
- * Network namespaces by name, kept as ip-netns(8) keeps them: a file in `/run/netns` on which the namespace is
- * mounted. What is made here is seen by `ip netns`, and the other way round.
+ * Network namespaces by name, kept as ip-netns(8) keeps them: a file in `/run/netns` on which the namespace is mounted.
+ * Namespaces made here are visible to `ip netns`, and the other way round.
  */
 
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, statSync } from 'node:fs'
@@ -90,7 +90,10 @@ export function listNamespaces(directory: string = NETNS_DIRECTORY): readonly st
   return existsSync(directory) ? readdirSync(directory).sort() : []
 }
 
-/** Processes whose main thread is in the namespace, as `ip netns pids` tells; those of others may stay unseen. */
+/**
+ * Processes whose main thread is in the namespace, as `ip netns pids` lists them; those of other users may be
+ * invisible.
+ */
 export function namespacePids(name: string, directory: string = NETNS_DIRECTORY): readonly number[] {
   const identity = namespaceIdentity(netnsPath(name, directory))
   const pids = readdirSync('/proc').filter(entry => /^\d+$/.test(entry))

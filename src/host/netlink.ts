@@ -1,6 +1,6 @@
 /**
- * Netlink messages as bytes: a writer with nested attributes, a reader, acknowledgements. Numbers are in the
- * machine's byte order. What the messages of rtnetlink mean is in `rtnetlink.ts`.
+ * Netlink messages as bytes: a writer with nested attributes, a reader, acknowledgements. Numbers are in the machine's
+ * byte order. The meaning of rtnetlink messages is in `rtnetlink.ts`.
  * @see netlink(7), Documentation/userspace-api/netlink
  */
 
@@ -120,7 +120,7 @@ export interface NetlinkMessage {
   readonly type: number
   readonly flags: number
   readonly sequence: number
-  /** What follows the header. */
+  /** The bytes after the header. */
   readonly body: DataView
 }
 
@@ -182,7 +182,7 @@ export function u32Of(value: DataView | undefined, missing: number): number {
 export interface Acknowledgement {
   /** 0 for success, else positive */
   readonly errno: number
-  /** What the kernel says about it (`NLMSGERR_ATTR_MSG`), '' if nothing. */
+  /** The kernel's explanation (`NLMSGERR_ATTR_MSG`); '' if there is none. */
   readonly reason: string
 }
 

@@ -5,7 +5,7 @@ import { PACKAGE_ROOT, packagePath } from './package-path.ts'
 /** Native npm packages that serve when they are there; see docs/optional-packages.md. */
 export type OptionalPackageName = 'cap' | 'raw-socket'
 
-/** What became of the attempt: the package's exports, or why not and what to do about it. */
+/** The result of loading: the package's exports, or the reason for the failure and its remedy. */
 export type OptionalPackage =
   | { readonly kind: 'loaded'; readonly exports: unknown; readonly from: string }
   | { readonly kind: 'missing'; readonly reason: string; readonly remedy: string }

@@ -1,15 +1,16 @@
 /**
- * Keeps the latest part of an output in files of one size: `NAME.0` has its first bytes, and the oldest goes when there are too many. While somebody
- * reads the oldest, nothing more is taken, and the program waits as it does for a slow pipe.
+ * Keeps the latest part of an output in files of one size: `NAME.0` has its first bytes, and the oldest file is removed
+ * when there are too many. While a reader is on the oldest, no more output is accepted, and the program waits as it
+ * does for a slow pipe.
  */
 import { type FileHandle, open, rm } from 'node:fs/promises'
 
 export interface OutputLimits {
   readonly segmentBytes: number
   readonly segments: number
-  /** Whoever reads has gone if nothing was heard for so long. */
+  /** A reader that is idle for this long counts as gone. */
   readonly readerMs: number
-  /** Somebody is about to read from the beginning. */
+  /** A reader is about to read from the beginning. */
   readonly isFollowed: boolean
 }
 
@@ -40,7 +41,10 @@ export class OutputFiles {
     if (limits.isFollowed) this.asked(FIRST, 0)
   }
 
-  /** Whoever writes faster than the disk waits. If the disk refuses something, the rest is read and lost, so that the program goes on. */
+  /**
+   * A program that writes faster than the disk has to wait. After a disk error the rest is read and discarded, so that
+   * the program goes on.
+   */
   async takeAll(output: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       for await (const bytes of output)
@@ -60,7 +64,7 @@ export class OutputFiles {
     this.readers.set(reader, { from, untilMs: performance.now() + this.limits.readerMs })
   }
 
-  /** The program has ended: what is left of its output is little, and waits for nobody. */
+  /** The program has ended: little output is left, and it no longer waits for readers. */
   end(): void {
     this.isEnding = true
   }

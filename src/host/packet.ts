@@ -11,7 +11,7 @@ import { ARPHRD_ETHER, type LinkInfo } from './rtnetlink.ts'
 import { type Shim, type ShimPacket, shimHint } from './shim.ts'
 import { OFFLOAD_CSUM, OFFLOAD_TSO4, OFFLOAD_TSO6, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
 
-/** What waits in the kernel for the node: some super-packets of 64 KiB, and their answers. */
+/** Size of the kernel's buffer for the node: some super-packets of 64 KiB, and their answers. */
 const BUFFER_BYTES = 4 * 1024 * 1024
 
 // Levels and options of setsockopt(2), and types of memberships.
@@ -27,7 +27,7 @@ export const PACKET_MR_ALLMULTI = 2
 export const PACKET_MR_UNICAST = 3
 
 export interface PacketOptions {
-  /** Of an Ethernet interface that is up. */
+  /** Name of an Ethernet interface that is up. */
   readonly name: string
   /** Path of the network namespace; the current one by default. */
   readonly namespace?: string

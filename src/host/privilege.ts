@@ -1,4 +1,4 @@
-/** What this process may do and what this machine offers: facts for `putnext doctor`, no judgement. */
+/** The privileges of this process and the features of this machine: facts for `putnext doctor`, without judgement. */
 
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -31,7 +31,7 @@ export interface Privileges {
   readonly capabilities: readonly Capability[]
   /** This process is in a user namespace that is not the machine's own; its capabilities count only inside. */
   readonly inUserNamespace: boolean
-  /** What keeps an ordinary user from `unshare -Urn`, as far as the kernel's settings tell; '' if nothing. */
+  /** The kernel setting that keeps an ordinary user from `unshare -Urn`; '' if none is found. */
   readonly userNamespacesBarredBy: string
   readonly tun: TunNode
   /** First C compiler in PATH, or null. */
@@ -101,7 +101,7 @@ function openAndClose(path: string): void {
   closeSync(openSync(path, 'r+'))
 }
 
-/** What is wrong with the device node, and what helps; one place, for `doctor`, for labs and for the driver. */
+/** The problem with the device node, and its remedy. Shared by `doctor`, labs and the driver. */
 export function explainTunNode({ state, mode }: TunNode): {
   readonly detail: string
   readonly remedy: string

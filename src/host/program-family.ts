@@ -8,7 +8,7 @@ import { type Shim, tryShim } from './shim.ts'
 
 export interface ProgramStart {
   readonly command: readonly string[]
-  /** That of the guard if it is left out. */
+  /** Working directory; the guard's by default. */
   readonly cwd?: string
   readonly env: Readonly<Record<string, string | undefined>>
 }

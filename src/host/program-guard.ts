@@ -27,10 +27,10 @@ export type GuardOrder =
   | { readonly kind: 'run'; readonly id: number; readonly program: GuardedProgram; readonly untilUs: number }
   | { readonly kind: 'until'; readonly id: number; readonly untilUs: number }
   | { readonly kind: 'interrupt' | 'stop' | 'kill'; readonly id: number }
-  /** Of the output in `PATH.0`, `PATH.1` and so on. */
+  /** A reader's position in the output in `PATH.0`, `PATH.1` and so on. */
   | { readonly kind: 'asked'; readonly path: string; readonly reader: number; readonly from: number }
 
-/** What ended a program. */
+/** The cause of a program's end. */
 export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late'
 
 export type GuardNews =
@@ -40,7 +40,7 @@ export type GuardNews =
   | {
       readonly kind: 'ended'
       readonly id: number
-      /** As a shell has it. */
+      /** As a shell reports it. */
       readonly exitCode: number
       readonly by: EndedBy
       /** Why output was lost; null if none was. */

@@ -73,7 +73,7 @@ const RTN_UNICAST = 1
 
 const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INET : AF_INET6)
 
-/** What may be set on a link; what is not named stays as it is. */
+/** Settings to change on a link; those left out stay as they are. */
 export interface LinkChange {
   readonly up?: boolean
   readonly mtu?: number
@@ -158,7 +158,7 @@ export const ARPHRD_ETHER = 1
 export interface LinkInfo {
   readonly index: number
   readonly name: string
-  /** Of its hardware, as {@link ARPHRD_ETHER}. */
+  /** Hardware type, such as {@link ARPHRD_ETHER}. */
   readonly type: number
   readonly up: boolean
   /** Up, and the other end is there. */

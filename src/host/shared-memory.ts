@@ -4,7 +4,7 @@ import { StackError } from '../base/errors.ts'
 import { hostError, orThrow } from './host-error.ts'
 import type { Shim } from './shim.ts'
 
-/** Where Linux has a file system in memory for everybody; see shm_overview(7). */
+/** Linux's in-memory file system for all users; see shm_overview(7). */
 export const MEMORY_DIRECTORY = '/dev/shm'
 
 export interface SharedMemory {
@@ -32,7 +32,7 @@ export function mapSharedMemory(shim: Shim, fd: number, size: number): Uint8Arra
 }
 
 /**
- * Maps a file that other processes map, too: who comes first makes it.
+ * Maps a file that other processes map too. The first process creates it.
  * @param path - in a folder whose other users are trusted, and best on a file system in memory
  * @throws StackError
  */
@@ -51,7 +51,7 @@ function mapSharedFile(shim: Shim, path: string, size: number): Uint8Array {
   }
 }
 
-/** Files that processes map, and who they are. */
+/** Files that processes map, and the identity of those processes. */
 export interface SharedFiles {
   map(path: string, size: number): Uint8Array
   /** Number of this process. */

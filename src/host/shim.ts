@@ -43,8 +43,8 @@ export interface ShimPorts {
   pin(port: PortId, slot: number, bytes: Uint8Array): number
   /**
    * Writes `txCount` packets, then reads up to `rxMax` until nothing is left; if nothing was read and `timeoutUs` is
-   * not 0, waits that long for something to read (also for room to write, if writing stopped with EAGAIN) and
-   * reads again. What happened is in the descriptor array.
+   * not 0, waits that long for something to read (also for room to write, if writing stopped with EAGAIN) and reads
+   * again. The results are in the descriptor array.
    * @param timeoutUs - 0 never waits, -1 waits without limit and blocks this thread
    * @returns packets read; `-EINVAL` for a descriptor outside its memory, `-EBADF` no such port
    */
@@ -188,7 +188,7 @@ export interface Shim
   now(): number
   /** Asks the kernel to send `signal` to this process when its parent ends (prctl(2), PR_SET_PDEATHSIG). */
   parentDeathSignal(signal: number): number
-  /** Takes flock(2) of an open file, alone, without waiting. @returns `-EAGAIN` if somebody else has it */
+  /** Takes an exclusive flock(2) on an open file, without waiting. @returns `-EAGAIN` if it is already locked */
   fileLock(fd: number): number
 }
 
@@ -240,7 +240,7 @@ export const POLL_DISCONNECT = 4
 
 const BUILD_COMMAND = 'scripts/build-shim'
 
-/** What to do where there is no shim, for messages. */
+/** The hint that messages give when the shim is missing. */
 export const shimHint = (root: string = PACKAGE_ROOT): string =>
   `build it with: ${root}${BUILD_COMMAND} (needs a C compiler)`
 
@@ -269,7 +269,7 @@ export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> 
   yield `${root}prebuilds/linux-${process.arch}-${libcName()}/putnext.node`
 }
 
-/** What Node says of an addon when it runs with its permission model and without `--allow-addons`. */
+/** Node's error for loading an addon under its permission model without `--allow-addons`. */
 const ADDONS_BARRED = 'ERR_DLOPEN_DISABLED'
 const ADDONS_HINT = 'start Node with --allow-addons, or without --permission'
 

@@ -7,7 +7,7 @@ import { StackError } from '../base/errors.ts'
 
 /** sun_path of unix(7) holds 108 bytes with the ending zero. */
 export const SOCKET_PATH_BYTES_MAX = 107
-/** Nobody but the owner: rw------- */
+/** Owner only: rw------- */
 const MODE = 0o600
 const UMASK = 0o177
 const PROBE_TIMEOUT_MS = 1_000
@@ -48,7 +48,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
   }
 }
 
-/** Nobody but the owner may connect, also where no mask could be set. */
+/** Lets only the owner connect, even where no mask could be set. */
 export const closeToOthers = (path: string): void => chmodSync(path, MODE)
 
 /** Listens on a socket file. @throws StackError as {@link makeSocketFile} */
@@ -93,7 +93,7 @@ export async function assertFree(path: string): Promise<void> {
     })
 }
 
-/** Whether somebody listens on a socket file. */
+/** Whether a process listens on a socket file. */
 export function isAlive(path: string): Promise<boolean> {
   return new Promise(resolve => {
     const socket = connect(path)
@@ -103,7 +103,7 @@ export function isAlive(path: string): Promise<boolean> {
     }
     socket.setTimeout(PROBE_TIMEOUT_MS, () => settle(true))
     socket.on('connect', () => settle(true))
-    // A full backlog (EAGAIN) or a refusal by mode is a living node's; only nobody behind the file is dead.
+    // A full backlog (EAGAIN) or a permission error means a live node; it is dead only if nothing listens on the file.
     socket.on('error', (error: NodeJS.ErrnoException) =>
       settle(error.code !== 'ECONNREFUSED' && error.code !== 'ENOENT'),
     )

@@ -4,9 +4,12 @@ import { readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { formatMac, localMac } from '../base/mac.ts'
 
-/** Nobody else's: made of this machine, the network namespace, the device and the node. @param namespace - its path, '' for the current one */
+/**
+ * A unique address, derived from this machine, the network namespace, the device and the node. @param namespace - its
+ * path, '' for the current one
+ */
 export function stableMac(namespace: string, device: string, node: string): string {
-  // One that is not there is for whoever opens it to complain about.
+  // A missing namespace is reported by the code that opens it.
   const place = statSync(namespace === '' ? '/proc/self/ns/net' : namespace, { throwIfNoEntry: false })
   const whole = JSON.stringify([hostname(), machineId(), place?.ino, device, node])
   const digest = createHash('sha256').update(whole).digest()

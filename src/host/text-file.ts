@@ -7,7 +7,7 @@ import { isAbsolute } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT, packagePath } from './package-path.ts'
 
-/** What stands for bytes that are no text in the encoding of their file. */
+/** Replacement for bytes that are invalid in the encoding of their file. */
 export const UNREADABLE = '\uFFFD'
 
 export interface TextFileOptions {
@@ -66,8 +66,8 @@ export function similarFileHint(file: string): { readonly hint?: string } {
 }
 
 /**
- * Text of bytes, without its byte-order mark, its lines ended by `\n` or `\r\n`. What cannot be decoded becomes {@link UNREADABLE}: in a comment it does no harm, elsewhere the
- * reader of the language refuses it with its place.
+ * Decodes bytes to text without a byte-order mark, with lines ended by `\n` or `\r\n`. Invalid bytes become
+ * {@link UNREADABLE}: harmless in a comment, while elsewhere the parser refuses it and reports its position.
  */
 export function decodeText(bytes: Uint8Array): string {
   const mark = MARKS.find(([, start]) => start.every((byte, at) => bytes[at] === byte))
@@ -93,7 +93,7 @@ function textOf(bytes: Buffer, encoding: Encoding): string {
   }
 }
 
-/** All our files begin with a character of ASCII: zeros around it tell the encoding (YAML 1.2 §5.2). */
+/** All our files begin with an ASCII character, so the zeros around it show the encoding (YAML 1.2 §5.2). */
 function guess([a, b, c, d]: Uint8Array): Encoding {
   if (a === 0 && b === 0 && c === 0 && d !== 0) return 'utf-32be'
   if (a !== 0 && b === 0 && c === 0 && d === 0) return 'utf-32le'

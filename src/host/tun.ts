@@ -91,7 +91,10 @@ const OPEN_ADVICE: Advice = {
   },
 }
 
-/** open(2) says EPERM for a device cgroup, TUNSETIFF for a capability: who may open the node lacks the capability. */
+/**
+ * EPERM from open(2) means a device cgroup, from TUNSETIFF a missing capability. So if the node can be opened, it is
+ * the capability.
+ */
 function adviceFor(inspect: () => TunNode): Advice {
   const node = inspect()
   if (node.state !== 'barred') return OPEN_ADVICE
@@ -99,7 +102,7 @@ function adviceFor(inspect: () => TunNode): Advice {
   return { ...OPEN_ADVICE, EPERM: { meaning: `/dev/net/tun does not open: ${detail}`, hint: remedy } }
 }
 
-/** What an interface may be called, for messages. */
+/** The rule for interface names, for messages. */
 export const DEVICE_NAME_RULE = '1 to 15 bytes without / : or space, and not . or ..'
 
 /** The kernel's own rule; a `%d` may stand in a name that it completes. @see dev_valid_name, net/core/dev.c */
@@ -156,7 +159,7 @@ function openFd(
  * Opens a TUN or TAP device. The interface is down and without address: see `links.ts`.
  * @throws {@link StackError} `ERR_NOT_FOUND` no device node, `ERR_ACCESS` its mode, `ERR_PERMISSION` CAP_NET_ADMIN,
  * `ERR_BUSY` name in use, `ERR_BAD_ARGUMENT` name or flag; each with a hint
- * @param inspect - looks at the device node when the kernel refuses, to tell why
+ * @param inspect - examines the device node when the kernel refuses, to explain why
  */
 export function openTun(
   shim: ShimTun & Pick<ShimPorts, 'fdClose'>,

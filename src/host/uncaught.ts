@@ -1,14 +1,14 @@
-/** Errors and rejected promises that nobody in this process caught. */
+/** Uncaught errors and unhandled promise rejections of this process. */
 
-/** Hears of what nobody in this process caught, until {@link forget}. */
+/** Listens for uncaught errors and rejections in this process, until {@link forget}. */
 export class Uncaught {
-  /** Gets what is not known. Without it, the process ends as if nobody had listened. */
+  /** Receives errors that are not known. Without it, the process ends as if there were no listener. */
   others: ((error: unknown) => void) | null = null
   private readonly isKnown: (error: unknown, isRejection: boolean) => boolean
   private readonly onError = (error: unknown): void => this.hear(error, false)
   private readonly onRejection = (error: unknown): void => this.hear(error, true)
 
-  /** @param isKnown - whether somebody has dealt with it */
+  /** @param isKnown - whether the error has been handled */
   constructor(isKnown: (error: unknown, isRejection: boolean) => boolean) {
     this.isKnown = isKnown
     process.on('uncaughtException', this.onError)

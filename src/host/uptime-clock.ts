@@ -1,4 +1,4 @@
-/** The host's clock without the shim. Node's own stands still while the machine sleeps; how long the machine is up tells how long that was. */
+/** The host's clock without the shim. Node's own stops while the machine sleeps; the uptime shows how long that was. */
 import { uptime } from 'node:os'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 

@@ -1,4 +1,4 @@
-/** Why a file could not be written, as whoever named it has to hear it. */
+/** Explains to the user why a file that they named could not be written. */
 import { dirname } from 'node:path'
 import { StackError } from '../base/errors.ts'
 

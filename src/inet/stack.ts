@@ -248,7 +248,10 @@ export class InetStack {
     return pathMtu(this.ip, family, w0, w1, w2, w3)
   }
 
-  /** Of data that programs have ended in order: how much its peers do not have yet. See `tcp/unfinished.ts`. */
+  /**
+   * How much data, on connections that programs have ended in order, has not reached the peers yet. See
+   * `tcp/unfinished.ts`.
+   */
   get unfinished(): number {
     const { state } = this.tcpControl.bottom
     return state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
@@ -303,7 +306,10 @@ export class InetStack {
     }
   }
 
-  /** Ends it: connections are reset, endpoints and listeners hear a hangup; the streams of links stay open, and are the caller's. Calling it twice is harmless. */
+  /**
+   * Closes the stack: connections are reset, endpoints and listeners get a hangup; the streams of links stay open, and
+   * are the caller's. Calling it twice is harmless.
+   */
   close(): void {
     if (this.closed) return
     this.closed = true

@@ -1,6 +1,6 @@
 /**
- * What a node stands on: time, chance, a disk and who it is, all from one place. `host.ts` is the real one; a simulation has
- * machines of its own. A node cannot tell them apart.
+ * The platform a node runs on: time, randomness, a disk and identity, all from one place. `host.ts` is the real one; a
+ * simulation has its own machines. A node cannot distinguish them.
  */
 import type { Random } from '../base/prng.ts'
 import type { Clock, Instant } from '../base/time.ts'
@@ -12,9 +12,9 @@ import type { Disk } from './disk.ts'
 export interface Life {
   /** Another one for each start, on any machine: part of every identity that must not outlive the node. */
   readonly number: number
-  /** What no other life gets again: client ids, secrets, ports. */
+  /** Randomness that no other life repeats: for client ids, secrets and ports. */
   readonly identity: Random
-  /** What another run may repeat: losses on a link. */
+  /** Randomness that another run may repeat: for losses on a link. */
   readonly random: Random
   readonly disk: Disk
 }
@@ -25,12 +25,12 @@ export type Alarm = object
 export interface Machine {
   /** Monotonic, and it goes on while the machine sleeps: for everything that waits or measures. */
   readonly clock: Clock
-  /** What opens devices; null where there are none. */
+  /** The native shim that opens devices; null on a machine without devices. */
   readonly shim: Shim | null
   /** Whether open sockets keep the program running, as Node's own do. */
   readonly keepsProgram: boolean
 
-  /** What this process has had of processors; null where computing takes no time. */
+  /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 
   /** Milliseconds since 1970, UTC. May jump: only for what people or certificates read. */

@@ -1,6 +1,7 @@
 /**
- * What drives a stack between the callbacks in which Node tells of its own sockets. What programs do elsewhere goes behind all promises
- * that are due, so that what they write travels together, without a turn of the event loop between.
+ * Drives a stack between the callbacks in which Node reports events of its own sockets. Work that programs start
+ * elsewhere runs after all due promises, so that their writes travel together, without a turn of the event loop in
+ * between.
  */
 import { HostRandom } from '../base/host-random.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -24,7 +25,7 @@ export class TickLoop {
   private scheduled = false
   private readonly onMicrotask = (): void => this.machine.soon(this.onTick, undefined)
   private readonly onTick = (): void => {
-    // A program waits for the event loop to tell it something.
+    // A program is waiting for the event loop to deliver an event.
     if (this.runtime.scheduler.programEvents > 0) this.machine.nextTurn(this.onTurn, undefined)
     else {
       this.scheduled = false

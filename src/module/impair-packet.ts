@@ -1,4 +1,4 @@
-/** What impair has to know of a packet: who is at the other end, and how a broken bit gets into it. */
+/** Packet helpers for impair: matching the other end's address, and flipping a bit. */
 
 import type { IpPrefix } from '../base/address-bytes.ts'
 import { fold } from '../base/checksum.ts'
@@ -51,7 +51,7 @@ export function remoteMatches(mp: BorrowedMblk, out: boolean, prefixes: readonly
   return false
 }
 
-/** Whether one of these has sent an Ethernet frame. @param mp - borrowed */
+/** Whether an Ethernet frame is from one of these senders. @param mp - borrowed */
 export function isFrom(mp: BorrowedMblk, senders: readonly MacAddress[]): boolean {
   const high = (byteAt(mp, FRAME_SOURCE) << 8) | byteAt(mp, FRAME_SOURCE + 1)
   const middle = (byteAt(mp, FRAME_SOURCE + 2) << 8) | byteAt(mp, FRAME_SOURCE + 3)
@@ -84,8 +84,8 @@ export function completeChecksum(mp: Mblk): Mblk | null {
 }
 
 /**
- * Turns one bit of a packet round, somewhere. Its checksum is finished first and nobody vouches for it afterwards, so
- * that the receiver can see the damage.
+ * Flips one random bit of a packet. Its checksum is finished first and not marked as verified afterwards, so that the
+ * receiver can detect the damage.
  * @param mp - consumed; copied, since others may share its bytes
  * @returns null when no block is left (`mp` is freed)
  */

@@ -32,11 +32,11 @@ function u16At(mp: BorrowedMblk, offset: number): number {
   return low < 0 ? -1 : (byteAt(mp, offset) << 8) | low
 }
 
-/** Of one packet: filled by {@link readFields}, used again for the next. */
+/** Fields of one packet: filled by {@link readFields}, and reused for the next. */
 export interface PacketFields {
   /** 4, 6, or 0 for what is no IP packet. */
   version: number
-  /** The transport's number, -1 if it cannot be told. */
+  /** The transport's protocol number, -1 if it cannot be determined. */
   protocol: number
   /** -1 where there are none: another protocol, a later fragment, a packet that is too short. */
   sourcePort: number

@@ -1,9 +1,10 @@
 /**
- * A connection of a node's stack as another process has it: a `Duplex` over the control port's socket. Frames carry what
- * a bare socket could not tell apart: the end of one direction, and a reset with its reason.
+ * A connection of a node's stack as seen from another process: a `Duplex` over the control port's socket. Frames carry
+ * two things that a bare socket could not distinguish: the end of one direction, and a reset with its reason.
  *
- * A frame is a kind (1 byte), a length (4 bytes, big-endian) and as many bytes: data, nothing for the end of the sender's data, or
- * `{"code", "message"}` for a reset, after which nothing follows. Backpressure is the carrier's.
+ * A frame is a kind (1 byte), a length (4 bytes, big-endian) and that many bytes: data, nothing for the end of the
+ * sender's data, or `{"code", "message"}` for a reset, after which nothing follows. Backpressure comes from the
+ * carrier.
  */
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -41,8 +42,8 @@ function header(kind: number, length: number): Buffer {
 }
 
 /**
- * As a socket of `node:net`, `destroy` closes in order, with an error too: the peer gets an end. A reset is asked for
- * with {@link BridgedStream.resetAndDestroy}, or comes about when the process dies.
+ * As with a `node:net` socket, `destroy` closes gracefully, even with an error: the peer sees a normal end. A reset
+ * happens on {@link BridgedStream.resetAndDestroy}, or when the process dies.
  */
 export class BridgedStream extends Duplex {
   /** Called when the other process has ended its data and then closed: it reads no more. Without it that is an error. */
@@ -76,7 +77,7 @@ export class BridgedStream extends Duplex {
         this.onHangUp()
       } else this.resetAndDestroy(coded('ECONNRESET', brokeOff))
     }
-    // Who has sent its end is there until it has ours.
+    // A peer that has sent its end frame keeps the carrier open until it has received ours.
     carrier.on('end', () => gone(this.ended && this.writableEnded))
     carrier.on('close', () => gone(this.ended && this.writableFinished))
     carrier.pause()
@@ -87,7 +88,7 @@ export class BridgedStream extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
-    // Nobody is there to take it.
+    // The other process has hung up: discard the data.
     if (this.hungUp) return done()
     this.idle?.refresh()
     this.carrier.cork()
@@ -102,7 +103,7 @@ export class BridgedStream extends Duplex {
     this.carrier.write(header(KIND_END, 0), done)
   }
 
-  /** @param reason - why, which both sides are told, with a code such as `ECONNRESET` */
+  /** @param reason - the error reported to both sides, with a code such as `ECONNRESET` */
   resetAndDestroy(reason?: CodedError): this {
     this.resetReason ??= reason ?? coded('ECONNRESET', 'reset')
     return this.destroy(reason)
@@ -119,7 +120,7 @@ export class BridgedStream extends Duplex {
       carrier.write(header(KIND_RESET, text.length))
       carrier.write(text)
     } else if (!this.endSent && !this.hungUp) carrier.write(header(KIND_END, 0))
-    // What comes is thrown away; what is on its way goes out, also if this process ends when it hears that we have closed.
+    // Discard input, and flush pending output first: this process may exit as soon as the close is reported.
     carrier.resume()
     let late: NodeJS.Timeout | null = null
     const closed = (): void => {
@@ -208,7 +209,10 @@ export class BridgedStream extends Duplex {
     if (!this.push(bytes)) this.hold()
   }
 
-  /** Nobody takes what came. Who does not read does not hear of an end, but an empty frame to nobody fails. */
+  /**
+   * Pauses the carrier while data is not being read. A paused carrier does not report its end, so probe with empty
+   * frames: they fail if the other side is gone.
+   */
   private hold(): void {
     const { carrier } = this
     carrier.pause()
@@ -220,7 +224,7 @@ export class BridgedStream extends Duplex {
 
   private fail(text: string): void {
     const { code, message } = readReset(text)
-    // The other side has hung up already: nothing is to be told to it.
+    // The other side has already hung up: send it nothing more.
     this.carrier.destroy()
     this.destroy(coded(code, message))
   }
@@ -245,7 +249,8 @@ export function joinStreams(socket: StreamSocket, bridged: BridgedStream): void 
   socket.pipe(bridged)
   bridged.pipe(socket)
   let late: NodeJS.Timeout | null = null
-  // As close(2): what was written goes out, then the end; who goes on sending hears from TCP that nobody reads.
+  // As close(2): flush the written data, then send the end. A peer that keeps sending learns from TCP that the reader
+  // is gone.
   bridged.onHangUp = () => {
     socket.unpipe(bridged)
     late = setTimeout(() => socket.resetAndDestroy(), LINGER_MS)
@@ -266,7 +271,7 @@ export function joinStreams(socket: StreamSocket, bridged: BridgedStream): void 
   })
 }
 
-/** What a socket failed with, as the control port tells errors. */
+/** Converts a socket's error to the form in which the control port reports errors. */
 export function asStackError(error: CodedError, codes: Readonly<Record<string, string>>): StackError {
   if (error instanceof StackError) return error
   const code = Object.entries(codes).find(([, errno]) => errno === error.code)?.[0] ?? 'ERR_HOST'

@@ -1,4 +1,4 @@
-/** What the answer to POST /capture carries beside the packets. */
+/** Header and trailer fields of the response to POST /capture. */
 
 /** Header: the number of the capture, for `/capture/stop`. */
 export const CAPTURE_ID_HEADER = 'putnext-capture'

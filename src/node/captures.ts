@@ -1,4 +1,4 @@
-/** Captures of a node that somebody asked for: an instance of the module "capture" for each, taken off when it ends. */
+/** Captures requested on a node: one instance of the module "capture" for each, removed when the capture ends. */
 
 import { StackError } from '../base/errors.ts'
 import { captureModule, openCaptureFile } from '../module/capture/capture-file.ts'

@@ -1,4 +1,4 @@
-/** What a node's configuration means as a whole, beyond the shape of each value. Knows nothing of files. */
+/** Checks of a node's configuration as a whole, beyond the shape of each value. Does not deal with files. */
 import * as v from 'valibot'
 import { KERNEL_SERVICES, kernelPlaceOf } from '../service/kernel-options.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
@@ -10,7 +10,7 @@ interface Contradiction {
   readonly message: string
 }
 
-/** What no single value shows: names used twice, links that are not there. */
+/** Finds errors that no single value shows: duplicate names, references to missing links. */
 export function contradictions(config: NodeConfig): Contradiction[] {
   const found: Contradiction[] = []
   const say = (path: Contradiction['path'], message: string): void => void found.push({ path, message })
@@ -106,7 +106,7 @@ function servicePorts({ services }: NodeConfig): Contradiction[] {
   return found
 }
 
-/** @returns null if anything is wrong; `checkNodeConfig` tells what */
+/** @returns null if anything is wrong; `checkNodeConfig` reports the details */
 export function validNodeConfig(value: unknown): NodeConfig | null {
   const result = v.safeParse(nodeSchema, value)
   return result.success && contradictions(result.output).length === 0 ? result.output : null

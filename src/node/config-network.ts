@@ -1,4 +1,4 @@
-/** What the stack or the kernel would refuse of a node's links, addresses and routes, found before anything is opened. */
+/** Finds links, addresses and routes of a node that the stack or the kernel would refuse, before anything is opened. */
 import {
   formatAddress,
   formatPrefix,

@@ -1,4 +1,4 @@
-/** What a node's configuration may contain. The committed JSON Schema for editors is made from this. */
+/** The schema of a node's configuration. The committed JSON Schema for editors is generated from it. */
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
@@ -177,7 +177,7 @@ const mac = v.pipe(
   described("The node's hardware address, as 02:00:5e:10:00:01; by default one of nobody's"),
 )
 
-/** Links with neighbours, who may give them addresses. */
+/** Options of links whose neighbours may assign them addresses. */
 const ethernetEntries = {
   mac: v.optional(mac),
   dhcp: v.pipe(v.optional(v.boolean(), false), described('Ask a DHCP server for an IPv4 address and routes')),
@@ -410,7 +410,7 @@ export const nodeSchema = v.pipe(
 
 /** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */
 export type NodeConfig = v.InferOutput<typeof nodeSchema>
-/** What a program may write down for {@link NodeConfig}. */
+/** The input form of {@link NodeConfig}, as a program writes it. */
 export type NodeConfigInput = v.InferInput<typeof nodeSchema>
 export type LinkConfig = NodeConfig['links'][number]
 export type TunLinkConfig = Extract<LinkConfig, { driver: 'tun' }>

@@ -48,6 +48,6 @@ export function parseNodeConfig(text: string, file: string): NodeConfig {
  * @throws ConfigError (`ERR_BAD_CONFIG`), with paths
  */
 export function checkNodeConfig(value: unknown): NodeConfig {
-  // A text is made only where something has to be told: a lab checks hundreds of nodes.
+  // Serialize only if there are errors to report: a lab checks hundreds of nodes.
   return validNodeConfig(value) ?? parseNodeConfig(JSON.stringify(value), 'configuration')
 }

@@ -6,7 +6,7 @@ import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from './capture-headers.ts'
 import type { ControlContext } from './control-context.ts'
 import type { CaptureRequest } from './control-requests.ts'
 
-/** What may wait for a reader that is slower than the packets; beyond it the capture ends. */
+/** Most bytes buffered for a reader that is slower than the packets; beyond this the capture ends. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 export async function postCapture({ captures, node, body, response, signal }: ControlContext): Promise<void> {
@@ -29,12 +29,12 @@ export async function postCapture({ captures, node, body, response, signal }: Co
   if (!response.destroyed) response.addTrailers({ [CAPTURE_TOTALS_TRAILER]: JSON.stringify(totals) })
 }
 
-/** Bytes of a capture on their way to whoever asked. */
+/** Writes the bytes of a capture to the client that requested it. */
 class ResponseSink implements CaptureSink {
   readonly startedAtUs = Date.now() * 1_000
   private readonly response: ServerResponse
   private readonly onSlow: () => void
-  /** What was written before the head of the answer was; null afterwards. */
+  /** Chunks written before the response head was sent; null afterwards. */
   private early: Uint8Array[] | null = []
   private slow = false
 

@@ -38,7 +38,7 @@ import type { RpcCallLine } from './rpc-calls.ts'
 const NO_SERVER_NAME = { servername: '' }
 /** A node answers at once, unless it is stopped or hangs. */
 const ANSWER_MS = 5_000
-/** Who has answered within this time does not hang. */
+/** A node that answered within this time, in ms, is assumed not to hang. */
 const FRESH_MS = 1_000
 /** A process that is killed loses its connections before its socket. */
 const DYING_MS = 100
@@ -72,12 +72,12 @@ export class ControlClient {
     return this.json('GET', '/status')
   }
 
-  /** What follows may take its time, and the status is late only if the node hangs. */
+  /** Checks that the node responds before a request that may take long: the status is late only if the node hangs. */
   private async checkAnswers(): Promise<void> {
     if (performance.now() - this.answeredMs > FRESH_MS) await this.status()
   }
 
-  /** What the node's name servers say. @returns null if they do not answer */
+  /** Looks up a name with the node's name servers. @returns null if they do not answer */
   async findName(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null> {
     const path = `/names/find?name=${encodeURIComponent(name)}&family=${family}`
     return (await this.json<{ addresses: string[] | null }>('GET', path)).addresses
@@ -146,7 +146,7 @@ export class ControlClient {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<readonly (number | null)[]> {
-    // Nobody knows how many it asks at a time, and it may be paused.
+    // Allow for the worst case: the node's number of concurrent probes is unknown, and the node may be paused.
     const late = AbortSignal.timeout(this.answerMs + addresses.length * timeoutMs)
     const ends = signal === undefined ? late : AbortSignal.any([late, signal])
     const answer = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
@@ -200,8 +200,9 @@ export class ControlClient {
   }
 
   /**
-   * A TCP connection of the node's stack: `{to, toPort}` connects, `{accept}` takes one that {@link listenStreams} told of.
-   * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, … as the node found it
+   * A TCP connection of the node's stack: `{to, toPort}` connects, `{accept}` accepts one that {@link listenStreams}
+   * announced.
+   * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, … as reported by the node
    */
   async openStream(
     query: Readonly<Record<string, string | number>>,
@@ -221,12 +222,12 @@ export class ControlClient {
     return this.follow('POST', '/tcp/listen', options, signal)
   }
 
-  /** Serves a directory over HTTP until `signal` is aborted; tells where, then each request. */
+  /** Serves a directory over HTTP until `signal` is aborted; yields the address, then each request. */
   serve(options: ServeOptions, signal?: AbortSignal): AsyncGenerator<ServeLine> {
     return this.follow('POST', '/serve', options, signal)
   }
 
-  /** Remote calls, one after the other; a call that failed is told, not thrown. */
+  /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
   rpc(options: RpcOptions, signal?: AbortSignal): AsyncGenerator<RpcCallLine> {
     return this.follow('POST', '/rpc', options, signal)
   }
@@ -236,7 +237,7 @@ export class ControlClient {
     return this.follow('POST', '/iperf', options, signal)
   }
 
-  /** What a node tells line by line. */
+  /** Yields a node's streamed response line by line. */
   private async *follow<T>(
     method: string,
     path: string,
@@ -368,7 +369,7 @@ async function* chunks(
   try {
     for await (const chunk of response) yield chunk as string
   } catch (error) {
-    // Of an abort, too, the answer knows only that it was cut off.
+    // An abort also shows up only as a cut-off response, so check the signal first.
     signal?.throwIfAborted()
     throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? gone(path, error) : error
   }

@@ -1,13 +1,13 @@
 /**
- * The connections of a control port, and who has to go when there are too many: the one that has asked for nothing for the longest
- * time. If all of them are at work, new ones are told that the node is busy.
+ * The connections of a control port. When there are too many, the one that has been idle longest is closed. If all are
+ * active, new ones get the answer that the node is busy.
  */
 import type { Duplex } from 'node:stream'
 import { ServiceLimit, type TellLimit } from '../service/service-limit.ts'
 
 /** Connections with something to do: commands that follow, capture, serve, carry a connection. */
 export const CONNECTIONS_MAX = 64
-/** Those that are being told that the port is full. What comes beyond is hung up on. */
+/** Most connections that are being sent the "port is full" answer at once. Further ones are closed without it. */
 export const REFUSALS_MAX = 16
 
 export class ControlConnections {
@@ -34,7 +34,7 @@ export class ControlConnections {
     socket.on('close', () => this.working.delete(socket))
   }
 
-  /** Hung up on by the server, since more were there than it can tell. */
+  /** Counts a connection that the server closed because there were too many to send a refusal to. */
   dropped(): void {
     this.limit.refuse()
   }

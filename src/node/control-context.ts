@@ -2,11 +2,11 @@ import type { ServerResponse } from 'node:http'
 import type { Captures } from './captures.ts'
 import type { Node } from './node.ts'
 
-/** What a route of the control port gets to see. */
+/** The context passed to a route of the control port. */
 export interface ControlContext {
   readonly node: Node
   readonly captures: Captures
-  /** Of the port itself. */
+  /** Counters of the control port itself. */
   readonly counters: Readonly<Record<string, number>>
   readonly url: URL
   /** Checked against the route's schema; undefined if it has none. */

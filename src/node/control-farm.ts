@@ -1,4 +1,4 @@
-/** What people ask of a node that is the front of others. */
+/** Control requests for a node that is a load balancer. */
 import { StackError } from '../base/errors.ts'
 import { readPlace } from '../service/balancer/declaration.ts'
 import type { BalancerService, BalancerStatus } from '../service/balancer/service.ts'

@@ -8,7 +8,7 @@ import type { PingRequest, ReachRequest } from './control-requests.ts'
 import type { EchoResult, Network } from './network.ts'
 import { PingStatistics, type PingSummary } from './ping-statistics.ts'
 
-/** Sends the requests and tells each result; ends early, with the statistics so far, when `signal` is aborted. */
+/** Sends the requests and reports each result; ends early, with the statistics so far, when `signal` is aborted. */
 async function pingSeries(
   network: Network,
   request: PingRequest,
@@ -27,7 +27,7 @@ async function pingSeries(
       signal,
       ...(ttl === undefined ? {} : { ttl }),
     })
-    // A request that nobody waited for to the end is no loss.
+    // A request that was aborted before its timeout does not count as lost.
     if (signal.aborted && result.kind === 'timeout') break
     statistics.add(result)
     tell(result)
@@ -45,7 +45,7 @@ export async function postPing({ node, body, response, signal }: ControlContext)
   })
 }
 
-/** Questions at a time: each may have to find its neighbour first, and ask all who are on the link. */
+/** Most concurrent probes: each may first have to resolve its neighbour, by asking every host on the link. */
 const AT_ONCE = 32
 
 /** @returns milliseconds for each address, null without an answer */

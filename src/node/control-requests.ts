@@ -1,4 +1,4 @@
-/** What may be asked of a control port: the bodies of its requests, checked before anything is done. */
+/** Schemas of the request bodies of a control port, checked before anything is done. */
 import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { readPlace } from '../service/balancer/declaration.ts'
@@ -67,10 +67,10 @@ export const faultRequest = v.strictObject({
   impair: v.optional(v.nullable(v.record(v.string(), v.unknown())), null),
 })
 
-/** POST /farm: who serves behind the virtual address of a balancer. */
+/** POST /farm: changes the backends behind the virtual address of a balancer. */
 export const farmRequest = v.strictObject({
   op: v.picklist(['drain', 'undrain', 'add', 'remove']),
-  /** Of the backend; an address, perhaps with a port. */
+  /** Address of the backend, optionally with a port. */
   backend: v.pipe(
     text,
     v.check(given => readPlace(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
@@ -82,7 +82,7 @@ export const farmRequest = v.strictObject({
       v.check(given => readPlace(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
     ),
   ),
-  /** Of one that is added; 0 for a spare one. */
+  /** Weight of a backend that is added; 0 for a spare. */
   weight: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)), 1),
 })
 export type FarmRequest = v.InferOutput<typeof farmRequest>
@@ -111,7 +111,7 @@ export const captureStopRequest = v.strictObject({ id: text })
 
 /** The head of an upgrade to datagrams, from the query of GET /udp. */
 export const udpRequest = v.strictObject({
-  /** Where to send; nobody yet for one that listens. */
+  /** Destination address; absent for an endpoint that listens. */
   to: v.optional(text),
   toPort: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
   port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0),
@@ -175,7 +175,7 @@ export const rpcRequest = v.strictObject({
   count: v.optional(whole(1, 1_000_000), 1),
   intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
   timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
-  /** Of AUTH_SYS credentials; none without it. */
+  /** User id for AUTH_SYS credentials; without it no credentials are sent. */
   uid: v.optional(whole(0, 0xffff_ffff)),
 })
 
@@ -202,7 +202,7 @@ export const iperfRequest = v.variant('role', [
     omitSeconds: v.optional(whole(0, OMIT_SECONDS_MAX), 0),
     /** 128 KiB; of UDP 1,448. */
     blockBytes: v.optional(whole(1, BLOCK_BYTES_MAX)),
-    /** Of each connection, 0 for no limit; of UDP 1 Mbit/s. */
+    /** Rate limit per connection, 0 for none; the default for UDP is 1 Mbit/s. */
     bitsPerSecond: v.optional(whole(0, Number.MAX_SAFE_INTEGER)),
     noDelay: v.optional(v.boolean(), false),
     maxSegment: v.optional(whole(0, 65_535), 0),

@@ -241,7 +241,7 @@ export const ROUTES: readonly ControlRoute[] = [
   },
 ]
 
-/** What `GET` with an `Upgrade` leads to. */
+/** Handlers for `GET` with an `Upgrade`, by path. */
 export const UPGRADES: ReadonlyMap<string, (node: Node, url: URL, socket: Duplex) => Promise<void>> = new Map(
   [
     ['/udp', upgradeToDatagrams],
@@ -310,7 +310,7 @@ async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unk
   return { stream: describeStream(stream) }
 }
 
-/** Whoever edits a module may look at the node's events rather than at the command. */
+/** Also logs the result: a module's author may be watching the node's events rather than the command. */
 async function reload(node: Node, file: string): Promise<Reloaded[]> {
   try {
     const reloaded = await node.reloadModules(file)

@@ -1,7 +1,7 @@
 /**
  * Byte streams of the node's own stack for other processes. GET /tcp with `Upgrade: putnext-stream` connects, and both
- * directions then carry the frames of `bridged-stream.ts`; POST /tcp/listen tells of connections as lines of JSON, each to be
- * taken by GET /tcp?accept=ID within a while.
+ * directions then carry the frames of `bridged-stream.ts`; POST /tcp/listen announces connections as lines of JSON,
+ * each to be accepted with GET /tcp?accept=ID within a time limit.
  */
 import type { Duplex } from 'node:stream'
 import { StackError } from '../base/errors.ts'
@@ -13,7 +13,7 @@ import { checkRequest, type TcpListenRequest, type TcpRequest, tcpRequest } from
 import type { Node } from './node.ts'
 import { portInUse } from './port-in-use.ts'
 
-/** A connection that was announced and that nobody takes is reset after this time. */
+/** Time after which an announced connection that has not been accepted is reset, in ms. */
 const UNTAKEN_MS = 10_000
 /** Announced connections of one node that wait to be taken; what comes beyond is reset. */
 const UNTAKEN_MAX = 64
@@ -66,7 +66,8 @@ async function connect(
   const { to, toPort, port, address, timeoutMs } = request
   const gone = new AbortController()
   const hangUp = (): void => gone.abort()
-  // Only who reads hears that the asker has gone. It has nothing to say before it is answered; if it does, that waits.
+  // Only reading reveals that the client has gone. It should send nothing before the response; if it does, the data is
+  // kept for later.
   const early: Buffer[] = []
   const hear = (chunk: Buffer): void => {
     early.push(chunk)
@@ -129,7 +130,7 @@ function announce(node: Node, socket: StreamSocket): number | null {
   }
   const timer = setTimeout(forget, UNTAKEN_MS)
   waiting.set(id, { socket, timer })
-  // Before it is taken nobody else listens for its errors.
+  // The socket has no other error listener until it is accepted.
   socket.on('error', () => {})
   return id
 }

@@ -1,7 +1,7 @@
 /**
  * GET /udp with `Upgrade: putnext-datagrams`: a UDP endpoint of the node's own stack, for `putnext nc`. After the
- * upgrade both directions carry frames: a length (2 bytes, big-endian), then as many bytes of datagram. The far end is
- * `to` and `toPort` of the query, or whoever sent last.
+ * upgrade both directions carry frames: a length (2 bytes, big-endian), then that many bytes of datagram. The peer is
+ * `to` and `toPort` of the query, or else the last sender.
  */
 
 import { isIPv6 } from 'node:net'
@@ -64,7 +64,7 @@ function join(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: U
   const forward = async (): Promise<void> => {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
       for (const data of reader.take(chunk)) {
-        // A listener has nobody to answer until somebody has spoken.
+        // A listener has no peer to send to until it has received a datagram.
         if (!listens || peer !== null) await endpoint.send(data, peer).catch(tell)
       }
     }

@@ -19,7 +19,7 @@ import type { Node } from './node.ts'
 /** A value of a store, 1 MiB, with its key as base64. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024
 const HEADER_TIMEOUT_MS = 10_000
-/** How often it is looked who has been silent for too long. */
+/** Interval between checks for connections that have been idle too long, in ms. */
 const LOOK_MS = 2_000
 
 const STATUS: Partial<Record<ErrorCode, number>> = {
@@ -48,7 +48,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
 export interface ControlOptions {
   /** Where to listen. */
   readonly path: string
-  /** Called when somebody asked the node to end; it should close the control port and the node. */
+  /** Called when a client asks the node to shut down; it should close the control port and the node. */
   readonly onShutdown?: () => void
 }
 
@@ -74,13 +74,13 @@ export class ControlPort {
       connectionsCheckingInterval: LOOK_MS,
     })
     this.server.maxConnections = CONNECTIONS_MAX + REFUSALS_MAX
-    // Who has ended its own direction, as "nc -NU" does, still wants the answer.
+    // A client that has ended its own direction, as "nc -NU" does, still wants the response.
     Object.assign(this.server, { httpAllowHalfOpen: true })
     this.server.on('connection', socket => this.connections.add(socket))
     this.server.on('drop', () => this.connections.dropped())
     this.server.on('request', (request, response) => void this.answer(request, response))
     this.server.on('upgrade', (request, socket, head) => {
-      // What came together with the request belongs to what follows it.
+      // Bytes that arrived with the request belong to the upgraded stream.
       if (head.length > 0) socket.unshift(head)
       this.upgrade(request, socket)
     })
@@ -116,7 +116,7 @@ export class ControlPort {
     const hangUp = (): void => gone.abort()
     response.on('close', hangUp)
     response.on('error', hangUp)
-    // An answer that goes on and on is over when nobody listens, and of a process that has died there is only an end.
+    // A streaming response ends when its client is gone, and a client process that died shows up only as an end.
     socket.on('end', hangUp)
     response.on('close', () => {
       socket.off('end', hangUp)
@@ -162,7 +162,7 @@ export class ControlPort {
       this.node.events.add('error', 'control.fault', String((error as Error).stack ?? error))
     if (response.destroyed) return
     if (error instanceof PortFull) response.setHeader('connection', 'close')
-    // A stream that has begun can only be cut off, or be told in its own last line.
+    // A response that has begun can only be cut off, or report the error in its last line.
     if (response.headersSent) response.end(`${JSON.stringify(document)}\n`)
     else sendJson(response, status, document)
   }
@@ -172,7 +172,7 @@ export class ControlPort {
     this.upgraded.add(socket)
     this.connections.began(socket)
     socket.on('close', () => this.upgraded.delete(socket))
-    // Nobody is above this function: what throws outside `begin` would end the node.
+    // No caller catches errors here: an exception outside `begin` would end the node.
     const begin = async (): Promise<void> => {
       if (this.connections.isRefused(socket)) throw new PortFull()
       const url = urlOf(request)
@@ -203,7 +203,7 @@ class PortFull extends StackError {
 /** The path is there, with other methods. */
 class WrongMethod extends StackError {}
 
-/** What an error is to a client: a status, and a document that {@link ControlClient} makes the error of again. */
+/** Converts an error for a client: a status, and a document from which {@link ControlClient} rebuilds the error. */
 export function errorAnswer(error: unknown): { status: number; document: unknown } {
   if (!(error instanceof StackError)) {
     const message = error instanceof Error ? error.message : String(error)

@@ -1,4 +1,4 @@
-/** "Did you mean": the known word that is nearest to one that nobody knows. */
+/** "Did you mean": the known word that is closest to an unknown one. */
 
 /** Changes (a letter added, dropped, replaced, or two neighbours swapped) that make `a` of `b`. */
 function editDistance(a: string, b: string): number {

@@ -1,9 +1,9 @@
-/** The last things that happened in a node, for `GET /events` and for whoever follows. */
+/** The most recent events of a node, for `GET /events` and for clients that follow them. */
 import type { StackEvent } from '../streams/runtime.ts'
 
 const EVENTS_MAX = 512
 
-/** An event as it is told outside: numbered, and with the time of day. */
+/** An event as reported to the outside: numbered, and with the time of day. */
 export interface NodeEvent {
   readonly number: number
   /** ISO 8601, UTC. */

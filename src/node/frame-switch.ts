@@ -1,4 +1,4 @@
-/** What a node of the kind "switch" does with its links: they are ports, and IP sees none of them. */
+/** The links of a node of the kind "switch": they are ports, and IP sees none of them. */
 import { StackError } from '../base/errors.ts'
 import type { Switch } from '../inet/switch/module.ts'
 import { switchDriver } from '../inet/switch/module.ts'

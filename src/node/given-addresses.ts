@@ -10,11 +10,11 @@ import type { Network } from './network.ts'
 const PATIENCE_MS = 10_000
 const LOOK_MS = 10
 
-/** Whether others give a link addresses. */
+/** Whether a link gets addresses by DHCP or SLAAC. */
 export const isGiven = (link: LinkConfig): boolean =>
   ('dhcp' in link && link.dhcp) || ('slaac' in link && link.slaac)
 
-/** What a link still waits for, in words; '' if nothing. */
+/** Describes what a link is still waiting for; '' if nothing. */
 function missingOn(link: LinkConfig, view: InterfacesView): string {
   const addresses = liveAddresses(view, link.name)
   const has = (isIt: (address: string) => boolean): boolean => addresses.some(isIt)
@@ -25,7 +25,7 @@ function missingOn(link: LinkConfig, view: InterfacesView): string {
   return missing.join(' and no ')
 }
 
-/** Resolves when the links have their addresses, or when nobody gives them any. */
+/** Resolves when the links have their addresses, or when no server or router assigns any. */
 export function givenAddresses(
   runtime: Runtime,
   links: readonly LinkConfig[],

@@ -6,7 +6,7 @@ import { findStream, instanceBelow } from './plumbing.ts'
 
 export interface Injected {
   readonly injected: number
-  /** Those for which the way was full, or no memory was left. */
+  /** Number of packets refused because the stream was full or no memory was left. */
   readonly refused: number
 }
 

@@ -72,9 +72,9 @@ export function prefixOf(to: string, via: string | undefined): string {
 }
 
 /**
- * Another interface with the same subnet takes the node's packets away: of equal routes the kernel uses the oldest,
- * of others the longest. Nothing fails then, and nobody answers.
- * @returns a sentence for each address of the node that this holds for
+ * Another interface with the same subnet diverts the node's packets: the kernel uses the longest route, and the oldest
+ * among equal ones. There is no error then, just no answer.
+ * @returns a sentence for each affected address of the node
  */
 export function takenAddresses(control: LinkControl, device: string, config: DeviceLinkConfig): string[] {
   const own = prefixesOf(config.kernel.addresses)

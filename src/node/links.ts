@@ -24,7 +24,7 @@ const ETHER = 'ether'
 export interface NodeLink {
   readonly config: LinkConfig
   readonly stream: Stream
-  /** False for a wire of which nobody has the other end: it carries no packets. */
+  /** False for a wire whose other end is not attached: it carries no packets. */
   readonly isJoined: () => boolean
   /** Closes the stream; the device goes with it. */
   readonly close: () => void
@@ -32,7 +32,7 @@ export interface NodeLink {
 
 const always = (): boolean => true
 
-/** What links are opened with. */
+/** Dependencies for opening links. */
 interface LinkSurroundings {
   readonly runtime: Runtime
   /** Null where no device can be opened. */
@@ -62,7 +62,7 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
   }
 }
 
-/** Those that the configuration names behind `ether` stand below it, and see frames. */
+/** Modules listed after `ether` in the configuration go below it, and see frames. */
 function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
   const ether = stream.modules.includes(ETHER) ? modules.findIndex(({ module }) => module === ETHER) : -1
   const [above, below] = ether < 0 ? [modules, []] : [modules.slice(0, ether), modules.slice(ether + 1)]
@@ -96,7 +96,7 @@ export function withContext(where: string, error: unknown): StackError {
   })
 }
 
-/** Whether a node passes on what comes from outside this process. */
+/** Whether a node forwards traffic from outside this process. */
 export const servesOthers = ({ forwarding, kind, links }: NodeConfig): boolean =>
   (forwarding || kind === 'switch') && links.some(({ driver }) => driver !== 'wire')
 
@@ -111,7 +111,7 @@ const noShim = (what: string): StackError =>
     hint: `${shimHint()}; "putnext doctor" tells what is missing`,
   })
 
-/** What the driver of a device is opened with. */
+/** Options for opening the driver of a device. */
 function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
   const namespace = namespacePath(config.netns)
   const device = config.device ?? config.name
@@ -124,7 +124,10 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
   return { device, namespace, options }
 }
 
-/** What a guard of a dead node must not have when this link opens: its place on a device, and its first address. */
+/**
+ * Names that the guard of a dead node must not hold when this link opens: the link's place on a device, and its first
+ * address.
+ */
 export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
   if (config.driver === 'wire') return { namespace: '', names: [] }
   const { device, namespace } = deviceOptions(config)
@@ -172,12 +175,12 @@ function openEthernetLink(config: EthernetLinkConfig, { runtime, shim, node }: L
   if (shim === null) throw noShim('an Ethernet interface')
   const { device, namespace, options } = deviceOptions(config)
   const mac = config.mac ?? stableMac(namespace, device, node.name)
-  // A switch takes the frames for all who are behind it.
+  // A switch receives the frames for all hosts behind it.
   const receives = node.kind === 'switch' ? options : { ...options, mac }
   const stream = Stream.open(runtime, 'ethernet', { name: config.name, options: receives })
   try {
     if (node.kind === 'host') pushEther(stream, config, mac, node.name)
-    // Below all others, who see whole frames.
+    // Goes below all other modules, so that they see whole frames.
     if (config.memory !== undefined) stream.insert('bypass', config.memory, stream.bottom.next!)
   } catch (error) {
     stream.close()

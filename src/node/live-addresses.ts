@@ -3,18 +3,18 @@ import { isLinkLocal, isLoopback, parseAddress, parsePrefix } from '../base/addr
 import type { NodeConfig } from './config.ts'
 import type { Network } from './network.ts'
 
-/** What {@link Network.describe} tells of interfaces. */
+/** The interfaces as {@link Network.describe} reports them. */
 export interface InterfacesView {
   readonly interfaces: readonly { readonly name: string; readonly addresses: readonly string[] }[]
 }
 
-/** Whether others than the neighbours on its link can reach an address. */
+/** Whether an address can be reached from beyond its link. */
 export function isReachable(prefix: string): boolean {
   const parsed = parsePrefix(prefix)
   return parsed !== null && !isLinkLocal(parsed.address)
 }
 
-/** Of one link; those that only neighbours can reach come last. */
+/** The addresses of one link; link-local ones come last. */
 export function liveAddresses({ interfaces }: InterfacesView, link: string): string[] {
   const { addresses = [] } = interfaces.find(({ name }) => name === link) ?? {}
   return [...addresses.filter(isReachable), ...addresses.filter(each => !isReachable(each))]

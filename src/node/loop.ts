@@ -1,8 +1,8 @@
 /**
- * What drives a stack on a host: the event loop calls it when a device is readable, when a program sent something,
- * or when a deadline is due. While packets come in quick succession it looks for the next one for some microseconds
- * before it goes back to sleep: a sleeper's wake-up across cores costs more than the packet. Looks that are in vain make
- * it stop looking for a while, and the event loop gets its turn every few milliseconds all the same.
+ * Drives a stack on a host: the event loop calls it when a device is readable, when a program has sent something, or
+ * when a deadline is due. While packets arrive in quick succession it polls for the next one for some microseconds
+ * before it sleeps again: a wake-up across cores costs more than the packet. Unsuccessful polls suspend polling for a
+ * while, and the event loop still gets its turn every few milliseconds.
  */
 import { availableParallelism } from 'node:os'
 import type { Random } from '../base/prng.ts'
@@ -22,9 +22,9 @@ import { Runtime, type StackEvent } from '../streams/runtime.ts'
 import type { ProgramEvent } from '../streams/scheduler.ts'
 
 export interface NodeLoopOptions {
-  /** Whose time and event loop drive the stack; this host's by default. */
+  /** The machine whose time and event loop drive the stack; this host by default. */
   readonly machine?: Machine
-  /** Who the stack is; a new life of the machine's by default. */
+  /** The stack's identity; a new life of the machine by default. */
   readonly life?: Life
   /** For this host: null to do without a device, even where the shim is there; loaded by default. */
   readonly shim?: Shim | null
@@ -37,8 +37,9 @@ export interface NodeLoopOptions {
 }
 
 /**
- * As long as a wake-up across cores takes, or a little longer: whoever looks so long loses no more than twice what it would have cost to
- * know. A peer that answers thirty-two calls at once takes some 50 µs; see docs/benchmarks.md.
+ * Polling time in µs: as long as a wake-up across cores takes, or a little longer. Polling that long costs at most
+ * twice as much as the best choice in hindsight. A peer that answers thirty-two calls at once takes some 50 µs; see
+ * docs/benchmarks.md.
  */
 export const SPIN_US = 100
 /** A look that finds a packet earns one unit, up to the maximum; one in vain costs several. Below zero, no looking. */
@@ -62,7 +63,7 @@ export class NodeLoop {
   private readonly spinUs: number
   private credit = CREDIT_MAX
   private rest = 0
-  /** What the device had moved when it was last looked at in vain. */
+  /** The device's `moved` count at the last unsuccessful poll. */
   private seenMoved = 0
   private readonly machine: Machine
   /** It has its turn in the next one of the event loop. */
@@ -71,7 +72,7 @@ export class NodeLoop {
   private readonly deadline: Deadline
   private running = false
   private ticking = false
-  /** A program is told the only event that there is. */
+  /** The only pending event is being delivered. */
   private telling = false
   /** That is in the phase in which the event loop looks at devices: what it puts off runs before the next look. */
   private polled = false
@@ -85,7 +86,7 @@ export class NodeLoop {
   private readonly tuns = new Set<Queue<Tun>>()
   /** The device, if there is just one: with several, looking at one would keep the others waiting. */
   private only: Queue<Tun> | null = null
-  /** What keeps the program running: never the device, nor a deadline. */
+  /** References that keep the program running; the device and deadlines never do. */
   readonly holds: ProgramHold
   private held = 0
   /** Asked while the loop looks for the next packet: whether something else came, which has been enabled then. */
@@ -125,7 +126,7 @@ export class NodeLoop {
     }
   }
 
-  /** The driver of a kind of device, told to this loop when one opens and closes. */
+  /** The driver for a kind of device, wrapped to notify this loop when a device opens or closes. */
   private tunDriver(shim: Shim, kind: DeviceKind): ReturnType<typeof tunDriver> {
     const info = tunDriver({ shim, arenaId: this.arenaId, onReady: () => this.runAndTell(true) }, kind)
     return {
@@ -160,7 +161,7 @@ export class NodeLoop {
     this.machine.soon(tickOf, this)
   }
 
-  /** What was put off when the program last wrote has run. For the event loop only. */
+  /** Notes that the callbacks deferred at the program's last write have run. For the event loop only. */
   settled(): void {
     this.unsettled = false
   }
@@ -172,7 +173,7 @@ export class NodeLoop {
     this.runOn(!this.answered)
   }
 
-  /** Keeps the program running although nobody has a socket; `release` undoes one `hold`. */
+  /** Keeps the program running even with no socket open; `release` undoes one `hold`. */
   hold(): void {
     this.held++
     this.holds.sockets.ref()
@@ -190,7 +191,9 @@ export class NodeLoop {
     this.runOn(true)
   }
 
-  /** The same as the last thing of such a callback, so that a program can be told an event in it. */
+  /**
+   * Like `run`, but as the last action of such a callback, so that an event can be delivered to a program within it.
+   */
   private runAndTell(polled: boolean): void {
     if (this.running || this.closed) return
     this.begin()
@@ -259,7 +262,7 @@ export class NodeLoop {
     ) {
       const before = recent[0]!
       more = runtime.nextTurn(TURN_BUDGET)
-      // Nothing was exchanged, as when the stack talks to itself: then the clock must tell.
+      // No packet was exchanged, as when the stack talks to itself, so the time has to be read from the clock.
       if (more && recent[0]! === before) runtime.refresh()
     }
     // A look may have used up the run queue's budget, with no turn after it.
@@ -267,7 +270,9 @@ export class NodeLoop {
     else if (!looks && this.wantsLook(q.state)) this.lookLater()
   }
 
-  /** No program waits for the event loop to tell it something: its answer is worth more than the next packet. */
+  /**
+   * False while a program waits for the event loop to deliver an event: its answer matters more than the next packet.
+   */
   private get mayGoOn(): boolean {
     return this.runtime.scheduler.programEvents === 0
   }
@@ -318,15 +323,15 @@ export class NodeLoop {
     this.machine.nextTurn(againOf, this)
   }
 
-  /** What {@link again} asked for. For the event loop only. */
+  /** The callback that {@link again} scheduled. For the event loop only. */
   turnCame(): void {
     this.scheduled = false
     this.run()
   }
 
   /**
-   * Looks for the next packet in the turn after the next. What a program put off to the next turn (`setImmediate`) runs before it is
-   * told what its last write brought about, as with sockets of the kernel's.
+   * Polls for the next packet in the turn after the next. As with kernel sockets, callbacks that a program deferred to
+   * the next turn (`setImmediate`) run before it receives the effects of its last write.
    */
   private lookLater(): void {
     if (this.looksLater) return

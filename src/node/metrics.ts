@@ -1,4 +1,4 @@
-/** What a node counts, in the text format of Prometheus, version 0.0.4. */
+/** A node's metrics, in the text format of Prometheus, version 0.0.4. */
 
 type Labels = Readonly<Record<string, string>>
 

@@ -31,7 +31,7 @@ function isModuleInfo(value: unknown): value is AnyModule {
   )
 }
 
-/** What a module file brought. */
+/** The result of loading a module file. */
 interface ModuleFile {
   /** At least one. */
   readonly modules: readonly AnyModule[]
@@ -100,11 +100,11 @@ export function noModuleFile(name: string, directory: string): StackError {
   )
 }
 
-/** The line of a file that an error is about; null if it is about another file, or nobody knows. */
+/** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
 function lineOf(error: Error, path: string): string | null {
   const named = lineIn(error.stack ?? '', path)
   if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path)) return named
-  // Node tells the place of what it cannot parse to the terminal only. It does not run what it checks.
+  // Node prints the location of a syntax error only to the terminal. `--check` does not run the file.
   const { stderr } = spawnSync(process.execPath, ['--check', path], {
     encoding: 'utf8',
     timeout: CHECK_TIMEOUT_MS,

@@ -8,9 +8,9 @@ type Pushing = Pick<NodeConfig, 'links' | 'autopush'>
 
 interface ModuleSource {
   readonly registry: Registry
-  /** What paths are relative to. */
+  /** Base directory for relative paths. */
   readonly directory: string
-  /** Loads a file and tells the names of its modules. */
+  /** Loads a file and returns the names of its modules. */
   readonly load: (file: string) => Promise<string[]>
 }
 
@@ -35,7 +35,7 @@ export async function nameModules({ links, autopush }: Pushing, source: ModuleSo
 
 async function nameOf(module: string, { registry, directory, load }: ModuleSource): Promise<string> {
   if (registry.has(module)) return module
-  // Whoever pushes it says that there is none of this name.
+  // An unknown name is reported later, when the module is pushed.
   if (!isModulePath(module) && findModuleFile(module, directory) === null) return module
   const loaded = await load(module)
   if (loaded.length === 1) return loaded[0]!

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 
-/** Of `exports`, as an `import` has them. */
+/** The conditions of `exports` that apply to an `import`. */
 const CONDITIONS = ['node', 'import', 'module-sync', 'default']
 /** A package as `hop` or `@me/hop`, and a part of it as `hop/fast`. */
 const PACKAGE = /^((?:@[^/\\]+\/)?[^./\\@][^/\\]*)(\/.+)?$/
@@ -59,7 +59,7 @@ function manifestOf(folder: string): { exports?: unknown; main?: unknown } {
   }
 }
 
-/** What `exports` has for a part of the package, without patterns. */
+/** The target in `exports` for a subpath of the package; patterns are not supported. */
 function offered(exports: unknown, part: string): unknown {
   const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
   if (hasParts) return conditional(exports[part])

@@ -1,11 +1,11 @@
-/** Who knows names, for programs on a node: as its configuration says, or else as its links are told. */
+/** The name servers for programs on a node: from its configuration, or else the ones its links have learned. */
 import { Ether } from '../inet/ether/ether.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
 import { SEARCH_MAX } from '../inet/wire/domain-names.ts'
 import type { NodeConfig } from './config.ts'
 import type { NodeLink } from './links.ts'
 
-/** Of what links are told, so that a search ends. */
+/** Most name servers taken from links, so that a lookup ends. */
 const SERVERS_MAX = 8
 
 export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): NameServers {

@@ -1,4 +1,7 @@
-/** What a node asks of the network above its links; `inet-network.ts` puts the Internet protocols behind it. */
+/**
+ * The interface that a node needs from the network above its links; `inet-network.ts` implements it with the Internet
+ * protocols.
+ */
 import type { InetStack } from '../inet/stack.ts'
 import type { PacketBalancer } from '../service/balancer/packets.ts'
 import type { StreamNetwork, StreamSocket } from '../socket/stream-listener.ts'
@@ -13,7 +16,7 @@ export interface AttachOptions {
   readonly name: string
   /** Addresses with their prefix lengths. */
   readonly addresses: readonly string[]
-  /** Those that others answer for. */
+  /** Addresses that it accepts packets for while another node answers for them. */
   readonly silent?: readonly string[] | undefined
 }
 
@@ -27,7 +30,7 @@ export interface EchoRequest {
   readonly signal?: AbortSignal
 }
 
-/** What became of one echo request. */
+/** The outcome of one echo request. */
 export type EchoResult =
   | {
       readonly kind: 'reply'
@@ -52,7 +55,7 @@ export interface DatagramOptions {
   readonly port?: number
   /** One of the node's addresses; all by default. */
   readonly address?: string
-  /** The only peer: nobody else is heard, and its ICMP errors are told. */
+  /** The only peer: datagrams from others are not received, and its ICMP errors are reported. */
   readonly connect?: { readonly address: string; readonly port: number }
 }
 
@@ -107,7 +110,7 @@ export interface Network extends StreamNetwork {
    * @param directory - what paths in it are relative to
    */
   startServices?(services: NodeConfig['services'], directory: string): Promise<void> | void
-  /** Whether connections that were closed in order have something that the peer has not got yet. */
+  /** Whether gracefully closed connections still have data that the peer has not received. */
   isDelivering?(): boolean
   /** Bytes that programs have written and peers do not have yet, on open connections too. */
   readonly unacknowledged?: number

@@ -125,7 +125,7 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
   const queued: Sample[] = []
   for (const { name: stream, instances } of streams) {
     for (const { label: module, kind, counters: own, read, write } of instances) {
-      // A multiplexor tells the same on each of its streams; it is counted once, as a part of the network.
+      // A multiplexor reports the same counters on each of its streams; count it once, as a part of the network.
       const shown = kind === 'driver' && module in network ? {} : own
       for (const [counter, value] of Object.entries(shown))
         counters.push({ labels: { stream, module, counter }, value })

@@ -49,7 +49,7 @@ import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
 
 export interface NodeOptions {
-  /** What the node stands on: time, chance, devices. This host by default; a simulation has others. */
+  /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
   readonly machine?: Machine
   /** Shared by nodes of this process that are joined by wires; an own one, of the configured size, by default. */
   readonly arena?: Arena
@@ -57,7 +57,7 @@ export interface NodeOptions {
   readonly wires?: Wires
   /** On this host: null to do without devices; loaded by default. */
   readonly shim?: Shim | null
-  /** What module paths of the configuration are relative to; the working directory by default. */
+  /** Base directory for the configuration's module paths; the working directory by default. */
   readonly directory?: string
   /** Where events go, from the first on. */
   readonly events?: EventLog
@@ -72,7 +72,7 @@ export interface LinkStatus {
   readonly modules: readonly string[]
   /** `up`, or what ended it. */
   readonly state: string
-  /** False for a wire of which nobody has the other end. */
+  /** False for a wire whose other end is not attached. */
   readonly joined: boolean
 }
 
@@ -84,14 +84,14 @@ export interface NodeStatus {
   readonly links: readonly LinkStatus[]
   /** Names that it knows. */
   readonly hosts: NodeConfig['hosts']
-  /** Who knows others. */
+  /** Name servers for all other names. */
   readonly dns: NameServers
   readonly services: NodeConfig['services']
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
 }
 
-/** What {@link Node.close} found: whether every block of memory came home. */
+/** The result of {@link Node.close}: whether every block of memory was returned. */
 export interface CloseReport {
   readonly arenaWhole: boolean
   readonly arena: ArenaState
@@ -118,10 +118,10 @@ export class Node {
   private readonly own: OwnModules
   private readonly machine: Machine
   private readonly startedAt: Instant
-  /** What the arena is made of, if clients may map it. */
+  /** The shared memory behind the arena, if clients may map it. */
   private readonly memory: SharedMemory | null
   private readonly services: RunningServices
-  /** Asks who knows names: as the configuration says, or as links were told. */
+  /** Queries the name servers from the configuration, or those that the links have learned. */
   private readonly resolver = new Resolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
   /** Null where the node can have no devices. */
@@ -198,7 +198,7 @@ export class Node {
     await this.kernel?.opened(
       async () => void (await (store!.running.server as StoreServer).listen(store!.options.port)),
     )
-    // The far end of a wire hears in the next turn of its loop that this one is there: then the way to it is up.
+    // The far end of a wire notices this end in the next turn of its loop; only then is the path to it up.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
     this.started = true
@@ -275,7 +275,7 @@ export class Node {
     return this.services.find(SERVICES.names)?.running.names ?? null
   }
 
-  /** What it does as the front of others; null if its configuration does not make it one. */
+  /** The node's load balancer service; null if none is configured. */
   get balancer(): BalancerService | null {
     return this.services.find(SERVICES.balancer)?.running.service ?? null
   }
@@ -371,7 +371,7 @@ export class Node {
     return describePlumbing(this.runtime)
   }
 
-  /** What can be pushed. */
+  /** Names of the modules that can be pushed. */
   modules(): string[] {
     return pushableModules(this.runtime)
   }
@@ -387,7 +387,7 @@ export class Node {
     return nodeMetrics({ name, version: VERSION, uptimeSeconds, runtime, network: this.counters() })
   }
 
-  /** What it does as a member of elections; null if its configuration does not make it one. */
+  /** The node's election server; null if none is configured. */
   get election(): ElectionServer | null {
     return this.services.find(SERVICES.election)?.running.server ?? null
   }
@@ -403,7 +403,7 @@ export class Node {
     return this.closing
   }
 
-  /** Ends as a node does whose machine dies: what it owes is lost, and no peer hears of it. */
+  /** Ends the node as if its machine had died: undelivered data is lost, and no peer is notified. */
   kill(): Promise<CloseReport> {
     if (this.closing === null) for (const name of [...this.open.keys()]) this.removeLink(name)
     this.closing ??= this.end(false)
@@ -419,7 +419,7 @@ export class Node {
     return this.patience?.waits(left) === true
   }
 
-  /** What programs have written and ended, and nobody has yet: 0 where no link leads anywhere any more. */
+  /** Amount that programs have written and ended but that is not delivered yet; 0 once all links have hung up. */
   private owes(): number {
     const links = [...this.open.values()]
     if (links.length > 0 && links.every(({ stream }) => stream.poll().hangup)) return 0

@@ -1,7 +1,7 @@
 /** The figures at the end of a series of echo requests. */
 import type { EchoResult } from './network.ts'
 
-/** What is left to say at the end, in the words of ping(8). */
+/** The final summary, in the terms of ping(8). */
 export interface PingSummary {
   readonly kind: 'summary'
   readonly address: string

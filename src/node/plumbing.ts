@@ -21,7 +21,7 @@ import {
 import { noteOptions } from '../streams/instance.ts'
 import { didYouMean, nearest } from './did-you-mean.ts'
 
-/** What waits in one direction of an instance. */
+/** The queue of one direction of an instance. */
 export interface QueueView {
   readonly bytes: number
   readonly full: boolean
@@ -35,7 +35,7 @@ export interface InstanceView {
   /** The name of its module, as registered. */
   readonly module: string
   readonly counters: Readonly<Record<string, number>>
-  /** What the module tells of its settings and its state; null if nothing. */
+  /** Settings and state as the module reports them; null if it reports none. */
   readonly settings: unknown
   readonly read: QueueView
   readonly write: QueueView
@@ -45,7 +45,7 @@ export interface StreamView {
   readonly name: string
   /** The multiplexor that the stream is linked under; null if none. */
   readonly under: string | null
-  /** What went wrong with it, if anything did. */
+  /** The stream's error, if any. */
   readonly error: string | null
   /** From the top down. */
   readonly instances: readonly InstanceView[]
@@ -135,7 +135,7 @@ export function findStream(runtime: Runtime, name: string): Stream {
   })
 }
 
-/** What a module throws when it should not is told as its fault, with its name. */
+/** Reports an unexpected exception from a module as that module's fault, with its name. */
 function guarded<T>(what: string, act: () => T): T {
   try {
     return act()
@@ -171,7 +171,7 @@ export function insertModule(
   mustHaveStayed(target, module, before)
 }
 
-/** The registry knows drivers and multiplexors too, which nobody pushes: only modules are offered. */
+/** The registry also holds drivers and multiplexors, which cannot be pushed: only modules are suggested. */
 function mustBePushable(runtime: Runtime, module: string): void {
   const names = pushableModules(runtime)
   if (names.includes(module) || runtime.registry.names().includes(module)) return
@@ -227,7 +227,7 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
   noteOptions(q, options)
 }
 
-/** How long somebody has to answer a request. */
+/** Time that a module has to answer a request, in ms. */
 const IOCTL_TIMEOUT_MS = 5_000
 
 interface Asker {
@@ -244,7 +244,7 @@ function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
     hiwat: 1,
     lowat: 0,
     open: () => asker,
-    // Nobody hears it when the answer is there.
+    // Has no effect if the answer has already arrived.
     close: () =>
       asker.answer({ error: new StackError('ERR_STREAM_CLOSED', 'the stream was closed'), value: null }),
     read: {
@@ -274,8 +274,9 @@ let requests = 0x4000_0000
 
 /**
  * Sends a control request down a stream, linked or not, and waits for the answer.
- * @param label - the instance to ask; null for whoever knows the command
- * @throws StackError what it was refused with; `ERR_IOCTL` if nobody knows it, `ERR_TIMED_OUT` if nobody answers
+ * @param label - the instance to ask; null for any instance that knows the command
+ * @throws StackError the error it was refused with; `ERR_IOCTL` if no instance knows it, `ERR_TIMED_OUT` if none
+ * answers
  */
 export async function requestOf(
   runtime: Runtime,
@@ -292,7 +293,7 @@ export async function requestOf(
   const answered = new Promise<unknown>((resolve, reject) => {
     asker.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
   })
-  // If the request cannot even be sent, nobody waits for the answer.
+  // If sending the request fails, this promise is never awaited.
   answered.catch(() => {})
   const late = new Timer(() => {
     const error = new StackError('ERR_TIMED_OUT', `nobody answered the request "${command}"`)

@@ -1,4 +1,4 @@
-/** A port that is taken, told the same way by every command that listens. */
+/** The error for a port in use, worded the same by every command that listens. */
 import { StackError } from '../base/errors.ts'
 import { type ServicesConfig, servicePlaces } from './config-services.ts'
 

@@ -5,16 +5,16 @@ import { dismiss } from '../streams/instance.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
-/** What became of the instances of a module. */
+/** The outcome of a reload for the instances of one module. */
 export interface Reloaded {
   readonly module: string
-  /** Those that were replaced. */
+  /** Number of instances that were replaced. */
   readonly instances: number
-  /** Those that were this version already. */
+  /** Number of instances that already ran this version. */
   readonly current: number
-  /** Those that an earlier version had lost by a fault. */
+  /** Number of instances restored after a fault in an earlier version had removed them. */
   readonly restored: number
-  /** Those that this version has lost by a fault. */
+  /** Number of instances of this version that a fault has removed. */
   readonly fallen: number
 }
 

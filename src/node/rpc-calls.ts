@@ -28,7 +28,7 @@ export interface RpcCallsRequest {
   readonly intervalMs: number
   /** For each, and for finding the port. */
   readonly timeoutMs: number
-  /** AUTH_SYS with this number; without it nobody (AUTH_NONE). */
+  /** User id for AUTH_SYS; without it the call is anonymous (AUTH_NONE). */
   readonly uid?: number | undefined
 }
 
@@ -41,7 +41,7 @@ export async function postRpc({ node, body, response, signal }: ControlContext):
   })
 }
 
-/** What became of one call. */
+/** The outcome of one call. */
 export type RpcCallLine =
   | {
       readonly kind: 'answer'
@@ -61,14 +61,14 @@ export type RpcCallLine =
       readonly hint?: string | undefined
       /** Whether it may have run; see `RpcError`. */
       readonly outcome: RpcOutcome
-      /** Of an answer: `PROG_MISMATCH`, … */
+      /** Status of the server's answer: `PROG_MISMATCH`, … */
       readonly status: string | null
       readonly versions: readonly [low: number, high: number] | null
     }
 
 /**
- * Calls, and tells what became of each.
- * @throws StackError if the server cannot be found or reached; a call that failed is told, not thrown
+ * Makes the calls and reports the outcome of each.
+ * @throws StackError if the server cannot be found or reached; a failed call is reported, not thrown
  */
 export async function rpcCalls(
   host: SocketHost,
@@ -90,7 +90,7 @@ export async function rpcCalls(
     ...place,
     ...(credentials === null ? {} : { credentials }),
   })
-  // Who gives up does not wait for a server that may never be reached.
+  // On abort, stop waiting for a server that may never be reached.
   const giveUp = () => client.close()
   signal.addEventListener('abort', giveUp)
   try {
@@ -113,7 +113,7 @@ export async function rpcCalls(
   }
 }
 
-/** Who was refused wants to know by whom. */
+/** Adds to a "connection refused" error which server refused. */
 function withPlace(error: unknown, { address, port, transport, program }: RpcCallsRequest): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
   const told = (message: string, hint: string) => new StackError(error.code, message, { cause: error, hint })
@@ -177,7 +177,7 @@ function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8A
     program,
     version,
     procedure,
-    // Sent again only where that is what the transport is: nobody told what it does.
+    // The procedure's effect is unknown, so it is resent only where the transport works by retransmission.
     isIdempotent: procedure === 0,
     argument: {
       encode: (xdr, bytes) => xdr.putOpaqueFixed('args', bytes, bytes.length),

@@ -7,7 +7,9 @@ import { isAlive } from '../host/socket-file.ts'
 import { didYouMean } from './did-you-mean.ts'
 
 const SOCKET_SUFFIX = '.sock'
-/** Of the ports for programs of other processes whose configuration says only that there is one. */
+/**
+ * File suffix of the ports for programs in other processes, where the configuration enables a port without naming it.
+ */
 export const PORT_SUFFIX = '.ipc'
 
 /** For a moment a node that starts has a file on which it does not listen yet. */
@@ -16,9 +18,9 @@ const STALE_AFTER_MS = 60_000
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * `PUTNEXT_STATE_DIR`, else `/run/putnext` for root, else `putnext` in the user's runtime directory, else one of the user's
- * own among the temporary ones.
- * @throws StackError `ERR_ACCESS` if that is somebody else's
+ * `PUTNEXT_STATE_DIR`, else `/run/putnext` for root, else `putnext` in the user's runtime directory, else a per-user
+ * directory in the temporary directory.
+ * @throws StackError `ERR_ACCESS` if that directory belongs to another user
  */
 export function stateDirectory(env: Environment = process.env): string {
   const chosen = env['PUTNEXT_STATE_DIR']
@@ -111,7 +113,7 @@ export function programPortPath(node: string, env: Environment = process.env): s
   })
 }
 
-/** Removes the sockets of nodes that were killed. Those of labs go with their lab. */
+/** Removes the sockets of nodes that were killed. A lab's sockets are removed with the lab. */
 export async function removeStaleSockets(directory: string): Promise<void> {
   for (const entry of existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : []) {
     const path = join(directory, entry.name)

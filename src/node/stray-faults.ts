@@ -1,6 +1,6 @@
 /**
- * Errors of a user's modules that no procedure of theirs threw: those of their timers and promises, which only the process
- * hears of. The module is taken off, as one that throws in its `put`, and every node goes on.
+ * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
+ * process. The module is removed, like one that throws in its `put`, and every node keeps running.
  */
 import type { Instant } from '../base/time.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
@@ -14,11 +14,11 @@ interface Loaded {
   readonly runtime: Runtime
   /** How stacks name it: the address that it was imported from, and its path. */
   readonly names: readonly string[]
-  /** What it exports. */
+  /** The modules that the file exports. */
   readonly modules: readonly AnyModule[]
 }
 
-/** Of all nodes of this process: a stack names a file, and not the node that it worked for. */
+/** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
 const loaded = new Set<Loaded>()
 /** When a runtime last had an event about an error that took nothing off. */
 const toldAt = new WeakMap<Runtime, Instant>()
@@ -32,17 +32,18 @@ export function answersFor(runtime: Runtime, names: readonly string[], modules: 
 }
 
 /**
- * Takes off the modules that an error comes from.
- * @param error - what nobody caught
+ * Removes the modules that an error comes from.
+ * @param error - the uncaught error
  * @param isRejection - it came from a promise
- * @returns whether it is a module's
+ * @returns whether it came from a module
  */
 export function blameModules(error: unknown, isRejection: boolean): boolean {
   const frames = framesOf(error)
   const named = [...loaded].filter(({ names }) =>
     names.some(name => frames.some(frame => frame.includes(`${name}:`))),
   )
-  // A call of Node's own that nobody awaits leaves no trace of its caller. Putnext awaits its own, so it is a module's.
+  // A call into Node that is not awaited leaves no trace of its caller. Putnext awaits its own calls, so a module made
+  // this one.
   const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? [...loaded] : named
   const isSure = new Set(suspects.map(({ names }) => names[0])).size === 1
   for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {

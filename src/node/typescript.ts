@@ -27,7 +27,7 @@ export function teachTypeScript(path: string): void {
     throw new StackError('ERR_NOT_SUPPORTED', `Node ${process.versions.node} reads no TypeScript: ${path}`, {
       hint: 'install what takes the types off: npm install --save-dev amaro; or use Node 22.18 or later',
     })
-  // Node's own transpiler keeps lines where they are, the others tell where they were.
+  // Node's own transpiler preserves line numbers; the others need source maps.
   if (data.name !== 'amaro') process.setSourceMapsEnabled(true)
   register('./typescript-hooks.js', import.meta.url, { data })
   taught = true

@@ -1,6 +1,6 @@
 /**
- * YAML files for people: what is wrong is told with the line and column where it stands, all of it at once.
- * Shared by node files and lab files.
+ * Reads hand-written YAML files and reports all problems at once, each with its line and column. Shared by node files
+ * and lab files.
  */
 import * as v from 'valibot'
 import { isMap, isPair, isScalar, isSeq, type LineCounter, type Node } from 'yaml'
@@ -31,7 +31,7 @@ export function problemText(file: string, problem: ConfigProblem): string {
 export class ConfigError extends StackError {
   readonly problems: readonly ConfigProblem[]
 
-  /** @param more - problems that were found beside the told ones */
+  /** @param more - number of further problems that were found but are not listed */
   constructor(file: string, problems: readonly ConfigProblem[], more = 0) {
     const inOrder = [...problems].sort((a, b) => a.line - b.line || a.column - b.column)
     const lines = inOrder.map(problem => problemText(file, problem))
@@ -163,7 +163,7 @@ function pathOf(issue: v.BaseIssue<unknown>): (string | number)[] {
   return (issue.path ?? []).map(item => item.key as string | number)
 }
 
-/** Of the forms that a value could have had, what is wrong with the one that it comes nearest to; nothing if it is near none. */
+/** The issues of the union alternative that the value comes closest to; empty if it is close to none. */
 function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[] {
   if (issue.type !== 'union') return []
   const inner = issue.issues ?? []
@@ -171,7 +171,7 @@ function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[]
   const isList = Array.isArray(issue.input)
   // A list is an object too, for valibot.
   const inside = inner.filter(({ path }) => path !== undefined && (path[0].type === 'array') === isList)
-  // Where a list or a mapping may stand, it is clear which one was meant: everything that is wrong with it is told.
+  // Where either a list or a mapping is allowed, the intended one is clear: report all of its issues.
   if (isList || inner.some(one => depth(one) === 0 && one.type === 'array')) return inside
   const [nearest] = inside.sort((a, b) => depth(b) - depth(a) || Number(isOfKey(a)) - Number(isOfKey(b)))
   if (nearest === undefined) return []
@@ -180,7 +180,7 @@ function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[]
   return isUnclear && !isStandard(issue) ? [] : [nearest]
 }
 
-/** Whether the schema has no words of its own for this. */
+/** Whether the issue has the default message, not one from the schema. */
 const isStandard = ({ message }: v.BaseIssue<unknown>): boolean => message.startsWith('Invalid type:')
 const isMissing = ({ expected, received }: v.BaseIssue<unknown>): boolean =>
   received === 'undefined' && expected !== 'never'

@@ -5,7 +5,7 @@ import { Composer, type CST, type Document, LineCounter, Parser } from 'yaml'
 export const DEPTH_MAX = 100
 /** Words, signs and line ends of a file. */
 const WORDS_MAX = 500_000
-/** Mistakes that are told of one file. */
+/** Most problems reported for one file. */
 export const PROBLEMS_MAX = 50
 
 /** A place in the text and what is wrong there. */
@@ -42,7 +42,9 @@ class BoundedParser extends Parser {
   }
 }
 
-/** Keys that are there twice are the business of who reads the values: YAML's reader compares each with all. */
+/**
+ * Duplicate keys are left to the code that reads the values: the YAML parser would compare each key with all others.
+ */
 export function parseYaml(text: string): YamlSyntax {
   const lines = new LineCounter()
   const composer = new Composer({ lineCounter: lines, prettyErrors: false, uniqueKeys: false })
@@ -110,7 +112,7 @@ function explained(text: string, faults: readonly YamlFault[], lines: LineCounte
   })
 }
 
-/** What editors, browsers and chat programs put into text, and people do not see. */
+/** Text that editors, browsers and chat programs insert and that is easy to overlook. */
 const UNSEEN: readonly (readonly [RegExp, string])[] = [
   [/^\s*```/, 'this line is Markdown, not YAML: take the lines of ``` away'],
   [/^ *\t/m, 'a tab stands in the indentation: YAML takes spaces only'],
@@ -124,7 +126,7 @@ const UNSEEN: readonly (readonly [RegExp, string])[] = [
 const LINK_WITH_SETTINGS =
   /^ *- +([^\s#]+?) *-- *([^\s#]+) *(?:#.*)?(?=\r?\n(?: *(?:#.*)?\r?\n)* +(impair|modules|mtu):)/gm
 
-/** YAML's reader tells what it stumbled over, which may be lines behind the cause. */
+/** The YAML parser reports where it failed, which may be several lines after the cause. */
 function likelyCauses(text: string): YamlFault[] {
   const unseen = UNSEEN.flatMap(([pattern, message]) => {
     const match = pattern.exec(text)

@@ -12,7 +12,7 @@ export const EXTENSION_PREFIX = 'x-'
 /** Values that the aliases of a file may stand for together: a node's settings, used for each of 256 nodes, are a few thousand. */
 const REPEATED_MAX = 250_000
 
-/** What a node stands for. */
+/** The value of a YAML node, with its size and depth. */
 interface Reading {
   readonly value: unknown
   /** Values in it, itself included. */

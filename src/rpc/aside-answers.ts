@@ -1,6 +1,7 @@
 /**
- * Answers of calls that stepped aside. What many wait for happens to all of them at once, and each answer takes a block until its client has read it.
- * So these answers wait while blocks are few; their number is that of the calls.
+ * Replies to calls that stepped aside. An event that many calls wait for completes them all at once, and each reply
+ * holds a block until its client has read it. So these replies are held back while blocks are scarce; there is at most
+ * one for each call.
  */
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
@@ -14,7 +15,7 @@ const TURN_ANSWERS = 256
 export class AsideAnswers {
   private readonly runtime: Runtime
   private waiting: (() => void)[] = []
-  /** Of the next one in `waiting`. */
+  /** Index of the next reply in `waiting`. */
   private at = 0
   private readonly timer = new Timer(() => this.look())
 
@@ -47,7 +48,7 @@ export class AsideAnswers {
     this.at = 0
   }
 
-  /** The server has stopped, and nobody waits any more. */
+  /** Called when the server has stopped and the replies are no longer awaited. */
   close(): void {
     this.runtime.timers.cancel(this.timer)
   }

@@ -18,10 +18,10 @@ export interface OpaqueAuth {
   readonly body: Uint8Array
 }
 
-/** Of a call that names nobody, and of most verifiers. */
+/** The credentials of an anonymous call, and most verifiers. */
 export const NO_AUTH: OpaqueAuth = { flavor: AUTH_NONE, body: new Uint8Array(0) }
 
-/** What a caller says of itself (AUTH_SYS). Nothing vouches for it: anybody on the network may say anything. */
+/** The identity that a caller claims (AUTH_SYS). It is not verified: any host on the network can claim anything. */
 export interface SysCredentials {
   /** Any number; C programs put the time there. */
   readonly stamp: number

@@ -30,7 +30,7 @@ import { AUTH_BADCRED, AUTH_BADVERF, AUTH_OK, PROG_MISMATCH, SYSTEM_ERR } from '
 
 /** A waiting message that holds so many times its bytes is copied, so that it holds no more than it has. */
 const LOOSE_RATIO = 4
-/** Of a caller that does not say how long it waits. */
+/** Longest wait for a call whose caller does not state its timeout, in µs. */
 const UNSAID_WAIT_US = 5_000_000
 
 export class CallIntake {
@@ -146,7 +146,7 @@ export class CallIntake {
     if (record === null || record.origin === from)
       return this.admit(from, null, body, size, entry, null, null)
     if (verdict === 'in-progress') this.redirect(record.holder as ServerCall | null, from, null)
-    // It ran, and nobody can say how it ended.
+    // `unkept`: the call ran, but its result is lost.
     this.answerDuplicate(from, null, body, entry, verdict === 'unkept' ? 'shed' : verdict, record)
   }
 
@@ -248,8 +248,8 @@ export class CallIntake {
   }
 
   /**
-   * How long a call may wait; microseconds. The head of a queue that is never empty has waited for as long as it may: if that were its caller's
-   * whole time, whatever is begun would be done too late, and none of those that are not begun would be told in time.
+   * Longest time a call may wait, in µs. In a queue that never empties, the head has always waited this long. If that
+   * were the caller's whole timeout, every started call would finish too late, and no refusal would arrive in time.
    */
   private patience(call: ServerCall, now: number): number {
     return this.auth.session === null ? UNSAID_WAIT_US : (call.deadlineAt - now) / 2

@@ -110,7 +110,7 @@ export class CallRunner {
     let promise: Promise<unknown> | null = null
     try {
       result = handler.handle(argument, call)
-      // What only looks like a promise may throw when it is looked at, or answer twice: it is made one.
+      // Wrap in a real promise: a thenable may throw when accessed, or settle twice.
       if (isPromise(result)) promise = Promise.resolve(result)
     } catch (error) {
       return this.fail(call, error)
@@ -121,7 +121,7 @@ export class CallRunner {
 
   /** Runs calls that waited, as long as they may. */
   pump(queue: ServerQueue): void {
-    // Who answers at once would come here again for each.
+    // Not reentrant: handlers that answer synchronously would recurse into here for each call.
     if (this.pumping.has(queue)) return
     this.pumping.add(queue)
     let left = PUMP_CALLS
@@ -234,18 +234,18 @@ export class CallRunner {
       this.countStatus(error.acceptStatus)
       return this.refuse(call, error.acceptStatus, 'refused')
     }
-    // What a handler throws because its call was cancelled is no fault of its.
+    // An exception caused by cancelling the call is not the handler's fault.
     if (!call.isCancelled) this.tell(error, call.entry!.procedure.name)
     this.counters['system-err']++
     this.refuse(call, SYSTEM_ERR, 'failed')
   }
 
-  /** Tells the program of an error that no peer is told of. */
+  /** Reports an error to the program; peers never see it. */
   tell(error: unknown, where: string): void {
     try {
       this.onError(error, where)
     } catch {
-      // What is thrown at being told of an error has nobody to be told to.
+      // There is nowhere to report an exception from the error callback itself.
     }
   }
 

@@ -1,24 +1,30 @@
 /**
- * What carries RPC messages: a connection with `rpcmod` pushed on it, or a UDP endpoint, of whatever stack. Clients and servers
- * know this interface and no other; retrying, matching and remembering are theirs.
+ * The transport of RPC messages: a connection with `rpcmod` pushed on it, or a UDP endpoint, of any stack. Clients and
+ * servers use only this interface; they do the retrying, matching and caching themselves.
  */
 import type { StackError } from '../base/errors.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
 /**
- * All callbacks are called by the run queue of {@link runtime}, never from within a call. What is not received stays where it is, and
- * closes the window of a peer that has one.
+ * All callbacks are called by the run queue of {@link runtime}, never from within a call. Messages that are not
+ * received stay queued, and close the peer's window if it has one.
  */
 export interface RpcChannel {
   readonly runtime: Runtime
-  /** What is sent arrives once and in order, or the channel ends. Otherwise messages may be lost, doubled and overtaken. */
+  /**
+   * If true, messages arrive once and in order, or the channel ends. Otherwise they may be lost, duplicated and
+   * reordered.
+   */
   readonly isStream: boolean
-  /** Of a channel with one peer its address and port, else where it listens: for people. */
+  /** Display name: the peer's address and port if there is one peer, else the listening address. */
   readonly name: string
   /** The longest message that may be sent. */
   readonly maxMessageBytes: number
-  /** Whether there is a peer: from the first on, but for a connection that is being made. What is sent before waits. */
+  /**
+   * Whether there is a peer: true from the start, except while a connection is being made. Messages sent earlier are
+   * queued.
+   */
   readonly isOpen: boolean
   /** Called once when a connection that is being made {@link isOpen}. */
   onOpen: (() => void) | null
@@ -28,7 +34,10 @@ export interface RpcChannel {
   onWritable: (() => void) | null
   /** Called once if it can be used no more; not after {@link close}. Null: the peer ended in order. */
   onClosed: ((error: StackError | null) => void) | null
-  /** Told what does not end it: of a datagram channel that a message did not arrive (`ERR_CONN_REFUSED`: nobody listens there). */
+  /**
+   * Called with errors that do not end the channel, such as an undelivered datagram (`ERR_CONN_REFUSED`: no listener at
+   * that port).
+   */
   onTrouble: ((error: StackError) => void) | null
   /**
    * Takes the next message.
@@ -47,7 +56,7 @@ export interface RpcChannel {
    * @throws StackError as {@link send}; both are freed then
    */
   reply(envelope: Mblk | null, mp: Mblk): boolean
-  /** Who sent a message: address and port, for people. @param envelope - borrowed; null on a stream */
+  /** Address and port of a message's sender, for display. @param envelope - borrowed; null on a stream */
   peerOf(envelope: BorrowedMblk | null): string
   /** Sends what was taken, then ends. Twice is harmless. */
   close(): void

@@ -9,7 +9,7 @@ import type { ProcedureMetrics } from './procedure-metrics.ts'
 import type { RpcProcedure } from './stub-types.ts'
 import { type XdrEncoder, xdrVoid } from './xdr/index.ts'
 
-/** What a client counts, whatever the procedure. */
+/** A client's counters across all procedures. */
 export const CLIENT_COUNTERS = [
   'transmissions',
   'retransmissions',
@@ -42,7 +42,7 @@ export const CLIENT_COUNTERS = [
 
 export type ClientCounter = (typeof CLIENT_COUNTERS)[number]
 
-/** What a client counts for each procedure. */
+/** A client's counters for each procedure. */
 export const CLIENT_PROCEDURE_COUNTERS = [
   'calls',
   'transmissions',
@@ -55,7 +55,7 @@ export const CLIENT_PROCEDURE_COUNTERS = [
 
 type ClientProcedureMetrics = ProcedureMetrics<(typeof CLIENT_PROCEDURE_COUNTERS)[number]>
 
-/** What every program has at number 0 (RFC 5531 §12.1 as a convention). */
+/** The NULL procedure, number 0 of every program (a convention of RFC 5531 §12.1). */
 export function nullProcedure(program: number, version: number): RpcProcedure<void, void> {
   const name = `${program}.${version}.NULL`
   return { name, program, version, procedure: 0, isIdempotent: true, argument: xdrVoid, result: xdrVoid }
@@ -75,7 +75,7 @@ export class Call extends CallSlot {
   epoch = NO_EPOCH
   /** It was encoded under a session, which has the server keep its reply. */
   inSession = false
-  /** What its header says is the client's oldest call, if it was. */
+  /** The xid that its header gives as the client's oldest call, if the header has one. */
   oldestSaid = 0
   /** It asks for a session. */
   asksForSession = false
@@ -83,7 +83,7 @@ export class Call extends CallSlot {
   rejections = 0
   resolve: (value: unknown) => void = ignore
   reject: (error: unknown) => void = ignore
-  /** What cancels it: see `ClientSignals`. */
+  /** The signal that cancels the call: see `ClientSignals`. */
   signal: AbortSignal | null = null
 
   /** Lets go of everything, before the slot is used again. */

@@ -13,7 +13,10 @@ export interface ChannelSource {
   readonly end?: () => void
 }
 
-/** Whom a connection tells; never from within a call of {@link ClientConnection}'s, but for {@link ClientConnection.open} of a datagram channel. */
+/**
+ * The callbacks of a connection's owner. Never called from within a method of {@link ClientConnection}, except
+ * {@link ClientConnection.open} on a datagram channel.
+ */
 export interface ConnectionOwner {
   /** Calls may be sent. */
   opened(): void
@@ -25,7 +28,7 @@ export interface ConnectionOwner {
   failed(error: StackError): void
   /** See {@link RpcChannel.onTrouble}. */
   troubled(error: StackError): void
-  /** Whether anybody waits for it: then it is tried again. */
+  /** Whether a caller is waiting for the connection; if so, it is retried. */
   readonly isNeeded: boolean
 }
 
@@ -43,7 +46,7 @@ export class ClientConnection {
   private readonly timer: Timer
   private state: State = 'down'
   private backOffUs = 0
-  /** Of attempts: what an earlier one brings, late, is closed. */
+  /** Number of the current attempt: a channel that an earlier attempt delivers late is closed. */
   private attempt = 0
 
   constructor(runtime: Runtime, source: ChannelSource, settings: ClientSettings, owner: ConnectionOwner) {
@@ -95,7 +98,7 @@ export class ClientConnection {
   private comesUp(): void {
     this.state = 'up'
     this.runtime.timers.cancel(this.timer)
-    // Of a datagram channel only an answer says that somebody is there.
+    // On a datagram channel, only a reply proves that the server is there.
     if (this.channel!.isStream) this.lastError = null
     this.channel!.onReadable = () => this.owner.readable()
     this.owner.opened()
@@ -162,7 +165,7 @@ export class ClientConnection {
     this.runtime.timers.arm(this.timer, after(this.runtime.clock.now(), us as Duration))
   }
 
-  /** For good. What was sent still goes out. */
+  /** Closes permanently. Messages already sent still go out. */
   close(): void {
     const { channel } = this
     this.state = 'closed'

@@ -88,7 +88,7 @@ export interface CoreLimits {
   readonly retransmit: { readonly firstUs: number; readonly maxUs: number } | null
 }
 
-/** What is to be done about a call whose time has come. */
+/** Actions for a call whose timer is due. */
 export interface DueHandler<C extends CallSlot> {
   /** Its deadline passed: to be taken out. */
   expired(call: C): void
@@ -140,7 +140,7 @@ export class ClientCore<C extends CallSlot> {
     return this.waitingList.size + this.sentList.size
   }
 
-  /** Of the calls that are neither answered nor given up; the next one's if there is none. */
+  /** The xid of the oldest call that is neither answered nor abandoned; the next xid if there is none. */
   get oldestXid(): number {
     const sent = this.sentList.first
     const waiting = this.waitingList.first
@@ -211,7 +211,7 @@ export class ClientCore<C extends CallSlot> {
     if (retransmit !== null) {
       call.intervalUs =
         call.transmissions === 1 ? retransmit.firstUs : Math.min(retransmit.maxUs, call.intervalUs * 2)
-      // A quarter more or less, so that callers who lost at the same moment do not come back at the same moment.
+      // Add ±25% jitter, so that callers that saw a loss at the same moment do not retry at the same moment.
       call.resendAt = now + call.intervalUs * (0.75 + this.random.unit() / 2)
       if (call.resendAt < this.nextDueAt) this.nextDueAt = call.resendAt
     }
@@ -222,7 +222,7 @@ export class ClientCore<C extends CallSlot> {
     this.sentList.insert(call, false)
   }
 
-  /** What was due to be sent again cannot be now. */
+  /** Postpones a retransmission that is due but cannot be sent now. */
   postpone(call: C, now: number): void {
     call.resendAt = now + call.intervalUs
     if (call.resendAt < this.nextDueAt) this.nextDueAt = call.resendAt
@@ -257,7 +257,7 @@ export class ClientCore<C extends CallSlot> {
     call.state = FREE
     this.unchain(call)
     this.spare.push(call)
-    // `nextDueAt` stays: that nobody has that deadline any more is found out when it comes, which is cheaper than looking each time.
+    // Leave `nextDueAt` as it is: noticing a stale deadline when it fires is cheaper than checking each time.
   }
 
   private unchain(call: C): void {

@@ -1,6 +1,6 @@
 /**
- * Ends each call of a client once: by its reply, its deadline, its caller, or what happens to the connection. What goes out, when, and under which
- * session is the sender's ({@link ClientSender}).
+ * Ends each call of a client exactly once: by its reply, its deadline, its caller, or an event of the connection.
+ * {@link ClientSender} decides which calls are sent, when, and under which session.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -26,7 +26,10 @@ import { RECORD_FAULT_CODE } from './rpcmod.ts'
 import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED } from './status.ts'
 import type { XdrDecoderOptions } from './xdr/index.ts'
 
-/** A server that gives sessions and knows none of them is told by a call that it has answered. */
+/**
+ * Most session rejections per call: if a server issues sessions but recognizes none, the call then fails with its
+ * answer.
+ */
 const REJECTIONS_MAX = 4
 
 /** Told when it can be called, or why not. */
@@ -93,7 +96,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     this.flowOn()
   }
 
-  /** Sends what may go, and tells who waits for that. */
+  /** Sends the calls that may be sent, and wakes the callers waiting for the client to be ready. */
   private flowOn(): void {
     if (this.sender.flow() && this.waiters.length > 0)
       for (const { resolve } of this.waiters.splice(0)) resolve()
@@ -106,7 +109,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     this.runtime.timers.arm(timer, core.nextDueAt as Instant)
   }
 
-  // ---- what the connection tells
+  // ---- events from the connection
 
   get isNeeded(): boolean {
     return !this.isClosed && (this.core.outstanding > 0 || this.waiters.length > 0)
@@ -164,7 +167,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     if (error.code !== 'ERR_CONN_REFUSED' || this.isStream) return
     if (this.isLookedUp) return this.connection.renew(error)
     if (this.settings.persistent) return
-    // Nobody listens. One datagram alone cannot have been taken by somebody before.
+    // No server is listening. If only one datagram was sent, no server can have received the call earlier.
     const only = this.core.inFlight === 1 ? this.core.firstSent() : null
     if (only?.transmissions === 1)
       this.fail(only, refused(error.code, only.procedure.name, error.message, error))
@@ -190,7 +193,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     if (this.core.waiting > 0) this.flowOn()
   }
 
-  /** A reply came that is none, or cannot be told what it is. */
+  /** A malformed reply arrived. */
   spoiled(call: Call, fault: ReplyFault): void {
     if (call.asksForSession) return this.sessionAnswered(call, null)
     this.fail(call, unknownOutcome('ERR_PROTOCOL', call.procedure.name, `a reply with ${fault}`, null, fault))

@@ -1,12 +1,12 @@
-/** What a client is told when it is made, and what it takes where it is told nothing. */
+/** The options of a client, and their defaults. */
 import { StackError } from '../base/errors.ts'
 import { AUTH_NONE, AUTH_SYS, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import type { RpcTrace } from './trace.ts'
 import type { XdrDecoderOptions } from './xdr/index.ts'
 
-/** What a client may be told; each has a default. */
+/** Options of a client; each has a default. */
 export interface RpcClientOptions {
-  /** Of the program that is called: needed for {@link atMostOnce}, and to find the port. */
+  /** Number of the remote program: needed for {@link atMostOnce}, and to find the port. */
   readonly program?: number
   readonly version?: number
   /** Sent with each call; none by default. */
@@ -41,7 +41,7 @@ export interface RpcClientOptions {
 /** Finds the port of a program: `rpcbind`'s, or a table of the caller's. Asked again when the server cannot be reached. */
 export type RpcLookup = (program: number, version: number, transport: 'tcp' | 'udp') => Promise<number>
 
-/** Where the server is, beside what any client may be told. */
+/** The server's location, in addition to the options of any client. */
 export interface RpcConnectOptions extends RpcClientOptions {
   /** An IP address, or a name that the sockets of this host know: it is looked up for each connection. */
   readonly address: string

@@ -8,7 +8,7 @@ import type { ClientCore } from './client-core.ts'
 import { type ReplyFault, ReplyHeader, readReply } from './message.ts'
 import { XdrDecoder, type XdrDecoderOptions } from './xdr/index.ts'
 
-/** Is told of each outstanding call that a reply came for; each ends it, or has it sent again. */
+/** Receives each outstanding call for which a reply arrived; each method ends the call or has it resent. */
 export interface ReplySink {
   results(call: Call, value: unknown, verifier: OpaqueAuth): void
   /** The call succeeded, and what came is no result. */

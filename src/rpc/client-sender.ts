@@ -1,6 +1,7 @@
 /**
- * Sends calls: first the one that asks for a session, then those that wait, in order, and those that are due again. A call waits for a channel, for the
- * session, for its place in the window, and for memory. What the server says of the session decides what is sent next, so it is heard here too.
+ * Sends calls: first the session request, then the waiting calls in order, then retransmissions that are due. A call
+ * waits for a channel, for the session, for room in the window, and for memory. The server's answers about the session
+ * decide what is sent next, so they are handled here too.
  */
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -25,7 +26,7 @@ import { type RpcError, refused } from './outcome.ts'
 import { keptOutside } from './waiting-message.ts'
 import { XdrEncoder } from './xdr/index.ts'
 
-/** How long to wait when no block of memory is left and nobody will say when there is. */
+/** Retry delay when no block of memory is left, in µs: there is no notification when one is freed. */
 const NO_MEMORY_US = 5_000
 /** A call of a session that waited for longer gets a new header: its deadline is nearer than the old one says. */
 const STALE_US = 5_000
@@ -120,7 +121,7 @@ export class ClientSender {
     this.blocked = false
   }
 
-  /** Nobody says when there is memory: the time has come to look. */
+  /** Retries after the delay, since there is no notification when memory is available. */
   tryMemoryAgain(): void {
     if (this.isShort) this.blocked = false
     this.isShort = false
@@ -165,8 +166,9 @@ export class ClientSender {
   }
 
   /**
-   * The server does not know the session: it was started again, or the session expired. What it refused did not run this time. Over a stream a call
-   * that was sent once has not run at all. Otherwise an earlier transmission may have, and under a new session it might again.
+   * The server does not know the session: it was restarted, or the session expired. The rejected transmission did not
+   * run. So on a stream, a call that was sent once has not run at all. Otherwise an earlier transmission may have run,
+   * and might run again under a new session.
    * @returns whether the call is sent again
    */
   sessionRejected(call: Call): boolean {
@@ -227,7 +229,7 @@ export class ClientSender {
     return false
   }
 
-  /** @param error - of a channel that is going down, which its `onClosed` will tell; or no block was left */
+  /** @param error - the channel is going down, which its `onClosed` will report; or no block was left */
   private notSent(call: Call, again: boolean, error: unknown): boolean {
     if (!(error instanceof StackError)) throw error
     if (error.code === 'ERR_NO_BUFFERS') return this.outOfMemory()

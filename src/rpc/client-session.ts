@@ -26,7 +26,7 @@ const LONGEST_MS = 0xffff_fffe
 export class ClientSession {
   /** 32 hexadecimal digits. */
   readonly clientId: string
-  /** Of calls from now on. */
+  /** Credentials for calls from now on. */
   credentials: OpaqueAuth
   /** Counts up when {@link credentials} changes. */
   epoch = 0
@@ -108,8 +108,9 @@ export class ClientSession {
   }
 
   /**
-   * Of a client on UDP that waits for nothing, before it calls. What a server refuses for want of its session may have run, for the network may
-   * have doubled it: so a client that was silent for long asks first.
+   * Called before a call on a UDP client with no calls outstanding. A call that the server rejects for an unknown
+   * session may still have run, because the network may have duplicated it. So a client that was idle for long asks for
+   * a session first.
    * @param now - microseconds
    */
   renewAfterSilence(now: number): void {
@@ -123,7 +124,10 @@ export class ClientSession {
     if (epoch === this.epoch && this.state === 'bound') this.state = 'none'
   }
 
-  /** Of a call that is about to be encoded: one object, good until the next. @param leftUs - until its deadline */
+  /**
+   * The verifier for a call that is about to be encoded: a reused object, valid until the next call.
+   * @param leftUs - time until its deadline
+   */
   verifier(oldestXid: number, leftUs: number): OpaqueAuth {
     if (this.state !== 'bound') return NO_AUTH
     const ms = Math.max(0, leftUs / 1_000)

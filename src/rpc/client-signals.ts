@@ -10,7 +10,7 @@ class SignalWatch {
     this.cancelled = cancelled
   }
 
-  /** As a listener. A call that ends takes itself out. */
+  /** The abort listener. A call removes itself from the set when it ends. */
   handleEvent(): void {
     for (const call of this.calls) this.cancelled(call)
   }

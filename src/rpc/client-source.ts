@@ -32,7 +32,7 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
   return async () => open(await lookup(program, version, transport))
 }
 
-/** Where nobody looks up names, everything counts as an address, and is refused as one. */
+/** On a host without name lookup, every string is treated as an address, and refused if it is not one. */
 const isAddress = (host: SocketHost, address: string): boolean =>
   host.findName === undefined || parseAddress(address.split('%')[0]!) !== null
 

@@ -2,7 +2,7 @@
 import type { Call } from './client-call.ts'
 import type { RpcTrace, RpcTraceEvent } from './trace.ts'
 
-/** Events that wait to be told; more are dropped. */
+/** Most events queued for the hook; further ones are dropped. */
 const EVENTS_MAX = 4_096
 
 export class ClientTracer {

@@ -1,4 +1,4 @@
-/** A client of one server: what a program has of it. What it does is the engine's. */
+/** The public API of a client of one server. The engine does the work. */
 import { StackError } from '../base/errors.ts'
 import { keepaliveOf, type SocketHost } from '../socket/host.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -20,11 +20,12 @@ import { MetricsTable } from './procedure-metrics.ts'
 import type { RpcCaller, RpcCallOptions, RpcProcedure } from './stub-types.ts'
 
 /**
- * A client of one server: what generated stubs call through (`new CalcV1Client(client)`). Made by {@link RpcClient.connect}, ended by
- * {@link close} or `await using`; until then it keeps the program running.
+ * A client of one server, which generated stubs call through (`new CalcV1Client(client)`). Created by
+ * {@link RpcClient.connect}, ended by {@link close} or `await using`; until then it keeps the program running.
  *
- * A remote call is not a local one. It takes a thousand times as long, it can be refused, and it can fail without anybody knowing whether
- * it had its effect: see {@link RpcError} for the three outcomes, and `@idempotent` and `atMostOnce` for what helps.
+ * A remote call is not a local one. It takes a thousand times as long, it can be refused, and it can fail so that it is
+ * unknown whether it took effect: see {@link RpcError} for the three outcomes, and `@idempotent` and `atMostOnce` for
+ * remedies.
  */
 export class RpcClient implements RpcCaller {
   /** Counters and latencies of each procedure that was called. */
@@ -85,8 +86,8 @@ export class RpcClient implements RpcCaller {
   }
 
   /**
-   * A client over channels that somebody else makes; none is made before the first call, or {@link ready}.
-   * @param isStream - what the channels are: see {@link RpcChannel.isStream}
+   * A client over channels from the given source; none is opened before the first call, or {@link ready}.
+   * @param isStream - the kind of the channels: see {@link RpcChannel.isStream}
    */
   static over(
     host: SocketHost,
@@ -117,7 +118,7 @@ export class RpcClient implements RpcCaller {
     return this.engine.isClosed
   }
 
-  /** What happened so far, whatever the procedure; see `CLIENT_COUNTERS`. */
+  /** Counters across all procedures; see `CLIENT_COUNTERS`. */
   get counters(): ClientEngine['counters'] {
     return this.engine.counters
   }
@@ -163,7 +164,7 @@ export class RpcClient implements RpcCaller {
       call.metrics = metrics
       engine.sender.encode(call, argument)
       if (signal !== undefined) {
-        // What was encoded may have a getter that cancels.
+        // A getter in the encoded argument may have aborted the signal.
         if (signal.aborted) throw cancelled(signal)
         engine.signals.add(call, signal)
       }
@@ -171,7 +172,7 @@ export class RpcClient implements RpcCaller {
       const failure = notCalled(procedure.name, error)
       if (call === null) metrics.counters.refused++
       else if (call.state !== FREE) engine.fail(call, failure)
-      // What a codec called before it failed waits still.
+      // Calls that a codec made before it failed are still waiting to be sent.
       if (call !== null && !engine.isClosed) engine.submit()
       return Promise.reject(failure)
     }
@@ -232,7 +233,7 @@ function cancelled(signal: AbortSignal): StackError {
   return new StackError('ERR_CONN_ABORTED', 'the caller cancelled it', { cause: signal.reason })
 }
 
-/** What a caller did wrong, or why nothing could be done: in each case nothing was sent. */
+/** The error for a call that was never sent, because of the caller's mistake or because it could not be made. */
 function notCalled(procedure: string, error: unknown): RpcError {
   const code = error instanceof StackError ? error.code : 'ERR_BAD_ARGUMENT'
   const why = error instanceof Error ? error.message : String(error)

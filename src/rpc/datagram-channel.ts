@@ -11,11 +11,11 @@ import type { Runtime } from '../streams/runtime.ts'
 import { ERROR_IND, KIND, REMOTE_PORT } from '../transport/unitdata.ts'
 import { type RpcChannel, takeEnvelope } from './channel.ts'
 
-/** What UDP carries over IPv4 (RFC 768, RFC 791): 65,535 less the headers. */
+/** Largest UDP payload over IPv4, in bytes (RFC 768, RFC 791): 65,535 less the headers. */
 export const DATAGRAM_BYTES_MAX = 65_507
 
 interface DatagramOptions {
-  /** The peer; without it anybody's datagrams are taken. */
+  /** The peer; without it, datagrams from any sender are accepted. */
   readonly connect?: { readonly address: string; readonly port: number }
   readonly bind?: { readonly address?: string; readonly port?: number }
   /** 6 by default, which takes both. */

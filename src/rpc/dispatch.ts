@@ -39,7 +39,7 @@ export class Dispatch<Q, Name extends string> {
   status = SUCCESS
   private readonly programs = new Map<number, Program<Q, Name>>()
   private readonly makeMetrics: (procedure: RpcProcedure<unknown, unknown>) => ProcedureMetrics<Name>
-  /** What was found last: mostly the next call is for the same. */
+  /** The last version found: the next call is usually for the same one. */
   private last: Version<Q, Name> | null = null
 
   constructor(makeMetrics: (procedure: RpcProcedure<unknown, unknown>) => ProcedureMetrics<Name>) {

@@ -32,7 +32,7 @@ export class CachedCall implements KeptCall {
   replyBytes = 0
   /** When it may be forgotten; microseconds, of one that is not running any more. */
   dueAt = 0
-  /** Who works on it, while it is `running`: the server's business. */
+  /** The server's handle for the call while it is `running`; opaque to the cache. */
   holder: unknown = null
   /** The connection that it came by; null for a datagram. The server's business, too. */
   origin: unknown = null
@@ -44,14 +44,14 @@ export class CachedCall implements KeptCall {
   }
 }
 
-/** Who calls, by address and port, and how it numbers its calls. */
+/** A caller, identified by address and port, and how it numbers its calls. */
 class CachedPeer {
   readonly name: string
   calls = 0
-  /** Those that ended, in the order in which they did. */
+  /** Its calls that have ended, in the order in which they ended. */
   readonly ended = new Set<CachedCall>()
   readonly order = new XidOrder()
-  /** Of a window: what is not above this is dropped, until {@link floorUntil}. */
+  /** Lower edge of the window: calls at or below it are dropped until {@link floorUntil}. */
   floor = 0
   hasFloor = false
   floorUntil = 0
@@ -132,7 +132,7 @@ export class DuplicateCache {
   private readonly budget: ReplyBudget
   private isClosed = false
   private readonly calls = new Map<string, CachedCall>()
-  /** Those that ended, in the order in which they did. */
+  /** Calls that have ended, in the order in which they ended. */
   private readonly ended = new Set<CachedCall>()
   private readonly peers = new Map<string, CachedPeer>()
 
@@ -146,7 +146,7 @@ export class DuplicateCache {
     return this.calls.size
   }
 
-  /** What all kept replies hold, those of sessions too. */
+  /** Bytes held by all kept replies, including those of sessions. */
   get heldBytes(): number {
     return this.budget.bytes
   }
@@ -208,13 +208,13 @@ export class DuplicateCache {
     this.budget.bytes += record.replyBytes
   }
 
-  /** A call that was to run did not, its caller is told so, and it never will. */
+  /** Records that an admitted call was refused: its caller gets the refusal, and it will never run. */
   refused(record: CachedCall, now: number): void {
     this.end(record, now)
     record.state = 'shed'
   }
 
-  /** A call that was to run did not, and nobody was told: it may come again. */
+  /** Forgets an admitted call that did not run and got no reply: it may be sent again. */
   forgotten(record: CachedCall): void {
     assert(record.state === 'running', 'a call ends once')
     this.remove(record)
@@ -273,13 +273,16 @@ export class DuplicateCache {
     return peer
   }
 
-  /** Forgets a peer of which nothing is to be remembered. @returns `stale`, for who drops its call */
+  /**
+   * Forgets a peer that has no state left to keep.
+   * @returns `stale`, for callers of this method that drop the peer's call
+   */
   private release(peer: CachedPeer, now: number): 'stale' {
     if (peer.calls === 0 && !(peer.hasFloor && peer.floorUntil > now)) this.peers.delete(peer.name)
     return 'stale'
   }
 
-  /** Those that only a floor keeps: as many as calls could be remembered at the most. */
+  /** Expires peers that are kept only for their floor; there are at most as many as calls can be cached. */
   private expirePeers(now: number): number | null {
     let next: number | null = null
     for (const peer of this.peers.values()) {
@@ -305,7 +308,10 @@ export class DuplicateCache {
     return this.calls.size < this.limits.maxCalls
   }
 
-  /** Forgets calls of the caller's own window, so that nobody else's calls keep it out; or one of the oldest whose peer's calls are a window. */
+  /**
+   * Evicts calls from the caller's own window first, so that other peers' calls cannot lock it out; else the oldest
+   * calls of any peer whose calls form a window.
+   */
   private makeRoom(from: CachedPeer | undefined): boolean {
     if (from?.order.isSure && this.makeRoomIn(from.ended)) return true
     return this.makeRoomIn(this.ended)

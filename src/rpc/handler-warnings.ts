@@ -1,9 +1,9 @@
 /**
- * Who hears of handlers that throw when a server has no `onError`: whoever reads the process's warnings, once for each procedure. Peers
- * choose how often a handler throws, so that more would be a log that they fill.
+ * The fallback for a server without `onError`: a handler's exception becomes a process warning, once for each
+ * procedure. Peers control how often a handler throws, so more warnings would let them flood the log.
  */
 
-/** Procedures that are told of. */
+/** Most procedures that get a warning. */
 const TOLD_MAX = 64
 
 /** @returns what stands for a server's `onError` */

@@ -5,36 +5,37 @@ import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { linkb, messageBytes } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 
-/** What became of a call that is remembered. */
+/** The state of a remembered call. */
 export type KeptState =
   /** It waits or runs: no other may run in its place. */
   | 'running'
   /** It ran, and its reply is kept. */
   | 'answered'
-  /** It ran, but its reply was too much to keep: nobody gets an answer any more, and it does not run again. */
+  /** It ran, but its reply was too large to keep: duplicates get no result, and it does not run again. */
   | 'unkept'
-  /** It did not run and never will: its caller was told so. */
+  /** It did not run and never will: its caller got a refusal. */
   | 'shed'
 
 /** One remembered call. */
 export interface KeptCall {
   readonly state: KeptState
-  /** Of one that is `answered`. Borrowed by whoever looks: `dupmsg` it to send it. */
+  /** The reply, if the call is `answered`. Borrowed: `dupmsg` it to send it. */
   readonly reply: Mblk | null
 }
 
 /**
- * Memory that kept replies may hold together, in bytes of the blocks that they keep from being used. With holders half of it is for whoever
- * comes first, and each of them has its part of the other half: so nobody's replies keep out those of everybody else.
+ * Memory that all kept replies may hold, in bytes of the blocks that they pin. With holders, half of it is first come,
+ * first served, and the other half is divided among the holders, so that one holder's replies cannot crowd out all
+ * others.
  */
 export class ReplyBudget {
-  /** What may be held beyond anybody's own part. */
+  /** Bytes that may be held beyond the holders' own shares. */
   readonly maxBytes: number
-  /** What each holder may hold in any case. */
+  /** Bytes guaranteed to each holder. */
   readonly partBytes: number
   bytes = 0
 
-  /** @param holders - how many there may be; 0 if there are none to whom a part is kept */
+  /** @param holders - largest number of holders; 0 if no shares are reserved */
   constructor(maxBytes: number, holders = 0) {
     this.maxBytes = holders === 0 ? maxBytes : maxBytes / 2
     this.partBytes = holders === 0 ? 0 : maxBytes / 2 / holders

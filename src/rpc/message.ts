@@ -1,9 +1,9 @@
 /**
- * The headers of calls and replies (RFC 5531 §9), in front of arguments and results in the same message: read with a
- * decoder that goes on behind them, written with an encoder that does.
+ * The headers of calls and replies (RFC 5531 §9), which precede arguments and results in the same message: the same
+ * decoder or encoder continues after the header.
  *
- * What a peer sent never throws here: it is a fault with a name, for a counter, and where the RFC has an answer to it
- * the fault says which.
+ * Bad input from a peer never throws here: it yields a named fault, for a counter, and the fault identifies the reply
+ * if the RFC defines one.
  */
 import { AUTH_MAX_BYTES, AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import {
@@ -24,7 +24,7 @@ import type { XdrDecoder } from './xdr/decoder.ts'
 import type { XdrEncoder } from './xdr/encoder.ts'
 import { XdrError } from './xdr/error.ts'
 
-/** What can be wrong with a call; names of counters. */
+/** Faults of a call; also the names of counters. */
 export const CALL_FAULTS = [
   /** It ends within its header: there is no answer. */
   'call-truncated',
@@ -40,7 +40,7 @@ export const CALL_FAULTS = [
 
 export type CallFault = (typeof CALL_FAULTS)[number]
 
-/** What can be wrong with a reply; names of counters. The call, if its xid is known, fails with it. */
+/** Faults of a reply; also the names of counters. The call, if its xid is known, fails with the fault. */
 export const REPLY_FAULTS = [
   'reply-truncated',
   /** A call, or neither. */
@@ -57,7 +57,7 @@ export type ReplyFault = (typeof REPLY_FAULTS)[number]
 export class CallHeader {
   /** Chosen by the caller: its 32 bits as an int32, since larger numbers would be allocated. For people `xid >>> 0`. */
   xid = 0
-  /** Whether the message has one. */
+  /** Whether the message has an xid. */
   hasXid = false
   program = 0
   version = 0
@@ -68,13 +68,13 @@ export class CallHeader {
 
 /** The header of a reply: one object, filled again for each. */
 export class ReplyHeader {
-  /** Of the call that it answers, an int32. */
+  /** The xid of the call that it answers, an int32. */
   xid = 0
-  /** Whether the message has one. */
+  /** Whether the message has an xid. */
   hasXid = false
   /** `MSG_ACCEPTED` or `MSG_DENIED`. */
   reply = MSG_ACCEPTED
-  /** Of a reply that is accepted. */
+  /** The verifier of an accepted reply. */
   verifier: OpaqueAuth = NO_AUTH
   /** The `accept_stat` or the `reject_stat`, whichever {@link reply} says. */
   status = SUCCESS

@@ -20,8 +20,9 @@ import { XdrError } from './xdr/index.ts'
 
 /**
  * - `refused`: it did not run. Calling again is harmless.
- * - `unknown`: nobody can tell. The deadline passed, the connection was lost, or the call was cancelled, after it was sent.
- * - `answered`: the server answered; {@link RpcError.status} says what.
+ * - `unknown`: it may or may not have run. The deadline passed, the connection was lost, or the call was cancelled,
+ * after it was sent.
+ * - `answered`: the server answered; {@link RpcError.status} has the answer.
  */
 export type RpcOutcome = 'refused' | 'unknown' | 'answered'
 
@@ -36,11 +37,14 @@ interface RpcErrorOptions extends StackErrorOptions {
  */
 export class RpcError extends StackError {
   override readonly name = 'RpcError'
-  /** What is known of the call: {@link mayHaveRun} puts it in one word. */
+  /** The outcome of the call; {@link mayHaveRun} reduces it to a boolean. */
   readonly outcome: RpcOutcome
   /** With `answered`: `PROG_UNAVAIL`, `SYSTEM_ERR`, `AUTH_TOOWEAK`, … (RFC 5531 §9); `SUCCESS` if the results could not be decoded. Else null. */
   readonly status: string | null
-  /** What was wrong with a reply (`reply-truncated`, `record-long`, `xdr-length`, …), as the counters have it; null if nothing was. */
+  /**
+   * The fault of a reply (`reply-truncated`, `record-long`, `xdr-length`, …), named as in the counters; null if there
+   * was none.
+   */
   readonly fault: string | null
   /** With `PROG_MISMATCH` and `RPC_MISMATCH`: the lowest and the highest version that are there; else null. */
   readonly versions: readonly [low: number, high: number] | null
@@ -67,7 +71,7 @@ const MISFIT = 'nothing was sent: the argument does not match the interface file
 const ASK =
   'it may have run: ask the server for the state before calling again, mark the procedure @idempotent, or connect with atMostOnce and a longer timeoutMs'
 
-/** What it means that a server's bytes are no records that can be taken, and what can be done. */
+/** Explanation and hint for each way in which a server's bytes can fail to be acceptable records. */
 const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: string]>> = {
   'record-long': [
     'the record is too long',
@@ -117,7 +121,7 @@ function hintOf(code: ErrorCode, cause: unknown): string {
   return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NOBODY : AGAIN
 }
 
-/** Of a connection that rpcmod ended: its error says which fault it was, behind its own name. */
+/** The fault for which rpcmod ended a connection: its error message has it after the module's name. */
 function recordFault(cause: unknown): RecordFault | null {
   if (!(cause instanceof StackError) || cause.code !== 'ERR_PROTOCOL') return null
   return RECORD_FAULTS.find(fault => cause.message === `rpcmod: ${fault}`) ?? null
@@ -201,7 +205,7 @@ function causeOf(cause: unknown): StackErrorOptions {
   return cause === undefined || cause === null ? {} : { cause }
 }
 
-/** Node with frozen intrinsics lets nobody change it. */
+/** With Node's frozen intrinsics, `stackTraceLimit` is read-only. */
 const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?.writable === true
 
 /** Without a stack: it would be the run queue's, and is most of what an error costs when a server sheds load. */

@@ -2,17 +2,17 @@
 import type { SysCredentials } from './auth.ts'
 
 /**
- * Whom a call's credentials name. Only what a hook of the server's found is vouched for by anybody: AUTH_SYS is what the
- * caller says of itself.
+ * The identity that a call's credentials name. It is verified only if a hook of the server established it: AUTH_SYS is
+ * just the caller's claim.
  */
 export interface RpcPrincipal {
-  /** Of the credentials it was found by; of a session those it was asked for with. */
+  /** Flavor of the credentials it came from; for a session, of those that requested the session. */
   readonly flavor: number
   /** With AUTH_SYS; else null. */
   readonly sys: SysCredentials | null
-  /** What a hook of the server's makes of it. */
+  /** A name assigned by a hook of the server. */
   readonly name?: string
 }
 
-/** Nobody: AUTH_NONE. */
+/** The anonymous principal: AUTH_NONE. */
 export const NOBODY: RpcPrincipal = { flavor: 0, sys: null }

@@ -1,4 +1,4 @@
-/** What clients and servers count for each procedure: how calls ended, and how long they took. */
+/** Per-procedure metrics of clients and servers: how calls ended, and how long they took. */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { RpcProcedure } from './stub-types.ts'
 
@@ -77,7 +77,7 @@ function endOf(bucket: number): number {
   return (PARTS + (bucket % PARTS) + 1) * 2 ** shift
 }
 
-/** Of one procedure. */
+/** The metrics of one procedure. */
 export class ProcedureMetrics<Name extends string> {
   /** As in the interface file. */
   readonly name: string
@@ -125,7 +125,10 @@ export class MetricsTable<Name extends string> {
     return metrics
   }
 
-  /** Those that were called, in the order of their first call; what did not fit is the last, named `others`. */
+  /**
+   * The procedures that were called, in the order of their first call; any that did not fit come last, combined as
+   * `others`.
+   */
   *[Symbol.iterator](): Generator<ProcedureMetrics<Name>> {
     yield* this.table.values()
     if (this.table.size >= PROCEDURES_MAX) yield this.others

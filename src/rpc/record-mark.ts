@@ -18,7 +18,7 @@ const LAST_FRAGMENT = 0x8000_0000
 const LENGTH_MASK = 0x7fff_ffff
 /** A piece is loose if its block is at least so many times as large. */
 const LOOSE_RATIO = 4
-/** What loose pieces of one unfinished record may hold in any case. */
+/** Bytes that the loose pieces of one unfinished record may always hold. */
 export const LOOSE_BYTES = 256 * 1024
 /** The same where there is memory for it: as many as come while a sender's congestion window grows, which may take all of a record. */
 export const LOOSE_BYTES_AMPLE = 4 * 1024 * 1024
@@ -60,11 +60,14 @@ export class RecordSplitter {
   records = 0
   fragments = 0
   readonly limits: Required<RecordLimits>
-  /** What loose pieces of the record that is not complete may hold; the caller's, who knows of the others. */
+  /**
+   * Bytes that the loose pieces of the unfinished record may hold. Set by the caller, which knows about the other
+   * streams.
+   */
   looseMax = LOOSE_BYTES
   private readonly maxRecordBytes: number
   private readonly maxFragments: number
-  /** What came and was not looked at yet. */
+  /** Input that has not been parsed yet. */
   private input: Mblk | null = null
   /** The record in the making. */
   private head: Mblk | null = null
@@ -72,7 +75,10 @@ export class RecordSplitter {
   private recordBytes = 0
   private recordFragments = 0
   private looseBytes = 0
-  /** Of blocks that pieces were copied into, and small pieces of foreign memory that were not. */
+  /**
+   * Bytes of the blocks that pieces were copied into; `foreignPieces` counts the small pieces of foreign memory that
+   * were not copied.
+   */
   private ownBytes = 0
   private foreignPieces = 0
   /** The tail is a block of our own, with room behind `wptr`. */
@@ -123,7 +129,7 @@ export class RecordSplitter {
     return Math.max(this.looseBytes + this.ownBytes, this.recordBytes)
   }
 
-  /** Gives up: for who has a bound of its own. */
+  /** Stops with a fault: for a caller that enforces a limit of its own. */
   stop(fault: RecordFault): void {
     this.fail(fault)
   }

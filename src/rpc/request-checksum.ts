@@ -1,8 +1,9 @@
 /**
- * What tells one request from another with the same number. Not against an adversary: who can forge calls needs no collision.
+ * A checksum that distinguishes requests with the same number. It is no defence against an attacker, who could forge
+ * calls without a collision.
  *
- * All bytes go into an Internet checksum, which the memory's own routine makes at its speed; the first of them, where most requests
- * differ, into 32 bits more.
+ * All bytes go into an Internet checksum, computed by the memory's own fast routine; the first bytes, where most
+ * requests differ, go into another 32 bits.
  */
 import type { BorrowedMblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
@@ -19,8 +20,9 @@ export function messageChecksum(mp: BorrowedMblk): number {
 }
 
 /**
- * Of a call of a session, whose verifier says something else at each repetition: of the procedure and the arguments.
- * @param headerBytes - in front of the arguments
+ * Checksum of only the procedure and the arguments, for a call in a session: its verifier changes with each
+ * retransmission.
+ * @param headerBytes - bytes in front of the arguments
  */
 export function argumentsChecksum(mp: BorrowedMblk, headerBytes: number, call: CallHeader): number {
   let sum = hash(mp, headerBytes)

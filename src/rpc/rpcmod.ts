@@ -31,18 +31,24 @@ import {
 
 /** Records up to this size are gathered. */
 const GATHER_BYTES = 512
-/** So many are worth their copy: TCP sends fewer together as well, each in the blocks it has. */
+/** Fewest records that are worth copying together: TCP coalesces fewer as well, each in its own blocks. */
 const GATHER_RECORDS = 8
-/** Of a block that records are gathered in: an Ethernet frame's worth, so that what goes out is not held up by what is still to come. */
+/**
+ * Size of a block that records are gathered in, in bytes: about one Ethernet frame, so that output is not delayed by
+ * later records.
+ */
 const BATCH_BYTES = 1_920
-/** Of the arena, what unfinished records of all connections may hold: the rest is for those that are complete, and for everybody else. */
+/**
+ * Share of the arena that the unfinished records of all connections may hold: the rest is for complete records and all
+ * other users.
+ */
 const UNFINISHED_SHARE = 1 / 4
 /** A connection that holds no more than this is not the one that goes, as long as there is memory. */
 const UNFINISHED_FREE = 64 * 1024
 const HIWAT = 256 * 1024
 const LOWAT = 64 * 1024
 
-/** What a stream ends with whose bytes are no records; its counters say which fault it was. */
+/** The error code of a stream whose bytes are not valid records; its counters show which fault it was. */
 export const RECORD_FAULT_CODE = 'ERR_PROTOCOL'
 
 export interface RpcmodOptions extends RecordLimits {
@@ -61,7 +67,7 @@ export type RpcmodCounters = Counters<
   | 'record-cut-off'
 >
 
-/** What the instances of one stack share. */
+/** Accounting of unfinished records, shared by the instances of one stack. */
 interface Unfinished {
   readonly arena: Arena
   bytes: number
@@ -76,7 +82,7 @@ interface Rpcmod {
   readonly fragmentBytes: number
   readonly counters: RpcmodCounters
   readonly shared: Unfinished
-  /** What of {@link shared} is this one's. */
+  /** Bytes of {@link shared} that this instance holds. */
   held: number
   /** The stream cannot be read on: what comes is freed. */
   broken: boolean
@@ -160,7 +166,7 @@ function readService(q: Queue<Rpcmod>): void {
 function take(q: Queue<Rpcmod>, mp: Mblk): void {
   const { splitter, counters, broken } = q.state
   if (mp.type !== M_DATA) {
-    // What ends the data ends an unfinished record.
+    // A message that ends the data cuts off an unfinished record.
     if (!splitter.isBetween) counters['record-cut-off']++
     return putnext(q, mp)
   }
@@ -257,7 +263,7 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
   putnext(q, marked)
 }
 
-/** A record that does not go out leaves a gap that nobody would notice: the stream ends instead. */
+/** Ends the stream: a record that is not sent would leave a gap that goes unnoticed. */
 function breakOff(q: Queue<Rpcmod>): void {
   q.state.counters['out-no-buffers']++
   q.state.broken = true

@@ -9,16 +9,16 @@ import { readMessage } from '../streams/mblk/pullup.ts'
 export interface SavedCall {
   readonly xid: number
   readonly checksum: number
-  /** False: it did not run, and its client was told so. */
+  /** False: the call did not run, and its client got a refusal. */
   readonly ran: boolean
   /** Null if there is none to send again. */
   readonly reply: Uint8Array | null
 }
 
 export interface SavedSession {
-  /** What the client asked with for this session: the body of its AUTH_SYS. */
+  /** The client's request for this session: the body of its AUTH_SYS. */
   readonly request: Uint8Array
-  /** What it calls with: the body of its AUTH_SHORT. */
+  /** The session's handle: the body of the AUTH_SHORT in its calls. */
   readonly handle: Uint8Array
   /** The oldest call that the client waits for; null if it has not called yet. */
   readonly oldest: number | null

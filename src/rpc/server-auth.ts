@@ -1,4 +1,4 @@
-/** Who calls: credentials and verifiers (RFC 5531 §8, §9), checked before any argument is looked at. */
+/** Authenticates callers: credentials and verifiers (RFC 5531 §8, §9) are checked before any argument is decoded. */
 import { StackError } from '../base/errors.ts'
 import { AUTH_NONE, AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from './auth.ts'
 import type { CallHeader } from './message.ts'
@@ -17,11 +17,12 @@ import {
 import type { RpcProcedure } from './stub-types.ts'
 
 /**
- * A server's own check, called for each call behind what the server knows by itself (AUTH_NONE, AUTH_SYS, AUTH_SHORT).
+ * A server's custom check, called for each call after the built-in checks (AUTH_NONE, AUTH_SYS, AUTH_SHORT).
  *
- * @param known - whom the server finds by itself; null for a flavor that it does not know
- * @param procedure - null if there is no such
- * @returns on whose behalf the call is made, or the `auth_stat` to deny it with. To throw, or to answer anything else (a promise), is AUTH_FAILED
+ * @param known - the principal that the built-in checks found; null for an unknown flavor
+ * @param procedure - null if there is no such procedure
+ * @returns the principal of the call, or the `auth_stat` to deny it with. Throwing, or returning anything else (a
+ * promise), gives AUTH_FAILED
  */
 export type Authenticate = (
   credentials: OpaqueAuth,
@@ -39,10 +40,10 @@ export class LastCredentials {
 /** One for a server; what {@link check} found is in its fields until the next. */
 export class ServerAuth {
   principal: RpcPrincipal = NOBODY
-  /** Of a call that is one of a session's: with {@link call}. */
+  /** The session of the call, if it has one; set together with {@link call}. */
   session: Session | null = null
   readonly call = new SessionCall()
-  /** What goes back with the reply. */
+  /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH
   sessionsOpened = 0
   sessionsRefused = 0
@@ -85,7 +86,8 @@ export class ServerAuth {
       if (typeof found === 'number') return found
       known = found
     }
-    // A flavor that nobody here knows: of AUTH_TLS (RFC 9289 §4.1) this says that it is not spoken, and the client goes on without or not at all.
+    // An unknown flavor. For AUTH_TLS (RFC 9289 §4.1) this answer means "not supported": the client continues without
+    // TLS or gives up.
     if (known === null) return AUTH_BADCRED
     this.principal = known
     if (call.procedure === 0 && credentials.flavor === AUTH_SYS) this.answerRequest(known, now)
@@ -118,7 +120,7 @@ export class ServerAuth {
     try {
       const found = hook(credentials, verifier, procedure, known)
       if (typeof found === 'number') return isAuthStatus(found) && found !== AUTH_OK ? found : AUTH_FAILED
-      // A promise, or nothing at all, is not somebody: who cannot be told is nobody who may call.
+      // A promise or `undefined` is not a principal, and a caller that cannot be identified is denied.
       if (found === null || typeof found?.flavor === 'number') return found
       throw new StackError('ERR_BAD_ARGUMENT', 'authenticate answers a principal or an auth_stat, at once')
     } catch (error) {

@@ -35,11 +35,11 @@ export class ServerCall implements RpcContext, Waiting {
   entry: ServerEntry | null = null
   lane: Lane<ServerCall> | null = null
   principal: RpcPrincipal = NOBODY
-  /** What goes back with the reply. */
+  /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH
   /** Its arguments, while it waits. */
   mp: Mblk | null = null
-  /** What is remembered of it, if it must not run twice. */
+  /** Its at-most-once record, if it must not run twice. */
   session: SessionRecord | null = null
   cached: CachedCall | null = null
   /** Microseconds; {@link deadlineAt} and {@link waitUntil} are Infinity for never. */
@@ -108,7 +108,7 @@ export class ServerCall implements RpcContext, Waiting {
     this.aside(this)
   }
 
-  /** Nobody waits for its answer any more. */
+  /** Cancels the call: its reply is no longer awaited. */
   cancel(): void {
     if (this.isCancelled) return
     this.isCancelled = true
@@ -124,7 +124,7 @@ export class ServerCall implements RpcContext, Waiting {
     this.moreViews = null
   }
 
-  /** Makes it fit for another call. What it held is the caller's to have freed. */
+  /** Resets the object for another call. The caller must already have freed its resources. */
   reset(): void {
     this.channel = null
     this.home = null

@@ -14,13 +14,13 @@ import { LastCredentials } from './server-auth.ts'
 import type { ServerCounter, ServerSettings } from './server-settings.ts'
 import type { Lane, ServiceQueue, Waiting } from './service-queue.ts'
 
-/** What a channel sees of its calls: those that a promise is awaited for are in a list. */
+/** A call as its channel sees it: calls whose promise is pending are in a linked list. */
 interface Call<C> extends Waiting {
   prevRunning: C | null
   nextRunning: C | null
 }
 
-/** What a channel needs of its server. */
+/** The interface that a channel needs from its server. */
 export interface ChannelOwner<C extends Call<C>> {
   readonly settings: ServerSettings
   readonly counters: Record<ServerCounter, number>
@@ -53,7 +53,7 @@ export class ServerChannel<C extends Call<C>> {
   calls = 0
   /** As many as may: no more is read until one ends. */
   private isBusy = false
-  /** Those that a promise is awaited for. */
+  /** Head of the list of calls whose promise is pending. */
   firstRunning: C | null = null
   private readonly owner: ChannelOwner<C>
   private readonly lanes: (readonly [queue: ServiceQueue<C>, lane: Lane<C>])[] = []
@@ -80,7 +80,7 @@ export class ServerChannel<C extends Call<C>> {
     channel.onTrouble = () => {
       owner.counters.trouble++
     }
-    // Whether its peer ended in order or not: nobody waits for answers there any more.
+    // Whether or not the peer closed gracefully, it no longer waits for replies.
     channel.onClosed = error => {
       if (error?.code === RECORD_FAULT_CODE) owner.counters['record-faults']++
       channel.close()
@@ -161,7 +161,7 @@ export class ServerChannel<C extends Call<C>> {
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       if (this.isStream) {
-        // It tells of its end behind the calls that nobody will read: it has to be closed here.
+        // The channel would report its end only after calls that will never be read, so close it here.
         this.owner.counters['connection-gone']++
         this.abort()
       } else this.owner.counters.trouble++
@@ -239,7 +239,7 @@ export class ServerChannel<C extends Call<C>> {
     if (!this.isOver && !this.isStopping) this.channel.onReadable = this.readMore
   }
 
-  /** A datagram that nobody takes is the device's matter; a connection that takes nothing is its peer's. */
+  /** Only connections have a stall timer: a blocked datagram is due to the device, a blocked connection to its peer. */
   private watch(): void {
     if (!this.isStream) return
     const { timers, clock } = this.channel.runtime

@@ -50,8 +50,8 @@ export class ServerChannels implements Iterable<CallChannel> {
   }
 
   /**
-   * Whether there is room for one more connection. Those who connect and say nothing, or a byte now and then, do not keep out those who
-   * call: the oldest of them goes.
+   * Makes room for one more connection, if possible. Connections that send nothing, or only an occasional byte, must
+   * not lock out real callers: the oldest of them is closed.
    */
   makeRoom(): boolean {
     if (this.all.size < this.maxConnections) return true
@@ -63,7 +63,10 @@ export class ServerChannels implements Iterable<CallChannel> {
     return false
   }
 
-  /** Who does not take answers cannot pin the memory that others' need. The one of them that holds the most goes. */
+  /**
+   * A client that does not read its replies must not pin memory that other replies need: closes the one that holds the
+   * most.
+   */
   relieve(): void {
     const now = this.runtime.clock.now()
     if (now < this.relieveAt) return

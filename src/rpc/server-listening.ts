@@ -7,7 +7,7 @@ import { DatagramChannel } from './datagram-channel.ts'
 import type { RpcmodOptions } from './rpcmod.ts'
 import { StreamListener } from './stream-channel.ts'
 
-/** What carries calls. */
+/** The transport of calls. */
 export type RpcTransport = 'tcp' | 'udp'
 
 /** Where a server takes calls. */
@@ -18,7 +18,7 @@ export interface RpcListenOptions {
   readonly address?: string
   /** Both by default. */
   readonly transports?: readonly RpcTransport[]
-  /** Of TCP connections. */
+  /** Settings of TCP connections. */
   readonly settings?: Partial<ConnectionSettings>
 }
 
@@ -29,7 +29,7 @@ export interface RpcListening {
   readonly port: number
 }
 
-/** What holds it open. */
+/** A handle that keeps a listening address open. */
 export interface ServerDoor {
   readonly at: RpcListening
   /** Takes no more connections; a UDP port is a channel, and ends with those. */

@@ -1,4 +1,4 @@
-/** What a server can be told, what it counts, and the bounds that it has unless told otherwise. */
+/** A server's options, counters and default limits. */
 import { StackError } from '../base/errors.ts'
 import { CALL_FAULTS, type CallFault } from './message.ts'
 import type { LatencySummary } from './procedure-metrics.ts'
@@ -8,34 +8,38 @@ import type { ServiceOptions } from './service-queue.ts'
 import type { RpcTrace } from './trace.ts'
 import type { XdrDecoderOptions } from './xdr/decoder.ts'
 
-/** What of at-most-once is bounded. */
+/** Limits on at-most-once state. */
 export interface AtMostOnceOptions {
   /** Sessions at the same time, 1,024 by default; 0 for a server that gives none. */
   readonly maxSessions?: number
-  /** How many calls of a session may be unanswered, 256 by default: told to the client. */
+  /** Most unanswered calls of a session, 256 by default; sent to the client. */
   readonly windowCalls?: number
   /** Milliseconds without a call after which a session goes, 5 minutes by default. */
   readonly sessionIdleMs?: number
   /** Bytes of memory that the kept replies of one session may hold, 1 MiB by default. */
   readonly maxSessionBytes?: number
-  /** The same of all kept replies, 8 MiB by default, at most a quarter of the arena: half of it for whoever comes first, of the other half each session has its part. */
+  /**
+   * Bytes of memory for all kept replies, 8 MiB by default, at most a quarter of the arena. Half is first come, first
+   * served; the other half is divided among the sessions.
+   */
   readonly maxKeptBytes?: number
   /** Calls by datagrams without a session that are remembered, 4,096 by default; replies of theirs up to 256 bytes are kept beyond all limits of bytes. */
   readonly maxCalls?: number
   /** Milliseconds for which their replies are, 60,000 by default: longer than any client repeats itself. */
   readonly retentionMs?: number
   /**
-   * Whether calls by connections without a session are remembered too, false by default. Then a client whose connection broke may send them again by
-   * another one from the same address. What there is no room to remember runs all the same.
+   * Whether calls over connections without a session are remembered too, false by default. A client whose connection
+   * broke may then resend them over another one from the same address. A call still runs if there is no room to
+   * remember it.
    */
   readonly streams?: boolean
 }
 
-/** What a server may be told; each has a default. */
+/** Options of a server; each has a default. */
 export interface RpcServerOptions {
-  /** How calls are served, where {@link RpcServer.add} is not told otherwise. */
+  /** How calls are served, unless overridden in {@link RpcServer.add}. */
   readonly service?: ServiceOptions
-  /** What is remembered, so that calls that come twice run once. */
+  /** Limits on the state that makes duplicate calls run only once. */
   readonly atMostOnce?: AtMostOnceOptions
   /** Decides about credentials, beside and behind what the server knows by itself. */
   readonly authenticate?: Authenticate
@@ -52,7 +56,10 @@ export interface RpcServerOptions {
   readonly maxCallsPerConnection?: number
   /** Calls of one connection that are taken before others have their turn, 128 by default. */
   readonly callsPerTurn?: number
-  /** Of calls that are answered at once, the time of every so-manieth is taken, 16 by default: to look at the clock costs more than a null call. */
+  /**
+   * Measures one in this many calls that are answered at once, 16 by default: reading the clock costs more than a null
+   * call.
+   */
   readonly measureEvery?: number
   /** Limits of what is decoded. */
   readonly decoder?: XdrDecoderOptions
@@ -60,9 +67,12 @@ export interface RpcServerOptions {
   readonly records?: RpcmodOptions
   /** Told of each call that ends. */
   readonly trace?: RpcTrace
-  /** Told what handlers threw that is no status, with the name of the procedure; peers are not told. Without it the first of each procedure is a warning of the process. */
+  /**
+   * Called with a handler's exception that is not a status, and the procedure's name; peers never see the exception. By
+   * default the first one of each procedure becomes a process warning.
+   */
   readonly onError?: (error: unknown, where: string) => void
-  /** 32 bits that nobody can guess, as an int32: for session handles. From the runtime's `identity` by default. */
+  /** Returns 32 unpredictable bits, as an int32, for session handles. From the runtime's `identity` by default. */
   readonly secretWord?: () => number
 }
 
@@ -123,7 +133,7 @@ export function serverSettings(options: RpcServerOptions): ServerSettings {
   return { ...settings, remembersStreams } as unknown as ServerSettings
 }
 
-/** What a server counts, beside what it counts for each procedure. */
+/** A server's counters, in addition to those for each procedure. */
 export const SERVER_COUNTERS = [
   /** With a header that can be read. */
   'calls',
@@ -157,7 +167,7 @@ export const SERVER_COUNTERS = [
   'duplicate-beyond',
   /** Calls in the works that their client gave up. */
   'given-up',
-  /** Calls that were not begun, and answers that nobody takes any more. */
+  /** Calls that were not started, and replies that were not delivered, because their connection was gone. */
   'connection-gone',
   'reply-too-long',
   /** No block was left for a reply. */
@@ -181,7 +191,7 @@ export const SERVER_COUNTERS = [
 export type ServerCounter = (typeof SERVER_COUNTERS)[number]
 export type { CallFault }
 
-/** What a server counts for each procedure. */
+/** A server's counters for each procedure. */
 export const PROCEDURE_COUNTERS = [
   'calls',
   /** With SUCCESS. */
@@ -194,7 +204,7 @@ export const PROCEDURE_COUNTERS = [
   'failed',
   'shed',
   'duplicates',
-  /** Nobody waited for the answer any more. */
+  /** The reply was no longer awaited. */
   'cancelled',
 ] as const
 

@@ -39,22 +39,24 @@ import type { SessionRecord } from './session.ts'
 import { SessionTable } from './session-table.ts'
 import type { RpcService } from './stub-types.ts'
 
-/** Of the arena, what kept replies may hold, whatever the settings say. */
+/** Largest share of the arena that kept replies may hold, regardless of the settings. */
 const KEPT_SHARE = 1 / 4
-/** How late a call that may wait no more is told at the most, if the queue stands still. */
+/** Longest delay before a call that waited too long is rejected while the queue does not move, in ms. */
 const SWEEP_MS = 20
 
 /**
- * A server of remote procedures, on whatever stack its host is: {@link add} services that `rpcgen` made, then {@link listen}; {@link close} stops it.
+ * A server of remote procedures, on its host's stack: {@link add} services that `rpcgen` generated, then
+ * {@link listen}; {@link close} stops it.
  *
- * What a handler throws becomes SYSTEM_ERR, or the status of an {@link RpcStatusError}; its text goes to `onError` of the options and not to the caller.
+ * An exception from a handler becomes SYSTEM_ERR, or the status of an {@link RpcStatusError}; its text goes to the
+ * option `onError`, not to the caller.
  */
 export class RpcServer {
   /** The bounds that it has, times in milliseconds. */
   readonly settings: ServerSettings
-  /** What happened so far, whatever the procedure; see {@link describe} for each. */
+  /** Counters across all procedures; see {@link describe} for each procedure. */
   readonly counters: Counters<ServerCounter> = makeCounters(SERVER_COUNTERS)
-  /** Told when a listening end goes down that nobody closed. */
+  /** Called when a listener goes down without having been closed. */
   onDown: ((error: StackError | null) => void) | null = null
   private readonly host: SocketHost
   private readonly runtime: Runtime
@@ -77,7 +79,7 @@ export class RpcServer {
   private stopping: Promise<void> | null = null
   private stopped: (() => void) | null = null
   private graceTimer: Timer | null = null
-  /** What the next server has to know of this one's sessions, if there is one. */
+  /** This server's sessions, saved for its successor, if there is one. */
   private handedOver: readonly SavedSession[] | null = null
 
   /** @throws StackError `ERR_BAD_CONFIG` */
@@ -146,12 +148,12 @@ export class RpcServer {
     return this
   }
 
-  /** What is served. */
+  /** The services that have been added. */
   get services(): readonly RpcService[] {
     return this.dispatch.services
   }
 
-  /** Of each procedure that is served. */
+  /** The metrics of each procedure that is served. */
   get metrics(): Iterable<ProcedureMetrics<ProcedureCounter>> {
     return this.metricsTable
   }
@@ -159,10 +161,10 @@ export class RpcServer {
   // ---- where it is reached
 
   /**
-   * Takes calls at a port, by TCP and UDP unless told otherwise. May be called for several. A server that listens keeps the program
-   * running until it is stopped.
-   * @returns where
-   * @throws StackError `ERR_STREAM_CLOSED` if it was stopped, or as the stack refuses
+   * Accepts calls at a port, over TCP and UDP by default. May be called for several ports. A listening server keeps the
+   * program running until it is stopped.
+   * @returns the addresses it listens on
+   * @throws StackError `ERR_STREAM_CLOSED` if it was stopped, or the stack's error
    */
   async listen(options: RpcListenOptions): Promise<readonly RpcListening[]> {
     this.checkOpen()
@@ -209,10 +211,11 @@ export class RpcServer {
   // ---- the end
 
   /**
-   * Stops: no more calls are read; those that were are run and answered, then their channels end. What is not answered when the
-   * grace is over is told so by its `signal`, what waits is refused with SYSTEM_ERR, and all channels end.
+   * Stops the server: no more calls are read; those already read are run and answered, then their channels end. When
+   * the grace period is over, unanswered calls have their `signal` aborted, waiting calls are refused with SYSTEM_ERR,
+   * and all channels end.
    * @param options - `graceMs` 0 by default
-   * @returns a promise that is kept when the last channel has ended
+   * @returns a promise that resolves when the last channel has ended
    */
   close(options: { readonly graceMs?: number } = {}): Promise<void> {
     if (this.stopping !== null) {
@@ -288,7 +291,7 @@ export class RpcServer {
 
   // ---- for its parts
 
-  /** A channel ended: what was not begun is not, and who works for it learns that nobody waits. */
+  /** A channel ended: drops its calls that have not started, and cancels the running ones. */
   private gone(channel: CallChannel): void {
     this.channels.delete(channel)
     for (const [queue, lane] of channel.queues) {
@@ -296,13 +299,13 @@ export class RpcServer {
         if (call.channel !== channel && !call.channel!.isOver) this.move(call, queue)
         else this.forget(call)
       }
-      // What was held back is gone; others go on.
+      // The calls that were held back are gone, so others can run.
       this.runner.pumpLater(queue)
     }
     for (let call = channel.firstRunning; call !== null; call = call.nextRunning) {
       // The client of a session may come back for the answer.
       if (call.session === null || this.stopping !== null) call.cancel()
-      // Its handler may never end, and nobody is to be answered there.
+      // Free the envelope now: the handler may never finish, and no reply can be sent on that channel.
       if (call.envelope !== null && call.channel!.isOver) {
         freemsg(call.envelope)
         call.envelope = null
@@ -322,7 +325,7 @@ export class RpcServer {
     if (!queue.wait(lane, call)) this.runner.refuseWaiting(call, 'shed-queue-full')
   }
 
-  /** @param call - one that waited; nobody was told anything of it */
+  /** @param call - a waiting call for which no reply was sent */
   private forget(call: ServerCall): void {
     this.counters['connection-gone']++
     freemsg(call.mp!)
@@ -342,7 +345,7 @@ export class RpcServer {
     call.cancel()
   }
 
-  /** Calls that waited for as long as they may are told so, whether or not their turn comes. */
+  /** Rejects calls that have waited too long, without waiting for their turn. */
   private sweep(now: Instant): void {
     let isMore = false
     for (const channel of this.channels) {
@@ -372,7 +375,7 @@ export class RpcServer {
 
   // ---- for people
 
-  /** What became of the calls of each procedure. */
+  /** Call statistics for each procedure. */
   describe(): ProcedureSummary[] {
     return [...this.metricsTable].map(({ name, counters, latency }) => ({
       name,

@@ -1,6 +1,7 @@
 /**
- * Which call runs when: calls that may not run yet wait here, in order for each connection, the connections in turn.
- * Counts and bytes are bounded for the server and for each connection; what is beyond is shed by whoever asked.
+ * Schedules calls: those that may not run yet wait here, in order within each connection, round-robin across
+ * connections. Counts and bytes are bounded for the server and for each connection; the queue's user sheds calls beyond
+ * the bounds.
  *
  * Pure: it knows neither handlers nor time.
  */
@@ -42,7 +43,7 @@ const DEFAULTS: Required<ServiceOptions> = {
   maxWaitingBytesPerConnection: 2 * 1024 * 1024,
 }
 
-/** Of all places to wait, those that only connections get which hold less than a few: one part of so many. */
+/** One in this many queue slots is reserved for connections that hold only a few. */
 const RESERVED_PART = 4
 const FEW_PART = 64
 
@@ -62,14 +63,14 @@ function bad(name: string, value: unknown, hint = 'a whole number'): StackError 
   return new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is no ${name} of a service`, { hint })
 }
 
-/** What waits; one object may wait in one queue. */
+/** An entry of a queue; an object can be in only one queue at a time. */
 export interface Waiting {
   next: Waiting | null
-  /** What it holds while it waits. */
+  /** Bytes that it holds while it waits. */
   waitingBytes: number
 }
 
-/** What one connection has in one queue. */
+/** One connection's calls in one queue. */
 export class Lane<C extends Waiting> {
   running = 0
   waiting = 0
@@ -230,7 +231,7 @@ export class ServiceQueue<C extends Waiting> {
     this.ringLast = lane
   }
 
-  /** Lanes whose calls were taken out, or that are held, are passed over: nobody would come to begin one of them. */
+  /** Skips lanes that are held or whose calls were removed: no call would ever be started from them. */
   private isAnyReady(): boolean {
     while (this.ringFirst !== null && !isReady(this.ringFirst)) this.shift()
     return this.ringFirst !== null

@@ -1,4 +1,7 @@
-/** The sessions of a server: bounded, each under a handle that nobody can guess, gone when nobody used it for a while. */
+/**
+ * The sessions of a server: bounded in number, each with an unguessable handle, and expired after being idle for a
+ * while.
+ */
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { AUTH_NONE, AUTH_SYS, readSysAuth } from './auth.ts'
 import type { ReplyBudget } from './kept-reply.ts'
@@ -18,11 +21,11 @@ interface SessionTableOptions extends SessionLimits {
   readonly maxSessions: number
   /** Microseconds without a call after which a session may go. */
   readonly idleUs: number
-  /** 32 bits that nobody can guess, as an int32. */
+  /** Returns 32 unpredictable bits, as an int32. */
   readonly secretWord: () => number
 }
 
-/** A session and what the server knows of whom it speaks for. */
+/** A session and the principal it acts for. */
 export interface OpenSession {
   readonly session: Session
   readonly request: SessionRequest
@@ -33,7 +36,7 @@ export interface OpenSession {
 }
 
 const SECRET_WORDS = 4
-/** Of the time after which an idle session goes, the part after which it may when there are as many as may be. */
+/** When the table is full, a session may be evicted after the idle timeout divided by this. */
 const IDLE_PART = 4
 /** The same of a session under which nothing was called: its client is about to call, so it has 10 s of the usual 5 minutes. */
 const UNUSED_PART = 30
@@ -41,7 +44,7 @@ const UNUSED_PART = 30
 export class SessionTable {
   /** Told of each call in the works that its client gave up. */
   onGivenUp: ((record: SessionRecord) => void) | null = null
-  /** Sessions that went because nobody used them. */
+  /** Number of sessions that expired because they were idle. */
   expired = 0
   private readonly options: SessionTableOptions
   private readonly budget: ReplyBudget
@@ -97,7 +100,10 @@ export class SessionTable {
     return known
   }
 
-  /** Lets go of sessions that nobody used for the time that is set. @returns when to look again, microseconds; null if never */
+  /**
+   * Removes sessions that were idle for the configured time.
+   * @returns when to check again, in microseconds; null if never
+   */
   expire(now: number): number | null {
     for (const entry of this.open.values()) {
       const due = entry.session.usedAt + this.options.idleUs
@@ -142,7 +148,7 @@ export class SessionTable {
 
   private make(request: SessionRequest, now: number): OpenSession {
     const { windowCalls, secretWord } = this.options
-    // Those of an earlier server have numbers of their own.
+    // Skip ids in use by sessions taken over from an earlier server.
     do this.lastId = (this.lastId + 1) | 0
     while (this.open.has(this.lastId))
     const secret = Int32Array.from({ length: SECRET_WORDS }, () => secretWord())
@@ -185,8 +191,9 @@ export class SessionTable {
   }
 
   /**
-   * One that nobody used for a part of the time after which it goes anyway may go for a new one: its client, if it lives, gets another. Those under
-   * which nothing was called go first, and sooner: so a flood of requests ends its own.
+   * A session that was idle for a fraction of the idle timeout may be evicted for a new one; its client, if alive, gets
+   * another. Sessions that never had a call are evicted first, and sooner, so a flood of session requests evicts its
+   * own sessions.
    */
   private makeRoom(now: number): boolean {
     this.expire(now)

@@ -1,10 +1,11 @@
 /**
- * What the two ends of a session say to each other, in the credentials and verifiers that RFC 5531 has for whatever a flavor needs:
+ * The messages between the two ends of a session, carried in the flavor-specific credentials and verifiers of RFC 5531:
  *
- * - The client asks for a session by a call of the NULL procedure with AUTH_SYS credentials, whose machine name is {@link sessionRequest}'s.
- *   For any other server that is a call like any.
- * - Our server answers with a verifier AUTH_SHORT, its body a {@link SessionHandle}. The client sends that as credentials AUTH_SHORT from then on.
- * - A call of a session has a verifier of the flavor {@link AUTH_SESSION}: a {@link SessionCall}.
+ * - The client requests a session by calling the NULL procedure with AUTH_SYS credentials whose machine name comes from
+ * {@link sessionRequest}. To any other server that is an ordinary call.
+ * - Our server answers with an AUTH_SHORT verifier whose body is a {@link SessionHandle}. From then on the client sends
+ * that as AUTH_SHORT credentials.
+ * - A call in a session has a verifier of the flavor {@link AUTH_SESSION}: a {@link SessionCall}.
  * - A server that does not know the handle (any more) answers MSG_DENIED, AUTH_REJECTEDCRED.
  */
 import { type OpaqueAuth, type SysCredentials, sysAuth } from './auth.ts'
@@ -20,7 +21,7 @@ const REQUEST_PREFIX = 'putnext-session:'
 const CLIENT_ID_DIGITS = 32
 const NAME_AT = REQUEST_PREFIX.length + CLIENT_ID_DIGITS + 1
 const MACHINE_NAME_MAX = 255
-/** Of a client that would have sent AUTH_NONE: no system has it as a user. */
+/** The uid of a client that would have sent AUTH_NONE: no system has such a user. */
 const NOBODY = 0xffff_ffff
 
 export interface SessionRequest {
@@ -28,7 +29,7 @@ export interface SessionRequest {
   readonly clientId: string
   /** A new one for each session that a client asks for: the same means that the request came twice. */
   readonly boot: number
-  /** Whom the session is to speak for; null if for nobody (AUTH_NONE). */
+  /** The identity that the session acts for; null if anonymous (AUTH_NONE). */
   readonly credentials: SysCredentials | null
 }
 
@@ -70,15 +71,18 @@ const HANDLE_MAGIC = 0x706e_7331
 const SECRET_WORDS = 4
 export const SESSION_HANDLE_BYTES = 20 + 4 * SECRET_WORDS
 
-/** What a server gives: the client sends it back as it is, and looks at nothing but {@link windowCalls}. Numbers of 32 bits. */
+/**
+ * The handle that a server issues: the client sends it back unchanged, and reads only {@link windowCalls}. The numbers
+ * have 32 bits.
+ */
 export interface SessionHandle {
-  /** Of the server's process: after a restart it is another. */
+  /** Identifies the server's process: it changes with each restart. */
   readonly serverBootHigh: number
   readonly serverBootLow: number
   readonly session: number
   /** The client sends no call whose xid is this much or more beyond its oldest that is not answered: more would be shed. */
   readonly windowCalls: number
-  /** 128 bits that nobody else can guess. */
+  /** 128 unpredictable bits. */
   readonly secret: Int32Array
 }
 

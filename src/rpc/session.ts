@@ -13,9 +13,9 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { freeReply, heldBytes, type KeptCall, type KeptState, type ReplyBudget } from './kept-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 
-/** What is to be done with a call. */
+/** The action to take for a call. */
 export type CallVerdict =
-  /** It was never seen: run it, and tell the session how it ended. */
+  /** A new call: run it, and report to the session how it ended. */
   | 'run'
   /** It is being worked on: drop this one. */
   | 'in-progress'
@@ -37,7 +37,7 @@ export type CallVerdict =
 export interface SessionLimits {
   /** How far a call's xid may be beyond the client's oldest. */
   readonly windowCalls: number
-  /** What the replies of one session may hold. */
+  /** Most bytes that the replies of one session may hold. */
   readonly maxReplyBytes: number
 }
 
@@ -49,7 +49,7 @@ export class SessionRecord implements KeptCall {
   state: KeptState
   reply: Mblk | null = null
   replyBytes = 0
-  /** Who works on it, while it is `running`: the server's business. */
+  /** The server's handle for the call while it is `running`; opaque to the session. */
   holder: unknown = null
 
   constructor(session: Session, xid: number, checksum: number, state: KeptState) {
@@ -67,11 +67,11 @@ export class Session {
   readonly boot: number
   /** Calls that wait or run. */
   running = 0
-  /** What its replies hold. */
+  /** Bytes that its kept replies hold. */
   replyBytes = 0
   /** When it was last spoken of; microseconds. */
   usedAt: number
-  /** Whether a call ever came under it. */
+  /** Whether the session has ever received a call. */
   isUsed = false
   /** The record that the last verdict was about. */
   record: SessionRecord | null = null
@@ -152,19 +152,21 @@ export class Session {
     this.budget.bytes += bytes
   }
 
-  /** A call that was to run did not, its caller is told so, and it never will. */
+  /** Records that an admitted call was refused: its caller gets the refusal, and it will never run. */
   refused(record: SessionRecord): void {
     this.ended(record)
     record.state = 'shed'
   }
 
-  /** A call that was to run did not, and nobody was told: it may come again. */
+  /** Forgets an admitted call that did not run and got no reply: it may be sent again. */
   forgotten(record: SessionRecord): void {
     this.ended(record)
     if (this.holds(record)) this.records.delete(record.xid)
   }
 
-  /** The client's oldest call, and all that it may send again. What still runs has no answer for anybody. */
+  /**
+   * The client's oldest call, and all calls that it may resend. A call that is still running is saved without a reply.
+   */
   save(): { readonly oldest: number | null; readonly calls: SavedCall[] } {
     const calls = [...this.records.values()].map(({ xid, checksum, state, reply }) => ({
       ...{ xid, checksum, ran: state !== 'shed' },
@@ -173,7 +175,10 @@ export class Session {
     return { oldest: this.isUsed ? this.oldest : null, calls }
   }
 
-  /** What {@link save} gave. @param replyOf - consumed: the reply of a call; null if there is none */
+  /**
+   * Restores the result of {@link save}.
+   * @param replyOf - returns the reply of a call, which is consumed; null if there is none
+   */
   restore(
     oldest: number | null,
     calls: readonly SavedCall[],

@@ -12,8 +12,8 @@ import {
 } from './status.ts'
 
 /**
- * Thrown by a handler: the call is answered with that status. Anything else that a handler throws is SYSTEM_ERR, and
- * none of it is told to the peer.
+ * Thrown by a handler to answer the call with this status. Any other exception becomes SYSTEM_ERR, and no detail of it
+ * reaches the peer.
  */
 export class RpcStatusError extends StackError {
   override readonly name = 'RpcStatusError'
@@ -51,7 +51,7 @@ export class RpcStatusError extends StackError {
     return new RpcStatusError(null, status, message)
   }
 
-  /** The `reject_stat`, for people who look for it: denied is always AUTH_ERROR. */
+  /** The `reject_stat`, for convenience: always AUTH_ERROR if the call is denied. */
   get rejectStatus(): number | null {
     return this.acceptStatus === null ? AUTH_ERROR : null
   }

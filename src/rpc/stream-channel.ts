@@ -12,7 +12,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
 
-/** Of a record of one fragment (RFC 5531 §11). */
+/** Largest record of one fragment, in bytes (RFC 5531 §11). */
 const RECORD_BYTES_MAX = 0x7fff_ffff
 
 export class StreamChannel implements RpcChannel {
@@ -134,7 +134,10 @@ export class StreamListener {
   }
 }
 
-/** Calls and replies are gathered here already: what Nagle's algorithm holds back is a caller who waits. */
+/**
+ * Disables Nagle's algorithm by default: calls and replies are already batched here, so it would only delay a waiting
+ * caller.
+ */
 function atOnce<T extends TcpConnectOptions | TcpListenOptions>(options: T): T {
   return { ...options, settings: { noDelay: true, ...options.settings } }
 }

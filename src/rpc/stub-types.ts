@@ -1,6 +1,6 @@
 /**
- * What generated stubs need of a runtime, and no more: `rpcgen` writes against these types, the client and the server of
- * `putnext/rpc` fit them, and a test fits them with ten lines.
+ * The minimal runtime interface for generated stubs: `rpcgen` writes against these types, the client and the server of
+ * `putnext/rpc` implement them, and a test can implement them in ten lines.
  */
 import type { RpcPrincipal } from './principal.ts'
 import type { XdrCodec, XdrOpaque } from './xdr/index.ts'
@@ -19,7 +19,7 @@ export interface RpcProcedure<A, R> {
   readonly result: XdrCodec<R>
 }
 
-/** Of one call. */
+/** Options of one call. */
 export interface RpcCallOptions {
   /** Milliseconds until the caller gives up, retransmissions included; the caller's own default without it. */
   readonly timeoutMs?: number
@@ -32,7 +32,7 @@ export interface RpcCallOptions {
   readonly stepsAside?: boolean
 }
 
-/** What a client stub calls through: a binding to one server, whatever the transport. */
+/** The object that a client stub calls through: a binding to one server, over any transport. */
 export interface RpcCaller {
   /**
    * @param argument - encoded before the promise is returned, so it may be changed then (but not what an `XdrOpaque` lends)
@@ -42,11 +42,11 @@ export interface RpcCaller {
 }
 
 /**
- * What a procedure may know of the call that it answers. It is good until the procedure is done (its promise settled): the
- * server uses it again for another call then.
+ * Information for a procedure about the call that it answers. Valid until the procedure is done (its promise has
+ * settled); the server then reuses it for another call.
  *
- * Views in the argument (`XdrOpaque`) are good for the same time: the server frees them when the answer is sent. Who keeps one
- * takes its message (`takeMessage`) or a view of its own (`dup`).
+ * Views in the argument (`XdrOpaque`) are valid for the same time: the server frees them when the reply is sent. To
+ * keep one, take its message (`takeMessage`) or make another view (`dup`).
  */
 export interface RpcContext {
   /** From 0 to 2^32-1. */
@@ -58,8 +58,8 @@ export interface RpcContext {
   /** When its caller gives up, in microseconds on the runtime's clock; null if it did not say. */
   readonly deadline: number | null
   /**
-   * Aborted when nobody waits for the answer any more: the caller's deadline passed or it gave up, its connection is gone (unless it has a
-   * session, and may come back for the answer), or the server stops. Made when it is first asked for.
+   * Aborted when the reply is no longer awaited: the caller's deadline passed or it gave up, its connection is gone
+   * (unless it has a session, and may come back for the reply), or the server stops. Created on first access.
    */
   readonly signal: AbortSignal
   /** Frees a view when the answer is sent: for a view that the program owns and answers with. */
@@ -71,7 +71,7 @@ export interface RpcContext {
   stepAside(): void
 }
 
-/** What may be answered at once or later. */
+/** A value, or a promise of it. */
 export type Awaitable<T> = T | Promise<T>
 
 /** A procedure and what answers it, its types forgotten: the codecs keep them right. */

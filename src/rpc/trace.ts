@@ -1,4 +1,4 @@
-/** What clients and servers tell a program that traces calls. Without a hook nothing is made for it. */
+/** Events that clients and servers report to a program that traces calls. Without a hook none are created. */
 
 /** The end of one call, as a span of a tracing system has it. */
 export interface RpcTraceEvent {
@@ -7,7 +7,7 @@ export interface RpcTraceEvent {
   readonly procedure: string
   /** From 0 to 2^32-1. */
   readonly xid: number
-  /** Whom it went to or came from. */
+  /** The peer that the call went to or came from. */
   readonly peer: string
   /** Microseconds on the runtime's clock: when the program called, or the call came in; and when it ended. */
   readonly beganAt: number

@@ -48,7 +48,7 @@ export interface ImportedFile {
   whereThrown(error: unknown): string
 }
 
-/** What a node gives to a service that starts. */
+/** The context that a node passes to a service at its start. */
 export interface ServiceContext {
   /** Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. */
   readonly host: SocketHost
@@ -107,7 +107,7 @@ export interface ServiceInfo<
   /** It needs files or streams of the host, so labs in virtual time leave it out. */
   readonly needsRealTime?: boolean
   ports?(options: NoInfer<Options>): readonly ServicePort[]
-  /** What `putnext node status` shows of it beside its ports. */
+  /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
   check?(options: Options, node: NodeOutline): OptionProblem | null
   /** @throws StackError; the node then closes the services that run already */

@@ -7,7 +7,7 @@ import { allocb, dupb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 
-/** What one block holds at the most: the largest that the arena has, with room to spare for nobody's headers. */
+/** Most bytes in one block: the arena's largest, with no room for headers. */
 export const PREPARED_BYTES_MAX = 65_536
 
 export class PreparedBlock {

@@ -1,7 +1,10 @@
-/** A bound of a service. What goes beyond it is refused and counted; the log hears of it once a minute at the most, and not of each peer. */
+/**
+ * A limit of a service. Requests beyond it are refused and counted; that is logged at most once a minute, not for each
+ * peer.
+ */
 const TELL_MS = 60_000
 
-/** Where a limit is told: as an event of the node. */
+/** Reports that a limit was reached, as an event of the node. */
 export type TellLimit = (name: string, text: string) => void
 
 export class ServiceLimit {

@@ -1,6 +1,6 @@
 /**
- * Memory of nodes that ended, for those that start next, in the same world or another one. To make it anew costs more than all that a short run does.
- * What it held is never seen again: a node reads only what it wrote.
+ * Memory of nodes that ended, reused for those that start next, in the same world or another one. Allocating it anew
+ * costs more than a whole short run. Its old content is never seen: a node reads only what it wrote.
  */
 import { Arena } from '../streams/index.ts'
 

@@ -22,9 +22,11 @@ export type DiskOperation =
   | 'sync-folder'
   | 'lock'
 
-/** What happens to one operation instead of, or beside, what it does. */
+/** A fault that hits one operation, instead of or in addition to its normal effect. */
 export type DiskFault =
-  /** The device refuses. Of a write any part may be there; after a sync the data is lost, though reads show it. */
+  /**
+   * The device refuses. Any part of a write may be stored; after a sync the data is lost, though reads still show it.
+   */
   | { readonly kind: 'error' }
   | { readonly kind: 'full' }
   /** It takes so much longer. */
@@ -73,21 +75,23 @@ export class VirtualDisk {
     this.random = random
   }
 
-  /** What the next program sees. The one before it has ended: nothing that it still asks for happens. */
+  /**
+   * The disk as the next program sees it. The previous program has ended: its pending requests are never carried out.
+   */
   mount(): Disk {
     this.unmount()
     this.program = new ProgramDisk(this, this.time, this.random)
     return this.program
   }
 
-  /** What a program on another machine sees, where both reach this disk. */
+  /** The disk as a program on another machine sees it, where both share it. */
   share(): Disk {
     const guest = new ProgramDisk(this, this.time, this.random)
     this.guests.add(guest)
     return guest
   }
 
-  /** The program ended by force. What it wrote stays. */
+  /** The program was killed. Its writes stay. */
   unmount(): void {
     if (this.program !== null) this.program.isGone = true
     this.program = null
@@ -116,8 +120,8 @@ class ProgramDisk implements Disk {
   }
 
   /**
-   * Does something when its time has come.
-   * @param act - told whether the device refuses, so that it does half of it
+   * Performs an operation after its delay.
+   * @param act - called with the fault, if any, so that it can do part of the work when the device refuses
    */
   perform<T>(operation: DiskOperation, path: string, act: (fault: DiskFault | null) => T): Promise<T> {
     const { settings } = this.disk
@@ -130,7 +134,8 @@ class ProgramDisk implements Disk {
       this.time.setAlarm(after(this.time.now(), microseconds(us)), () => {
         if (this.isGone) return
         if (fault?.kind === 'power') {
-          // A sync that is under way promises nothing yet. Of the rest, nobody hears whether it could be done.
+          // A sync in progress guarantees nothing yet. Other operations are attempted, but their outcome is never
+          // reported.
           try {
             if (!isSync) act(null)
           } catch {}
@@ -257,7 +262,7 @@ class VirtualFile implements DiskFile {
     return this.keep(this.inode.begin())
   }
 
-  /** What is written while the disk is at it may be lost again. */
+  /** Data written while the sync is in progress may still be lost. */
   private keep(asked: Asked): Promise<void> {
     return this.program.perform('sync', this.path, fault => {
       if (fault?.kind === 'error' || fault?.kind === 'full') this.inode.forget()

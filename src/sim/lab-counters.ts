@@ -19,7 +19,7 @@ interface Way {
   close(): Promise<void>
 }
 
-/** Several nodes have the store, and whoever leads them answers. */
+/** A replicated store, whose leader answers. */
 class OneStore implements Way {
   private static readonly TIMEOUT_MS = 2_000
   private readonly node: Node
@@ -43,7 +43,7 @@ class OneStore implements Way {
   }
 }
 
-/** What systems do that take whoever does not answer for dead. */
+/** The approach of systems that assume that an unresponsive node is dead. */
 class CopiedStores implements Way {
   private static readonly TIMEOUT_MS = 300
   private readonly node: Node
@@ -92,7 +92,7 @@ function countIn(store: StoreClient): Promise<number> {
 }
 
 export interface CounterPlace extends ProgramPlace {
-  /** Of the nodes with the store, or with a store each. */
+  /** Addresses of the nodes that share the store, or that have a store each. */
   readonly addresses: readonly string[]
   readonly isShared: boolean
   readonly everyMs: number

@@ -18,7 +18,7 @@ export class LabElections {
     this.say = say
   }
 
-  /** Of each node that starts. */
+  /** Called for each node that starts. */
   watch({ election }: Node): void {
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6

@@ -1,4 +1,4 @@
-/** Stores that several nodes of a simulated lab have: they are founded, used, and whoever leads says so. */
+/** Replicated stores in a simulated lab: they are founded and used, and each leader announces itself. */
 
 import { hostOf } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -15,7 +15,7 @@ export interface CountReport {
   readonly stores: readonly string[]
   /** How many numbers there were. */
   readonly counted: number
-  /** Those that more than one got. */
+  /** Numbers that were given out more than once. */
   readonly twice: readonly number[]
 }
 
@@ -86,7 +86,7 @@ export class LabGroups {
     await Promise.all(this.begun.map(({ run }) => run))
   }
 
-  /** One for all who count in the same stores. */
+  /** One report for each group of programs that count in the same stores. */
   reports(): CountReport[] {
     const keyOf = ({ stores }: Begun): string => [...stores].sort().join(' ')
     return [...new Set(this.begun.map(keyOf))].map(key => {

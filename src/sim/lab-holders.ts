@@ -8,18 +8,18 @@ import { Leases } from '../store/lease/leases.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
 import { type Program, type ProgramPlace, pause, runProgram } from './lab-programs.ts'
 
-/** What they take turns at. */
+/** Name of the resource that they take turns at. */
 const NAME = 'printer'
 /** A turn is so many changes, one after each such time. */
 const CHANGES = 10
 const EVERY_MS = 200
-/** Whoever has it is the master. */
+/** Name of the lease whose holder is the master. */
 const RESERVATION = 'reservation'
 /** After the death of a master, the next one has to wait so long. */
 const RESERVATION_MS = 3_000
 
 export interface HolderPlace extends ProgramPlace {
-  /** Of the node with the store. */
+  /** Address of the node with the store. */
   readonly address: string
   /** It keeps the lease as long as it can. */
   readonly isMaster: boolean

@@ -1,4 +1,7 @@
-/** Programs on the nodes of a simulated lab that share work as members of a cluster, and say who does what. */
+/**
+ * Programs on the nodes of a simulated lab that share work as members of a cluster, and report which member does which
+ * piece.
+ */
 import { anyAborted } from '../cluster/again.ts'
 import type { Piece } from '../cluster/piece.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -6,7 +9,7 @@ import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'
 
 const GROUP = 'work'
-/** What changes within this time is told at once. */
+/** Changes within this time, in ms, are reported together. */
 const TOLD_AFTER_MS = 50
 const LOOK_MS = 200
 export const WORK_PIECES = 6
@@ -43,13 +46,13 @@ export class LabMembers {
       node.events.listen(event => this.hear(event.name, event.text))
       const { member } = node
       if (member === null) this.say(`${name} is no member of a cluster: its services name none`)
-      // What is not answered was asked of a node that has died.
+      // A request goes unanswered only if its node has died.
       void member?.work(GROUP, piece => this.do(name, piece)).catch(() => {})
       void member?.add(GROUP, pieces).catch(() => {})
     }
   }
 
-  /** All members tell of the same views. */
+  /** All members report the same views, so each is shown once. */
   private hear(event: string, text: string): void {
     if (!['member.view', 'member.out'].includes(event) || this.told.has(text) || this.isOver) return
     if (event === 'member.view') this.told.add(text)

@@ -17,7 +17,7 @@ export interface TrafficReport {
   readonly to: string
   readonly sent: number
   readonly answered: number
-  /** Of those that were answered, in virtual time. */
+  /** Mean time of the answered requests, in virtual time. */
   readonly meanMs: number
   readonly maxMs: number
 }
@@ -37,7 +37,7 @@ class Flow {
   private readonly lab: InprocLab
   private readonly address: string
   private client: RpcClient | null = null
-  /** Whose client it is: a node that started again needs another one. */
+  /** The node that the client belongs to: a restarted node needs a new one. */
   private clientOf: Node | null = null
   private sumMs = 0
 

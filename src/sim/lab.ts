@@ -1,6 +1,6 @@
 /**
- * A lab in virtual time: its nodes run as in one process, what its file lets happen happens, and pings and calls tell how it went. It
- * runs to its end at once, or at a pace at which other commands can take part.
+ * A lab in virtual time: its nodes run as in one process, the events of its file are played, and pings and calls show
+ * the effects. It runs to its end at once, or at a pace at which other commands can take part.
  */
 
 import { StackError } from '../base/errors.ts'
@@ -52,23 +52,23 @@ export interface SimulationReport {
   readonly traffic: readonly TrafficReport[]
   readonly iperf: readonly IperfReport[]
   readonly commits: readonly CommitReport[]
-  /** What members of elections did, in its order. */
+  /** The steps of election members, in order. */
   readonly elections: readonly ElectionStep[]
-  /** Of programs that count in a store. */
+  /** Reports of programs that count in a store. */
   readonly counts: readonly CountReport[]
-  /** Of programs that believed a fallacy, and of ours. */
+  /** Reports of programs that believed a fallacy, and of ours. */
   readonly beliefs: readonly BeliefReport[]
   readonly packets: number
   /** A hash over every packet and event: the same for the same lab and seed. */
   readonly trace: string
-  /** What commands let happen, for the `events` of a lab file that repeats the run. */
+  /** The events caused by commands, for the `events` of a lab file that repeats the run. */
   readonly commands: readonly string[]
 }
 
 const AFTER_LAST_MS = 5_000
 /** Between two looks at our own clock. */
 const LOOK_MS = 5
-/** Of our time, that is made up for at once: a machine that is too slow lets the virtual clock fall behind. */
+/** Most real time that is caught up at once, in ms: a machine that is too slow lets the virtual clock fall behind. */
 const CATCH_UP_MS = 50
 /** They need files of the host's, and Node's streams, whose order is not the same in each version. */
 const NOT_SIMULATED = DECLARED.filter(([, service]) => service.needsRealTime).map(([name]) => name)
@@ -136,14 +136,14 @@ export class Simulation implements LiveLab {
   private readonly groups: LabGroups
   private readonly members: LabMembers
   private readonly fallacies: LabFallacies
-  /** Of the file, in the order of their times. */
+  /** The file's events, in the order of their times. */
   private readonly events: LabEvent[]
   /** They wait until the world stands still. */
   private readonly asked: (() => Promise<void>)[] = []
   private readonly commands: string[] = []
   private ending = false
   private readonly random: Random
-  /** Of disks, by node. */
+  /** Backups of disks, by node. */
   private readonly backups = new Map<string, Platter>()
   private readonly mayPlay: (event: LabEvent) => boolean
 
@@ -151,7 +151,7 @@ export class Simulation implements LiveLab {
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
     const { say, sockets, onStarted, isSilent = false, mayPlay = () => true } = options
     let started: Simulation | null = null
-    // At its end all nodes are stopped, one after the other: who leads a store meanwhile is no news.
+    // At the end all nodes are stopped one after the other: leader changes during that are not worth reporting.
     const tell = (text: string): void => {
       if (started?.ending !== true) say(text)
     }
@@ -319,7 +319,7 @@ export class Simulation implements LiveLab {
 
   async end(): Promise<SimulationReport> {
     const { world, traffic, commands } = this
-    // What stands still could not end.
+    // A paused machine could not shut down.
     for (const { name } of this.topology.nodes) world.machine(name).isPaused = false
     const beliefs = await world.until(this.fallacies.reports())
     const seconds = Math.round(world.nowMs) / 1_000

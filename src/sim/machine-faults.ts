@@ -1,4 +1,4 @@
-/** What a lab file lets happen to machines: they lose their power, stand still, and have bad clocks and disks. */
+/** The machine faults of a lab file: power loss, pauses, bad clocks and bad disks. */
 import type { Random } from '../base/prng.ts'
 import { readTimeMs } from '../lab/events.ts'
 import { findLink, type LabAction, type LabEvent, type Topology } from '../lab/topology.ts'
@@ -28,7 +28,7 @@ function signedMs(text: string): number {
   return text.startsWith('-') ? -ms : ms
 }
 
-/** Without options it is well again. */
+/** Without options the disk is healthy again. */
 function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options'], random: Random): void {
   const { settings, platter } = disk
   const share = Number.parseFloat(options['error'] ?? '0') / 100
@@ -56,7 +56,7 @@ const OPPOSITES: Partial<Record<LabAction, LabAction>> = {
   disk: 'disk',
 }
 
-/** What undoes an event that has a duration. Links do again what the file says. */
+/** The event that undoes an event with a duration. Links return to the settings in the file. */
 export function endOf({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
   const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
   if (action !== 'impair') return { ...end, action: OPPOSITES[action]! }

@@ -6,14 +6,16 @@ import type { Life, Machine } from '../machine/machine.ts'
 import { VirtualDisk } from './disk.ts'
 import { VirtualProcessor } from './processor.ts'
 
-/** Not 0, so that whoever takes 0 for "never" is found out. */
+/** Not 0, to expose code that treats 0 as "never". */
 const START_US = 1_000_000
-/** What the clock on the wall shows at the start: 2026-01-01, UTC. */
+/** Wall-clock time at the start: 2026-01-01, UTC. */
 const START_WALL_MS = 1_767_225_600_000
 /** A prime, which spreads neighbouring seeds. */
 const SEED_STRIDE = 0x9e37_79b1
 
-/** The event loop of all machines of a world. What is due at one time runs in the order in which it was asked for. */
+/**
+ * The event loop of all machines of a world. Tasks due at the same time run in the order in which they were scheduled.
+ */
 export class VirtualTime implements Clock {
   private readonly clock = new ManualClock(START_US)
   private readonly alarms = new Timers(() => {})
@@ -82,8 +84,8 @@ export class VirtualTime implements Clock {
 }
 
 /**
- * The time of one machine, which may be faster or slower than that of the world, and its event loop, which may stand still. What is due
- * meanwhile runs when it goes on.
+ * The time of one machine, which may run faster or slower than the world's, and its event loop, which may be paused.
+ * Tasks that fall due during a pause run when it resumes.
  */
 class MachineTime implements Clock {
   private readonly world: VirtualTime
@@ -168,7 +170,7 @@ export class VirtualMachine implements Machine {
   wallErrorMs = 0
   /** Outlives the nodes on it. */
   readonly disk: VirtualDisk
-  /** What computing costs: nothing by default. */
+  /** The cost of computing: zero by default. */
   readonly processor: VirtualProcessor
   private readonly world: VirtualTime
   private readonly time: MachineTime
@@ -192,7 +194,7 @@ export class VirtualMachine implements Machine {
     this.time.speed = speed
   }
 
-  /** Nothing runs on a machine that is paused, while time goes on. What was due meanwhile runs after it. */
+  /** Nothing runs on a paused machine, while time goes on. Tasks that fell due meanwhile run after the pause. */
   get isPaused(): boolean {
     return this.time.isPaused
   }
@@ -219,7 +221,7 @@ export class VirtualMachine implements Machine {
     this.time.push(() => callback(of))
   }
 
-  /** The world runs as long as whoever made it wants. */
+  /** Does nothing: the world runs as long as its creator wants. */
   hold(): () => void {
     return () => {}
   }

@@ -1,13 +1,13 @@
-/** What a virtual disk has, and what reads show before it has it: files by sectors, names by folders. */
+/** The durable state of a virtual disk, and the newer state that reads show: files by sectors, names by folders. */
 import { posix } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import type { Random } from '../base/prng.ts'
 
-/** Of these a disk loses or keeps parts, and what a write tears. */
+/** Sector size in bytes: the unit in which a disk loses or keeps data, and in which a write is torn. */
 const SECTOR_BYTES = 512
 const ROOTS: readonly string[] = ['/', '.']
 
-/** What a sync has been asked to keep. */
+/** The data that a sync has to make durable. */
 export interface Asked {
   readonly size: number
   /** Runs of adjacent sectors, by position. A new segment of a journal is one run of 32,768. */
@@ -15,10 +15,10 @@ export interface Asked {
 }
 
 export class Inode {
-  /** What reads show. */
+  /** The content that reads show. */
   private bytes = new Uint8Array(0)
   size = 0
-  /** What the disk has; zeros behind its end. */
+  /** The durable content; zeros beyond its end. */
   private stable = new Uint8Array(0)
   private stableSize = 0
   /** Sectors that the disk may not have yet. */
@@ -48,7 +48,7 @@ export class Inode {
     for (let at = start - (start % SECTOR_BYTES); at < end; at += SECTOR_BYTES) this.dirty.add(at)
   }
 
-  /** What a sync that begins now has to keep, of a range or of all. */
+  /** The data that a sync beginning now has to make durable, for a range or the whole file. */
   begin(start = 0, end = Number.POSITIVE_INFINITY): Asked {
     const bounds: { from: number; to: number }[] = []
     for (const at of this.dirty) {
@@ -137,10 +137,10 @@ interface Change {
 export class Platter {
   private names = new Map<string, Entry>()
   private stable = new Map<string, Entry>()
-  /** What no sync of its folder has kept yet. */
+  /** Changes that no sync of their folder has made durable yet. */
   private pending: Change[] = []
 
-  /** Of all files. */
+  /** Total size of all files. */
   get bytes(): number {
     return this.inodes.reduce((sum, { size }) => sum + size, 0)
   }
@@ -236,7 +236,7 @@ export class Platter {
     })
   }
 
-  /** What reads show now. A file with two names becomes two. */
+  /** A copy of the state that reads show now. A file with two names becomes two. */
   copy(): Platter {
     const copy = new Platter()
     for (const [path, entry] of this.names) {

@@ -1,4 +1,4 @@
-/** What rots on a disk, and is not read until a node starts again. */
+/** Bit rot on a disk, in data that is not read until a node restarts. */
 import { posix } from 'node:path'
 import type { Random } from '../base/prng.ts'
 import { takeWhole } from '../store/journal/anew.ts'
@@ -58,7 +58,7 @@ function provenOf(
   return { inode, start: found.next, end: marked === null || marked > last.sequence ? at : flushAt }
 }
 
-/** Who has a store, as one of their disks says; null if it names nobody. */
+/** The members of a store, according to one of their disks; null if it names none. */
 export function membersOn(platter: Platter): Members | null {
   const found = new MembersFound()
   for (const { name, bytes } of journalOn(platter)) {

@@ -35,7 +35,7 @@ export interface StacksOptions {
   readonly tcp?: readonly [Partial<TcpSettings>, Partial<TcpSettings>]
 }
 
-/** Not 0, so that whoever takes 0 for "never" is found out. */
+/** Not 0, to expose code that treats 0 as "never". */
 const START_US = 1_000_000
 const ARENA_BYTES = 32 * 1024 * 1024
 
@@ -50,7 +50,7 @@ export class Stacks extends Lockstep {
     this.sides = ends.map((end, i) => this.makeSide(end, i, options))
     this.client = this.sides[0]!
     this.server = this.sides.at(-1)!
-    // The links tell what they are before anybody connects.
+    // Let the links report their properties before the first connection.
     this.settle()
   }
 
@@ -78,7 +78,7 @@ export class Stacks extends Lockstep {
     return (START_US + ms * 1_000) as Instant
   }
 
-  /** What modules failed with. */
+  /** The errors that modules reported. */
   get errors(): string[] {
     return this.sides.flatMap(({ events }) =>
       events.filter(({ level }) => level === 'error').map(({ name, text }) => `${name}: ${text}`),

@@ -1,4 +1,7 @@
-/** A hash over what happens and when, so that two runs can be told to be the same; module "trace" adds every packet that passes. */
+/**
+ * A hash over all events and their times, to check that two runs are the same; module "trace" adds every packet that
+ * passes.
+ */
 import {
   M_DATA,
   type Mblk,
@@ -10,17 +13,17 @@ import {
   readMessage,
 } from '../streams/index.ts'
 
-/** Bytes of each block that are hashed by default: headers, and enough data to tell two streams apart. */
+/** Bytes of each block that are hashed by default: headers, and enough data to distinguish two streams. */
 const HASHED_BYTES = 96
 
-/** Takes a packet: when, which way, and its bytes. For people who look at one run. */
+/** Receives a packet: its time, direction and bytes. For inspecting a single run. */
 export type PacketListener = (us: number, isRead: boolean, packet: Uint8Array) => void
 
 export class Trace {
   listener: PacketListener | null = null
   private hash = 0x811c9dc5 | 0
   packets = 0
-  /** Of all packets, headers included. */
+  /** Bytes of all packets, headers included. */
   bytes = 0
   private readonly hashedBytes: number
 
@@ -69,7 +72,7 @@ export class Trace {
   }
 }
 
-/** A module that tells `trace` of every packet. */
+/** A module that reports every packet to `trace`. */
 export function makeTraceModule(trace: Trace): ModuleInfo<null> {
   const put = (q: Queue<null>, mp: Mblk): void => {
     if (mp.type === M_DATA) trace.packet(mp, q.stream.runtime, q.isRead)

@@ -17,7 +17,7 @@ import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
 
 export interface WorldOptions {
-  /** Of everything random. */
+  /** Seed of everything random. */
   readonly seed?: number
   /** Told of each packet that a node puts on a wire. */
   readonly onPacket?: PacketListener
@@ -69,9 +69,9 @@ export class World {
   }
 
   /**
-   * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node ends, and
-   * what is sent to nobody is lost.
-   * @throws StackError as `Node.start`, and `ERR_ALREADY` if it runs
+   * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
+   * ends, and packets sent to an unattached end are lost.
+   * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
   async start(config: NodeConfig): Promise<Node> {
     const { name } = config
@@ -120,7 +120,7 @@ export class World {
     this.running.delete(name)
     machine.disk.unmount()
     const ended = node.kill()
-    // What is left to run finds nothing to do any more.
+    // Safe to resume: the remaining tasks have nothing left to do.
     machine.isPaused = false
     this.ended(node, await this.still(ended))
   }

@@ -10,7 +10,7 @@ export type DatagramData = string | NodeJS.ArrayBufferView
 /** Called when a datagram was handed to the network, or could not be. */
 export type SendCallback = (error: Error | null, bytes: number) => void
 
-/** What a call of `send` means. */
+/** The parsed arguments of `send`. */
 export interface SendCall {
   readonly list: readonly Uint8Array[]
   /** Null on a connected socket. */
@@ -111,7 +111,7 @@ export interface BindOptions {
   readonly exclusive?: boolean | undefined
 }
 
-/** What a call of `bind` means. */
+/** The parsed arguments of `bind`. */
 export interface BindCall {
   readonly port: number
   /** Empty: all. */
@@ -144,7 +144,7 @@ export function checkNumericAddress(name: string, value: unknown, call: string):
   )
 }
 
-/** What a call of `bindSync` means. @throws TypeError, RangeError with Node's codes */
+/** Parses the arguments of `bindSync`. @throws TypeError, RangeError with Node's codes */
 export function readBindSync(options: BindOptions): {
   readonly port: number
   readonly address: string | null

@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { type Family, type IpAddress, isMulticast, parseAddress } from '../base/address.ts'
 import { systemError } from './errors.ts'
 
-/** What `udp.join` and `udp.leave` are asked. */
+/** The argument of `udp.join` and `udp.leave`. */
 export interface GroupRequest {
   readonly group: string
   readonly interface?: string

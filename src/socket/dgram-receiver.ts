@@ -14,7 +14,7 @@ import { systemError } from './errors.ts'
 /** Messages handed to the program before other streams have their turn. */
 const TURN_MESSAGES = 64
 
-/** Who is told. */
+/** The callbacks for received datagrams and errors. */
 export interface DatagramReceiver {
   onData(data: Buffer, remote: RemoteInfo): void
   onError(error: Error): void
@@ -26,7 +26,7 @@ export class DgramReceiver {
   private readonly stream: Stream
   private readonly family: 4 | 6
   private readonly to: DatagramReceiver
-  /** The last peer's address as words and as text: most datagrams come from whom the one before came. */
+  /** The last peer's address as words and as text: most datagrams come from the same peer as the previous one. */
   private lastWords: [number, number, number, number] = [0, 0, 0, 0]
   private lastText = ''
 

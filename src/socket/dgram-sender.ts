@@ -125,7 +125,7 @@ export class DgramSender {
     else if (one.callback !== undefined) process.nextTick(one.callback, null, one.size)
   }
 
-  /** What the stack said at once of the request that was just put; its errors are the last thing in the queue. */
+  /** The stack's immediate refusal of the request that was just put, if any; its errors are last in the queue. */
   private refusal(tag: number): string | null {
     const { top } = this.stream
     const mp = top.last
@@ -165,7 +165,7 @@ export class DgramSender {
     const { waiting } = this
     this.waiting = []
     this.waitingBytes = 0
-    // What does not fit now goes to the line again, in order.
+    // Datagrams that do not fit now are queued again, in order.
     for (const one of waiting) this.put(one)
   }
 

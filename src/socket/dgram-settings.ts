@@ -1,4 +1,4 @@
-/** What is asked and set of a datagram socket: the part of node:dgram's calls that moves no data. */
+/** The getters and setters of a datagram socket: the part of node:dgram's calls that moves no data. */
 import { EventEmitter } from 'node:events'
 import type { Stream } from '../streams/stream.ts'
 import { checkNumber, checkString } from './dgram-arguments.ts'
@@ -205,7 +205,7 @@ export abstract class DgramSettings extends EventEmitter<SocketEvents> {
     }
   }
 
-  /** What another process said of a group, when the call had returned long ago. */
+  /** Handles another process's answer about a group, which arrives long after the call returned. */
   protected answeredLate(error: Error | null): void {
     if (error !== null && !this.closed) this.emit('error', error)
   }

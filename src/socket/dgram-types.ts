@@ -20,7 +20,7 @@ export interface SocketOptions {
   readonly sendBufferSize?: number
   /** This stack asks no name server: without a function of the program's, only addresses and `localhost` are known. */
   readonly lookup?: Lookup
-  /** Datagrams from these addresses are not told of. */
+  /** Datagrams from these addresses are not delivered. */
   readonly receiveBlockList?: BlockList
   /** To these addresses nothing is sent, and none of them is connected to: `ERR_IP_BLOCKED`. */
   readonly sendBlockList?: BlockList

@@ -1,7 +1,7 @@
 /**
- * Datagram sockets of our stack in the shape of node:dgram: same calls, events, errors and their order as in the version of Node that runs them.
- * What differs is in `docs/divergence.md`. Data is copied once at this edge, both ways, because a program may keep what
- * it is given; {@link UdpEndpoint} is the way without copies.
+ * Datagram sockets of our stack in the shape of node:dgram: the same calls, events, errors and order as in the version
+ * of Node that runs them. The differences are in `docs/divergence.md`. Data is copied once at this edge, both ways,
+ * because a program may keep the buffers it gets; {@link UdpEndpoint} is the way without copies.
  */
 import dgram from 'node:dgram'
 import { errorMonitor } from 'node:events'
@@ -33,7 +33,10 @@ import type { SocketHost } from './host.ts'
 import { findAddress, lookupOf } from './lookup.ts'
 import { rethrow } from './uncaught.ts'
 
-/** The versions with `bindSync` leave it to the program to hear of a bind that fails, though it gave `bind` a callback. */
+/**
+ * Versions of Node with `bindSync` leave a failed bind to the program's own `error` listener, even if `bind` got a
+ * callback.
+ */
 const ERROR_EVENT = 'bindSync' in dgram.Socket.prototype ? errorMonitor : 'error'
 
 export class DatagramSocket extends DgramSettings {
@@ -232,7 +235,7 @@ export class DatagramSocket extends DgramSettings {
     this.receiver.start()
   }
 
-  /** What a listener throws is the program's, not that of the stack's promise. */
+  /** A listener's exception belongs to the program, and must not reject the stack's promise. */
   private tell(action: () => void): void {
     try {
       action()
@@ -362,7 +365,7 @@ export class DatagramSocket extends DgramSettings {
       if (this.closed) return
       if (error === null && !this.isBlocked(found))
         return this.sender.send(list, found, port!, address, callback)
-      // A datagram to a blocked address fails in silence where nobody asks, as one that the network refuses.
+      // Without a callback, a datagram to a blocked address fails silently, like one that the network refuses.
       if (error === null && callback === undefined) return
       const told = error ?? blockedError(found)
       process.nextTick(() =>

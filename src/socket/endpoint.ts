@@ -48,7 +48,7 @@ export function destination(address: string, port: number): Destination {
   return { address: parsed, port }
 }
 
-/** What {@link UdpEndpoint.sendTo} may be told. */
+/** Options of {@link UdpEndpoint.sendTo}. */
 export interface SendOptions {
   /** Makes it a super-datagram: that many bytes in each datagram, at most 64 of them. */
   readonly segmentBytes?: number
@@ -61,7 +61,7 @@ export interface SendOptions {
 /** Something that did not reach its destination. */
 export interface UdpError {
   readonly error: StackError
-  /** Whom it was sent to. */
+  /** Destination of the datagram. */
   readonly address: string
   readonly port: number
   /** The stack itself refused the request; otherwise a peer or a router said so. */
@@ -120,9 +120,10 @@ export class UdpEndpoint {
   }
 
   /**
-   * Opens an endpoint; `bind` and `connect` in the options take effect at once. Over a port to another process (`putnext/ipc`) they are asked
-   * of the node: what it refuses is told by `stream.onDown`, and thrown by each later call.
-   * @throws StackError what binding or connecting throws; nothing stays open then
+   * Opens an endpoint; `bind` and `connect` in the options take effect at once. Over a port to another process
+   * (`putnext/ipc`) they are requests to the node: a refusal is reported by `stream.onDown`, and thrown by each later
+   * call.
+   * @throws StackError the error from binding or connecting; nothing stays open then
    */
   static open(runtime: Runtime, options: EndpointOptions = {}, name = 'udp'): UdpEndpoint {
     const other = listenDriver(runtime, 'udp', options.bind)

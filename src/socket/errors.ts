@@ -1,6 +1,6 @@
 /**
- * Errors as programs written for Node know them: system errors with `code`, `errno`, `syscall`, `address` and `port`, and
- * the `ERR_*` errors that node:dgram throws for wrong calls. Those of node:net alone are in `net-errors.ts`.
+ * Errors as programs written for Node know them: system errors with `code`, `errno`, `syscall`, `address` and `port`,
+ * and the `ERR_*` errors that node:dgram throws for wrong calls. Errors specific to node:net are in `net-errors.ts`.
  */
 import { constants } from 'node:os'
 import { inspect } from 'node:util'
@@ -71,7 +71,7 @@ export function usageError(code: keyof typeof USAGE): CodedError {
   return coded(Kind, code, message)
 }
 
-/** What was received, in the words of Node's messages. */
+/** Describes a received value as Node's error messages do. */
 export function received(value: unknown): string {
   if (value === null || value === undefined) return `Received ${value}`
   if (typeof value === 'function') return `Received function ${value.name}`
@@ -102,7 +102,7 @@ export function missingArgumentError(name: string): CodedError {
   return coded(TypeError, 'ERR_MISSING_ARGS', `The "${name}" argument must be specified`)
 }
 
-/** What `setRecvBufferSize` and its like throw when the system refuses. */
+/** The error that `setRecvBufferSize` and similar calls throw when the system refuses. */
 export function bufferSizeError(code: string, syscall: string): CodedError {
   const message = `Could not get or set buffer size: ${syscall} returned ${code}`
   return Object.assign(coded(Error, 'ERR_SOCKET_BUFFER_SIZE', message), { syscall, errno: -ERRNO[code]! })

@@ -1,4 +1,4 @@
-/** What a socket needs of whoever drives the stack. */
+/** The interface that a socket needs from the owner of the stack. */
 import type { LookupFunction } from 'node:net'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 
@@ -20,6 +20,6 @@ export interface SocketHost {
   readonly lookup?: LookupFunction
 }
 
-/** Who keeps the program running while a socket of this stack waits for something. */
+/** The keepalive that keeps the program running while a socket of this stack waits for something. */
 export const keepaliveOf = ({ keepalive, runtime }: SocketHost): Keepalive | null =>
   keepalive ?? runtime.keepalive

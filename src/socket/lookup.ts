@@ -1,4 +1,4 @@
-/** Names to addresses, without asking anybody: what a socket does unless its program brings a better one. */
+/** Resolves names without a name server: a socket's default unless its program supplies a better lookup. */
 import { isIP, type LookupFunction } from 'node:net'
 import { addressesOfHost, isLocalhost } from '../base/hosts.ts'
 import type { Hosts, SocketHost } from './host.ts'

@@ -1,4 +1,7 @@
-/** What makes the HTTP clients of the ecosystem run on our stack: agents for node:http and node:https, a connector for undici. */
+/**
+ * Adapters that run the ecosystem's HTTP clients on our stack: agents for node:http and node:https, a connector for
+ * undici.
+ */
 import type { EventEmitter } from 'node:events'
 import http from 'node:http'
 import https from 'node:https'
@@ -11,7 +14,7 @@ import { Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { nextBuffer, type OnRead, readOnread } from './net-types.ts'
 
-/** What an agent knows of a connection to be made; more than a socket may be told: `path` is that of the URL. */
+/** An agent's options for a new connection; not all may be passed to a socket: `path` is the URL's. */
 interface AgentRequest {
   readonly host?: string | null | undefined
   readonly hostname?: string | null | undefined
@@ -44,15 +47,15 @@ function open(host: SocketHost, request: AgentRequest): Socket {
   return socket.connect(options as unknown as net.SocketConnectOpts)
 }
 
-/** What a socket of TLS that connects by itself tells beside `connect`, which Node passes on. */
+/** Events that a TLS socket emits when it connects by itself, other than `connect`, which Node passes on. */
 const CONNECT_EVENTS = [
   ...(['lookup', 'ready', 'connectionAttempt', 'connectionAttemptFailed'] as const),
   ...(['connectionAttemptTimeout'] as const),
 ]
 
 /**
- * TLS over a socket of its own, which is nobody else's: if TLS refuses its options, no connection is opened.
- * @param start - `tls.connect` or what calls it
+ * TLS over a socket that it owns exclusively: if TLS refuses its options, no connection is opened.
+ * @param start - `tls.connect` or a function that calls it
  */
 function openSecure(
   host: SocketHost,
@@ -68,7 +71,8 @@ function openSecure(
     socket.destroy()
     throw error
   }
-  // What ends it ends TLS, which ends it in turn: over a socket of somebody else's, TLS would close as if there had been no error.
+  // Send the socket's errors through TLS, which then destroys the socket: over a socket that it did not create, TLS
+  // would close as if there had been no error.
   const destroy = socket.destroy.bind(socket)
   socket.destroy = error => {
     if (!error || secure.destroyed) return destroy(error)
@@ -115,8 +119,8 @@ function forEachStack<Class>(make: (host: SocketHost) => Class): (host: SocketHo
 }
 
 /**
- * Agents of one stack. Node makes one more of the same class, without arguments, for a request with `agent: false`; who
- * constructs it with the stack in front is understood, too.
+ * The agent class of one stack. Node creates another instance of the same class, without arguments, for a request with
+ * `agent: false`; the constructor also accepts the stack as its first argument.
  */
 const agentOf = forEachStack(
   (host): (new (options?: http.AgentOptions) => http.Agent) =>
@@ -184,7 +188,7 @@ export function connectTls(
   return openSecure(host, options as AgentRequest, over) as tls.TLSSocket
 }
 
-/** What undici asks of a connector; structurally `buildConnector.Options`. */
+/** The options that undici passes to a connector; structurally `buildConnector.Options`. */
 export interface UndiciConnectOptions {
   readonly hostname: string
   readonly host?: string
@@ -278,7 +282,7 @@ function settle(socket: net.Socket, event: string, timeout: number, callback: Un
   const late = (): void => {
     const error = coded(Error, 'UND_ERR_CONNECT_TIMEOUT', `Connect Timeout Error (timeout: ${timeout}ms)`)
     error.name = 'ConnectTimeoutError'
-    // From here on nobody else listens.
+    // From here on the socket has no other error listener.
     socket.on('error', () => {}).destroy()
     tell(error, null)
   }

@@ -70,7 +70,7 @@ export function checkSignal(signal: unknown): AbortSignal {
   throw argumentTypeError('options.signal', 'an instance of AbortSignal', signal)
 }
 
-/** What {@link readListen} found. */
+/** The result of {@link readListen}. */
 export type ListenCall =
   | {
       readonly kind: 'port'

@@ -6,7 +6,7 @@ import type { StreamBaseOwner } from './net-stream-base.ts'
 import type { IdleTimer } from './net-timeout.ts'
 import type { KeepAliveOptions, Named } from './net-types.ts'
 
-/** What the socket knows of its connection, as far as it matters here. */
+/** The part of the socket's connection state that is needed here. */
 interface Connected {
   readonly host: SocketHost
   readonly handle: TcpHandle | null
@@ -24,7 +24,7 @@ interface Connected {
 export class Below implements StreamBaseOwner {
   private readonly socket: Socket
   private readonly state: Connected
-  /** What the connection has not taken whole. */
+  /** Whether there is a write that the connection has not fully accepted. */
   isWriting = false
   /** Asked for while a write was under way. */
   private shutdownDone: (() => void) | null = null
@@ -51,7 +51,7 @@ export class Below implements StreamBaseOwner {
   write(chunks: readonly Uint8Array[], done: (code: string | null) => void): string | null {
     const { handle, timer } = this.state
     if (handle === null) return 'EPIPE'
-    // Node sends its next write when it has heard of the last.
+    // Node sends its next write only after the previous one has completed.
     if (this.isWriting) return 'EBUSY'
     if (this.socket.writableLength > 0) return this.writeBehind(chunks, done)
     let bytes = 0
@@ -61,7 +61,8 @@ export class Below implements StreamBaseOwner {
       this.isWriting = false
       this.state.lastWaiting = 0
       timer.refresh()
-      // Who stands above has heard why the socket ended, and ends with its `close`: a write that failed for it is no second error.
+      // The layer above already has the socket's error, and ends with its `close`: a write that failed for that reason
+      // is not a second error.
       if (code !== null && this.socket.destroyed) this.socket.once('close', () => done(code))
       else done(code)
       this.shutdownNow()

@@ -19,7 +19,7 @@ import { checkBoolean, checkFunction, checkInt32, checkPortRange } from './net-a
 import { attemptsError, connectError, familyError, ipAddressError, netUsageError } from './net-errors.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
 
-/** Of node:net in later versions: addresses that are not to be connected to. */
+/** As in later versions of node:net: addresses that must not be connected to. */
 export interface ConnectOptions extends TcpSocketConnectOpts {
   readonly blockList?: BlockList | undefined
 }
@@ -62,7 +62,7 @@ export class Connecting {
   private readonly port: number
   private readonly selectFamily: boolean
   private readonly attemptMs: number
-  /** Those that are tried one after the other; null if there is just one. */
+  /** The attempts to make one after the other; null if there is just one. */
   private list: readonly Attempt[] | null = null
   private next = 0
   private current: Attempt | null = null
@@ -109,7 +109,7 @@ export class Connecting {
     }
     const family = familyOf(options.family)
     if (options.lookup != null) checkFunction(options.lookup, 'options.lookup')
-    // Who finds names by himself says himself what he takes. Of an address Node asks nobody, but checks the rest.
+    // A custom lookup checks its own options. For an address, Node's lookup sends no query but validates the options.
     if (options.lookup == null)
       dns.lookup('127.0.0.1', { family, hints: options.hints } as dns.LookupOptions, () => {})
     const lookup = options.lookup ?? lookupOf(this.host)

@@ -1,4 +1,4 @@
-/** What a socket of node:net is beside a Duplex, in functions over any socket: see `net-socket.ts`. */
+/** The behaviour that a node:net socket adds to a Duplex, as functions over any socket: see `net-socket.ts`. */
 import { Socket } from 'node:net'
 import { Duplex, type DuplexOptions } from 'node:stream'
 import { coded } from './errors.ts'
@@ -32,7 +32,7 @@ function writeAfterEnd(this: Socket, chunk: unknown, encoding?: unknown, callbac
   return false
 }
 
-/** Listens to `end`: from then on a write says who ended the connection. */
+/** Listener for `end`: from then on a write fails with an error that says which side ended the connection. */
 export function refuseWrites(this: Socket): void {
   if (!this.allowHalfOpen) this.write = writeAfterEnd as Socket['write']
 }

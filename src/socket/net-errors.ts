@@ -61,7 +61,7 @@ export function familyError(family: unknown, host: unknown, port: unknown): Code
 
 /**
  * `connect` or `bind` failed.
- * @param local - this side's address and port, where Node tells them
+ * @param local - this side's address and port, where Node reports them
  */
 export function connectError(
   code: string,
@@ -77,7 +77,7 @@ export function connectError(
   return error
 }
 
-/** What Node's own words do not tell. */
+/** Extra detail that Node's own message lacks. */
 const moreOf = (cause: unknown): string =>
   cause instanceof StackError && cause.code === 'ERR_NETWORK_DOWN' ? ` (${cause.message})` : ''
 
@@ -98,7 +98,7 @@ export function listenError(
   return Object.assign(error, fields) as unknown as SystemCallError
 }
 
-/** What each attempt to connect met. */
+/** Combines the errors of all attempts to connect. */
 export function attemptsError(errors: readonly Error[]): AggregateError & { code: unknown } {
   const { code } = errors[0] as NodeJS.ErrnoException
   return Object.assign(new AggregateError(errors), { code })

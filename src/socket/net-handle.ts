@@ -1,7 +1,7 @@
 /**
- * A connection as node:net has one below its Socket. Each event is told in a turn of the event loop of its own, in the
- * async context of whoever opened it, so that what a listener put off (`process.nextTick`, promises) is done before
- * the next event: programs rely on both. What nobody reads is not looked at, not even its end.
+ * A connection like the handle below a node:net Socket. Each event is delivered in its own turn of the event loop, in
+ * the async context in which the connection was opened, so that work a listener deferred (`process.nextTick`, promises)
+ * is done before the next event: programs rely on both. Input that is not being read is not examined, not even its end.
  */
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../base/errors.ts'
@@ -11,7 +11,7 @@ import { takeChunk } from './net-inbox.ts'
 import { Outbox, type Piece } from './net-outbox.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
-/** Whom a handle tells what happens to it. */
+/** The receiver of a handle's events. */
 export interface HandleOwner {
   /** Bytes after which a chunk is large enough. */
   readonly chunkBytes: number
@@ -34,7 +34,7 @@ export type WriteDone = (code: string | null) => void
 /** See {@link TcpHandle.write}. */
 export const LATER = 'later'
 
-/** How long to wait when no block of memory is left and nobody will say when there is. */
+/** Retry delay when no block of memory is left, in ms: there is no notification when one is freed. */
 const NO_MEMORY_MS = 2
 
 const stepOf = (handle: TcpHandle): void => handle.step()
@@ -50,7 +50,7 @@ export class TcpHandle extends AsyncResource {
   private connecting: boolean
   /** A turn was asked for. */
   private due = false
-  // What the stack said and the owner has not heard.
+  // Events from the stack that have not been delivered to the owner yet.
   private connected = false
   private readable = false
   private writable = false
@@ -96,7 +96,8 @@ export class TcpHandle extends AsyncResource {
     if (connecting)
       connection.onConnect = () => {
         this.connected = true
-        // Over the kernel's loopback a server hears of it first, so that a program may close the server as soon as it is connected.
+        // Over the kernel's loopback the server is notified first, so a program may close the server as soon as it is
+        // connected.
         if (connection.local.address === connection.remote.address) setImmediate(() => this.wake())
         else this.wake()
       }
@@ -197,7 +198,7 @@ export class TcpHandle extends AsyncResource {
     this.owner!.ended()
   }
 
-  /** It is over, and somebody waits for something of it. */
+  /** The connection has ended while an operation is still pending. */
   private fail(): void {
     const { writeDone } = this
     if (this.reading) {
@@ -211,7 +212,7 @@ export class TcpHandle extends AsyncResource {
     }
   }
 
-  /** What a system call would answer: the error of the connection once, from then on EPIPE. */
+  /** The code that a system call would return: the connection's error once, from then on EPIPE. */
   private errorCode(): string {
     const { error, toldReset } = this
     this.toldReset = true
@@ -275,7 +276,7 @@ export class TcpHandle extends AsyncResource {
       if (state === 'no-memory') setTimeout(() => this.writeAgain(), NO_MEMORY_MS)
       return 'later'
     } catch (error) {
-      // Known here before onClosed tells it, which waits for what is still to be read.
+      // The error is known here before onClosed reports it, which waits until the remaining data is read.
       if (error instanceof StackError) this.error ??= error
       this.outbox.clear()
       return 'failed'
@@ -287,7 +288,9 @@ export class TcpHandle extends AsyncResource {
     if (this.owner !== null && this.writeDone !== null) this.wake()
   }
 
-  /** Whether a message may go past the writes: none of them waits. Otherwise {@link HandleOwner.room} is told when it may. */
+  /**
+   * Whether a message may bypass the writes: none is pending. Otherwise {@link HandleOwner.room} is called when it may.
+   */
   maySend(): boolean {
     if (this.writeDone === null) return true
     this.wantsRoom = true
@@ -327,11 +330,11 @@ export class TcpHandle extends AsyncResource {
     try {
       this.connection.shutdown()
     } catch {
-      // No block is left to tell it.
+      // No block is left for the shutdown request: retry later.
       setTimeout(() => this.shutdownNow(), NO_MEMORY_MS)
       return
     }
-    // libuv tells it before the event loop comes to immediates, but after ticks and promises.
+    // libuv reports it before the event loop runs immediates, but after ticks and promises.
     queueMicrotask(() => process.nextTick(finishShutdown, this))
   }
 
@@ -378,8 +381,8 @@ export class TcpHandle extends AsyncResource {
   }
 
   /**
-   * As a handle of libuv, it keeps the program running while it reads, unless the program said `unref()`; and what was begun does
-   * in any case, until it is done: a connection, a write, an end.
+   * Like a libuv handle, it keeps the program running while it reads, unless the program called `unref()`. A pending
+   * connect, write or shutdown does so in any case.
    */
   private hold(): void {
     const { keepalive } = this

@@ -1,6 +1,7 @@
 /**
- * What a connection received, as chunks for a program. A program may keep a chunk for ever, so bytes are copied out of
- * the stack's memory, once; everything that waits goes into one chunk, since each costs a stream of Node about a microsecond.
+ * A connection's received data, as chunks for a program. A program may keep a chunk for ever, so bytes are copied out
+ * of the stack's memory, once; all waiting data goes into one chunk, since each chunk costs a Node stream about a
+ * microsecond.
  */
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'

@@ -1,11 +1,12 @@
 /**
- * What many chunks ask of a process's memory. A chunk is the program's to keep, so each is new memory: of the C library, and
- * garbage soon. Left alone, glibc gives freed pages back to the kernel, which clears them for the next chunk (250 page faults a
- * megabyte), and V8, which counts 30 MB of chunks against a heap of 8 MB, marks the whole heap again and again. Both cost several times
- * what the copy costs. A process that moves much is therefore prepared once.
+ * Tunes a process's memory for many chunks. A program may keep a chunk, so each is new memory from the C library, and
+ * soon garbage. By default glibc returns freed pages to the kernel, which clears them for the next chunk (250 page
+ * faults a megabyte), and V8, which counts 30 MB of chunks against a heap of 8 MB, marks the whole heap again and
+ * again. Both cost several times as much as the copy. A process that moves much data is therefore prepared once.
  *
- * Chunks cut from slabs would cost as many collections, and a program could not transfer `data.buffer`. A `FinalizationRegistry` learns of
- * garbage only when V8 marks the whole heap, and memory of which the program still holds a `subarray` would be used again.
+ * Chunks cut from slabs would cost as many collections, and a program could not transfer `data.buffer`. A
+ * `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and memory of which the program still
+ * holds a `subarray` would be reused.
  */
 
 /** Bytes of chunks after which preparing pays. */

@@ -1,6 +1,6 @@
 /**
- * What a program writes, on its way into the stack: copied once, since the program may change it as soon as the write is
- * said to be done, and gathered into large blocks, however small the pieces of one `_writev` are.
+ * A program's writes on their way into the stack: copied once, since the program may change the data as soon as the
+ * write completes, and gathered into large blocks, however small the pieces of one `_writev` are.
  */
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -18,7 +18,7 @@ const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 /** The most that a character of a string becomes. */
 const UTF8_BYTES_MAX = 3
 
-/** What a Writable of Node hands over. */
+/** One chunk as a Node Writable hands it over. */
 export interface Piece {
   readonly chunk: Uint8Array | string
   readonly encoding: BufferEncoding

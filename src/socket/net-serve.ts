@@ -8,7 +8,7 @@ interface Served extends net.Server {
   closeIdleConnections?(): void
 }
 
-/** What settings a server of Node's has for the sockets that it accepts. */
+/** A Node server's settings for the sockets that it accepts. */
 interface SocketSettings {
   readonly allowHalfOpen?: boolean
   readonly pauseOnConnect?: boolean
@@ -18,15 +18,16 @@ interface SocketSettings {
   readonly highWaterMark?: number
 }
 
-/** What takes connections one by one: the injector of `@grpc/grpc-js`, for instance. */
+/** An object that accepts connections one by one: the injector of `@grpc/grpc-js`, for instance. */
 export interface ConnectionInjector {
   injectConnection(socket: Socket): void
 }
 
 /**
- * Puts a server on the stack of a listener: whom the listener accepts, the server serves. From then on the server's own
- * `listen`, `close`, `address`, `listening`, `getConnections`, `ref` and `unref` are the listener's, so that a program that has the
- * server need not know. The listener takes over the server's settings for sockets; one that listens already serves at once.
+ * Puts a server on the stack of a listener: the server serves the connections that the listener accepts. From then on
+ * the server's own `listen`, `close`, `address`, `listening`, `getConnections`, `ref` and `unref` are the listener's,
+ * so code that uses the server need not know. The listener takes over the server's settings for sockets; one that is
+ * already listening serves at once.
  * @returns the server
  */
 export function serve<S extends net.Server | ConnectionInjector>(server: S, listener: Server): S {
@@ -45,7 +46,7 @@ export function serve<S extends net.Server | ConnectionInjector>(server: S, list
   return server
 }
 
-/** What the program set on either of them holds; on both, the listener's. */
+/** A setting made on either of them applies; if it is made on both, the listener's wins. */
 function copySettings(from: SocketSettings, to: Server): void {
   const usual = new net.Server() as SocketSettings
   to.allowHalfOpen ||= from.allowHalfOpen === true
@@ -67,7 +68,7 @@ function hand(server: Served, listener: Server): void {
     return server
   }
   const listen = (...args: unknown[]): net.Server => {
-    // Its callback hears the server's own event, as `this` of which it may have the server.
+    // Attach the callback to the server's own event, so that its `this` is the server.
     const callback = args.findLast(arg => typeof arg === 'function') as (() => void) | undefined
     if (callback !== undefined) server.once('listening', callback)
     ;(listener.listen as (...all: unknown[]) => void)(...args.filter(arg => typeof arg !== 'function'))

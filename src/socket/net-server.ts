@@ -163,7 +163,7 @@ export class Server extends net.Server {
     process.nextTick(() => this.emit('error', error))
   }
 
-  // ---- accepting: each connection in a turn of the event loop of its own, as libuv tells them
+  // ---- accepting: each connection in its own turn of the event loop, as libuv delivers them
 
   #wake(listening: Listening): void {
     if (listening.due) return
@@ -188,7 +188,7 @@ export class Server extends net.Server {
     }
     if (connection === null) return
     const accepted = connection
-    // Behind what is told now; also if a listener of the program's throws.
+    // Schedule the next accept first, so that it happens even if a listener of the program throws.
     this.#wake(listening)
     listening.scope.runInAsyncScope(() => this.#take(accepted, listening.listener.local.family === 6))
   }

@@ -1,7 +1,8 @@
 /**
- * Stream sockets of our stack in the shape of node:net: same calls, events, errors and their order. What differs is
- * in `docs/divergence.md`. As a Duplex a socket copies data once at this edge, each way, because a program may keep what it is
- * given; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are the way without copies.
+ * Stream sockets of our stack in the shape of node:net: the same calls, events, errors and order. The differences are
+ * in `docs/divergence.md`. As a Duplex a socket copies data once at this edge, each way, because a program may keep the
+ * buffers it gets; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are the way without
+ * copies.
  */
 import { channel } from 'node:diagnostics_channel'
 import type { EventEmitter } from 'node:events'
@@ -36,7 +37,7 @@ const clientSockets = channel('net.client.socket')
 
 type Done = (error?: Error | null) => void
 
-/** What counts sockets: a server. */
+/** A server, which counts its sockets. */
 interface Counting {
   _connections: number
   _emitCloseIfDrained?(): void
@@ -96,7 +97,7 @@ export class Socket extends SocketBase {
       else socket.read(0)
       return socket
     }
-    // Who looks at the prototype finds what Node's shows there: nothing.
+    // Read on the prototype itself, these getters return nothing, like Node's.
     const define = (name: string, get: (socket: Socket) => unknown, absent?: unknown): void => {
       Object.defineProperty(Socket.prototype, name, {
         enumerable: true,
@@ -147,7 +148,7 @@ export class Socket extends SocketBase {
     if (clientSockets.hasSubscribers) clientSockets.publish({ socket: this })
     const { port, path } = options
     if (port === undefined && path == null) throw missingOptionsError()
-    // What the end of the last connection put there.
+    // Remove the `write` override that the end of the previous connection installed.
     if (Object.hasOwn(this, 'write')) delete (this as { write?: unknown }).write
     const state = this.#state
     if (state.open()) undestroy(this)
@@ -238,7 +239,10 @@ export class Socket extends SocketBase {
     )
   }
 
-  /** What most answers are: a few strings that fit one packet. @returns false if it is something else, and nothing was done */
+  /**
+   * Fast path for most responses: a few strings that fit one packet.
+   * @returns false if the data is something else, and nothing was done
+   */
   #sendShort(pieces: readonly Piece[], done: Done): boolean {
     const handle = this.#state.handle
     if (this.connecting || handle === null) return false

@@ -1,4 +1,4 @@
-/** The first argument of `putnext/net`: whoever writes as for node:net forgets it, and is told so at the call. */
+/** Checks the first argument of `putnext/net`: code written as for node:net omits it, and gets an error at the call. */
 import { coded, received } from './errors.ts'
 import type { SocketHost } from './host.ts'
 

@@ -1,4 +1,6 @@
-/** What a stream socket knows of its connection and of what its program asked for, and what it does when something comes: see `net-socket.ts`. */
+/**
+ * The state of a stream socket's connection and of its program's requests, and its event handling: see `net-socket.ts`.
+ */
 import { AsyncResource } from 'node:async_hooks'
 import type { Socket } from 'node:net'
 import type { StackError } from '../base/errors.ts'
@@ -27,7 +29,7 @@ const PIECE_BYTES = 64 * 1024
 /** As libuv sets them along with the idle time. */
 const KEEP = { keepIntervalMs: 1_000, keepProbes: 10 }
 
-/** The async context of whoever loaded this module. */
+/** The async context in which this module was loaded. */
 const root = new AsyncResource('TCPWRAP')
 
 export class SocketState implements HandleOwner {
@@ -47,7 +49,7 @@ export class SocketState implements HandleOwner {
   noDelay: boolean
   keepAlive: boolean
   keepIdleSeconds: number
-  /** What TLS, HTTP/2 and the server of HTTP read and write in the socket's place; made when they first ask. */
+  /** The stream that TLS, HTTP/2 and the HTTP server use in place of the socket; created on first use. */
   base: StreamBase | null = null
   readonly below: Below
   /** Beyond what the stack has by itself, if the program says so. */
@@ -100,7 +102,7 @@ export class SocketState implements HandleOwner {
     return !isOpen
   }
 
-  /** What node:net calls a handle: there from `connect` or `accept` to the end. */
+  /** The handle in node:net's sense: exists from `connect` or `accept` to the end. */
   nodeHandle(): StreamBase | null {
     if (!this.isOpen) return null
     this.base ??= makeStreamBase(this.below)
@@ -144,7 +146,7 @@ export class SocketState implements HandleOwner {
     else this.drop(reset, closed)
   }
 
-  // ---- what its handle tells
+  // ---- events from its handle
 
   connected(error: StackError | null): void {
     this.opening?.settled(error)
@@ -258,7 +260,7 @@ export class SocketState implements HandleOwner {
     return this.local
   }
 
-  /** What was asked for once is known after the end, too. */
+  /** A name that was requested once stays available after the connection ends. */
   remoteName(connecting: boolean): Named {
     const connection = this.handle?.connection
     if (connection === undefined || connecting) return this.remote ?? {}

@@ -10,10 +10,10 @@ import type { TcpConnection } from './tcp-endpoint.ts'
 /** A request of Node's C++ side; it goes back as it came. */
 type Request = object
 
-/** What Node's own `JSStream` has: a stream for its C++ side whose ends are in JavaScript. */
+/** The interface of Node's own `JSStream`: a stream for its C++ side whose ends are in JavaScript. */
 interface JsStream {
   onread: (data: ArrayBuffer | undefined) => void
-  /** Hands data, which it copies, to whoever consumes the stream. */
+  /** Copies data to the stream's consumer. */
   readBuffer(data: Uint8Array): void
   emitEOF(): void
   finishWrite(request: Request, status: number): void
@@ -33,7 +33,7 @@ export interface StreamBaseOwner {
   write(chunks: readonly Uint8Array[], done: (code: string | null) => void): string | null
   /** Ends this side's data. @param done - called in a turn of its own */
   shutdown(done: () => void): void
-  /** Nobody consumes the stream: this is the socket's own. */
+  /** The stream has no consumer: this data is for the socket itself. */
   data(data: Buffer): void
   ended(): void
   destroy(done: () => void): void
@@ -47,9 +47,9 @@ export interface StreamBaseOwner {
 
 /** The stream of one socket, from `connect` or `accept` to its end. */
 export interface StreamBase {
-  /** Somebody may consume it: what comes in goes here first. */
+  /** The stream may have a consumer: incoming data goes here first. */
   readonly isConsumed: boolean
-  /** Copies what waits to whoever consumes it. @returns bytes; 0 if none wait */
+  /** Copies the waiting data to the consumer. @returns bytes; 0 if none wait */
   take(connection: TcpConnection): number
   /** The peer's data ended. */
   end(): void
@@ -89,7 +89,7 @@ function defineStreamBase(Base: new () => JsStream): StreamBaseClass {
   return class StackStream extends Base implements StreamBase {
     readonly #owner: StreamBaseOwner
     #consumed = false
-    /** Bytes that `readBuffer` was given and nobody had yet. */
+    /** Bytes given to `readBuffer` that have not been delivered yet. */
     #left = 0
     /** Set by the server of HTTP. */
     _consumed = false
@@ -100,7 +100,7 @@ function defineStreamBase(Base: new () => JsStream): StreamBaseClass {
       this.onread = data => this.#back(data)
     }
 
-    /** Whoever is about to consume a stream asks for this first. */
+    /** A consumer reads this property just before it starts consuming the stream. */
     get isStreamBase(): boolean {
       this.#consumed = true
       return true
@@ -122,7 +122,7 @@ function defineStreamBase(Base: new () => JsStream): StreamBaseClass {
       this.emitEOF()
     }
 
-    /** Nobody consumes it, or nobody any more. */
+    /** Called when the stream has no consumer, or no longer has one. */
     #back(data: ArrayBuffer | undefined): void {
       this.#consumed = false
       if (data === undefined) return this.#owner.ended()
@@ -132,7 +132,7 @@ function defineStreamBase(Base: new () => JsStream): StreamBaseClass {
       return this.#owner.data(Buffer.from(data, 0, size))
     }
 
-    // ---- what Node's C++ side calls. What it asks for is told in a later turn: it expects no answer within the call.
+    // ---- called by Node's C++ side. Results are reported in a later turn: it expects no answer within the call.
 
     isClosing(): boolean {
       return false

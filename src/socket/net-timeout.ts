@@ -1,8 +1,11 @@
-/** The idle timer of a socket, as `socket.setTimeout` has it: it tells, and ends nothing; it does not keep the program running. */
+/**
+ * The idle timer of a socket, as in `socket.setTimeout`: it only notifies, and closes nothing; it does not keep the
+ * program running.
+ */
 import { argumentTypeError } from './errors.ts'
 import { rangeError } from './net-errors.ts'
 
-/** What Node's timers take. */
+/** Longest delay that Node's timers accept, in ms. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 /** @throws TypeError, RangeError */

@@ -1,4 +1,4 @@
-/** What stream sockets take and answer, beyond the types of node:net that they share. */
+/** Argument and result types of stream sockets, beyond those they share with node:net. */
 import {
   type AddressInfo,
   BlockList,
@@ -14,22 +14,22 @@ import { checkInt32 } from './net-arguments.ts'
 import { argumentValueError, descriptorError } from './net-errors.ts'
 import { hasTypeOfService } from './net-version.ts'
 
-/** What {@link Socket} may be told; of node:net, the undocumented ones that programs use too. */
+/** Options of {@link Socket}, including the undocumented ones of node:net that programs use. */
 export interface SocketOptions extends Omit<SocketConstructorOpts, 'fd'>, ConnectOpts {
   readonly noDelay?: boolean | undefined
   readonly keepAlive?: boolean | undefined
   /** Milliseconds. */
   readonly keepAliveInitialDelay?: number | undefined
-  /** Of Node 24: what each packet says in its field for the type of service, 0 to 255. */
+  /** As in Node 24: the type-of-service field of each packet, 0 to 255. */
   readonly typeOfService?: number | undefined
-  /** Of Node 22: addresses that are not to be connected to. */
+  /** As in Node 22: addresses that must not be connected to. */
   readonly blockList?: BlockList | undefined
   readonly highWaterMark?: number | undefined
   readonly readableHighWaterMark?: number | undefined
   readonly writableHighWaterMark?: number | undefined
 }
 
-/** What `setKeepAlive` takes in Node 24. Milliseconds. */
+/** Options of `setKeepAlive` in Node 24. Times are in milliseconds. */
 export interface KeepAliveOptions {
   readonly enable?: unknown
   readonly initialDelay?: number | undefined
@@ -69,11 +69,11 @@ export function checkBlockList(value: unknown): BlockList {
 }
 
 export interface ServerOptions extends ServerOpts {
-  /** Of node:net in later versions: peers whose connections are dropped. */
+  /** As in later versions of node:net: peers whose connections are dropped. */
   readonly blockList?: BlockList | undefined
 }
 
-/** What a server gives the sockets that it accepts. */
+/** The options that a server gives the sockets that it accepts. */
 export interface AcceptOptions {
   readonly allowHalfOpen: boolean
   readonly highWaterMark: number
@@ -95,7 +95,7 @@ export function infoOf({ address, family, port }: SocketName, mapped: boolean): 
   return mapped ? { address: `::ffff:${address}`, family: 'IPv6', port } : { address, family: 'IPv4', port }
 }
 
-/** The program's own memory for what comes in, and whom to tell. */
+/** The program's own receive buffer, and the callback for its data. */
 export interface OnRead {
   buffer: Uint8Array | null
   /** Gives the next piece of memory. */

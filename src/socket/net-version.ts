@@ -15,10 +15,15 @@ export const endsUnconnected = ((): boolean => {
   return isDone
 })()
 
-/** The callback of a write that was under way hears that the socket was destroyed, instead of success; it came with the other. */
+/**
+ * The callback of a pending write gets an error when the socket is destroyed, instead of success; introduced together
+ * with `endsUnconnected`.
+ */
 export const tellsCanceledWrites = endsUnconnected
 
-/** `maxConnections` of 0 lets nobody in, instead of everybody; it came with the block lists of servers (Node 22). */
+/**
+ * `maxConnections` of 0 admits no connections, instead of all; introduced with the block lists of servers (Node 22).
+ */
 export const zeroLetsNobodyIn = 'isBlockList' in net.BlockList
 
 /** `setTypeOfService` and `getTypeOfService` (Node 24). */

@@ -77,7 +77,8 @@ export interface Net
 export function netOn(host: SocketHost): Net {
   checkStack(host, 'netOn')
   const BoundSocket = boundClass(Socket, host)
-  // A socket that is bound on the kernel is none of this stack's: whoever looks for the class finds that there is none.
+  // Leave out Node's `BoundSocket`, which is bound on the kernel and not on this stack, so that a check for the class
+  // finds none.
   const { BoundSocket: _, ...shared } = net as typeof net & { BoundSocket?: unknown }
   return {
     ...shared,

@@ -1,6 +1,6 @@
 /**
- * Whether a program goes on because of a stack, decided as Node decides it for its own sockets: while something is open that
- * waits for somebody, and no longer. Devices, ports and deadlines of a stack keep nobody.
+ * Decides whether a stack keeps a program running, as Node does for its own sockets: while something is open that waits
+ * for a peer, and no longer. Devices, ports and deadlines of a stack do not keep it running.
  */
 import type { Keepalive } from '../streams/runtime.ts'
 

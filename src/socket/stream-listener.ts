@@ -1,7 +1,7 @@
 /** Connections in the shape of node:net, as a node hands them to its services and its control port. */
 import type { Duplex } from 'node:stream'
 
-/** What is asked of a connection; the sockets of `putnext/net` have it, and those of `node:net`. */
+/** The interface required of a connection; the sockets of `putnext/net` and of `node:net` both implement it. */
 export interface StreamSocket extends Duplex {
   readonly localAddress?: string | undefined
   readonly localPort?: number | undefined

@@ -1,4 +1,7 @@
-/** What the calls without copies are given: a wrong argument is told at the call, whatever the state of the connection. */
+/**
+ * Checks the arguments of the calls without copies: a wrong argument is reported at the call, whatever the state of the
+ * connection.
+ */
 import { types } from 'node:util'
 import { Mblk } from '../streams/mblk/mblk.ts'
 import { argumentTypeError } from './errors.ts'

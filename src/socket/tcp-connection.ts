@@ -1,9 +1,9 @@
 /**
- * TCP without copies: a connection as a program has it, one level below `net.Socket`. What comes in is
- * handed over as the message that it is, and belongs to the program until it frees it or sends it on.
+ * TCP without copies: a program's view of a connection, one level below `net.Socket`. Incoming data is handed over as
+ * the original message, and belongs to the program until it frees it or sends it on.
  *
- * All callbacks are called by the run queue, with the connection as `this`, never from within a call of the program's. What a program does not read
- * stays where it is and closes the window: that is how it pauses.
+ * All callbacks are called by the run queue, with the connection as `this`, never from within one of the program's
+ * calls. Data that a program does not read stays queued and closes the window: that is how it pauses.
  */
 import { StackError } from '../base/errors.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
@@ -43,7 +43,7 @@ import { rethrow } from './uncaught.ts'
 
 /** Bytes that {@link TcpConnection.write} copies into one message. */
 const WRITE_BYTES = 64 * 1024
-/** Who has what {@link TcpConnection.getmsg} gave away, for whoever looks for blocks that did not come home. */
+/** The holder recorded for blocks that {@link TcpConnection.getmsg} handed out, for finding leaks. */
 const PROGRAM: Holder = { holderName: 'a program that took it with getmsg' }
 
 export class TcpConnection implements Program {
@@ -87,9 +87,10 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * Begins to connect; {@link onConnect} or {@link onClosed} tells how it went. What is written before waits.
-   * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE` (no such local address, or no port left),
-   * `ERR_ADDR_IN_USE`, `ERR_NETWORK_UNREACHABLE`, `ERR_NO_BUFFERS` (too many connections), `ERR_NETWORK_DOWN` (the stack is closed)
+   * Begins to connect; {@link onConnect} or {@link onClosed} reports the outcome. Data written earlier is queued.
+   * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE` (no such local address, or no
+   * port left), `ERR_ADDR_IN_USE`, `ERR_NETWORK_UNREACHABLE`, `ERR_NO_BUFFERS` (too many connections),
+   * `ERR_NETWORK_DOWN` (the stack is closed)
    */
   static connect(runtime: Runtime, options: ConnectOptions): TcpConnection {
     return new TcpConnection(openTcp(runtime, { options: { connect: options } }))
@@ -137,13 +138,14 @@ export class TcpConnection implements Program {
   getmsg(): Mblk | null {
     const { top } = this.stream
     if (top.first !== null && top.first.type !== M_DATA) {
-      // An event, not data: the run queue tells it.
+      // An event, not data: the run queue delivers it.
       qenable(top)
       return null
     }
     const mp = getq(top)
     if (mp === null) return null
-    // Whoever takes a fixed number may stop at the last message without asking for one more: the next must wake it.
+    // A reader that takes a fixed number may stop at the last message without asking for another: the next message must
+    // wake it.
     if (top.first === null) top.wantsReader = true
     this.bytesRead += messageBytes(mp)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.at = PROGRAM
@@ -267,8 +269,8 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * Ends this side's data, in order behind what was written; reading goes on. Twice is harmless.
-   * @throws StackError `ERR_NO_BUFFERS` if a module is pushed and no block is left to tell it: try again
+   * Ends this side's data, after the data already written; reading continues. Calling it twice is harmless.
+   * @throws StackError `ERR_NO_BUFFERS` if a module is pushed and no block is left for the request: try again
    */
   shutdown(): void {
     const { stream, connection } = this
@@ -320,7 +322,7 @@ export class TcpConnection implements Program {
 
   // ---- what the stream head calls; not for programs
 
-  /** Hands data to the program, and tells what stands between it. */
+  /** Hands data to the program, and delivers the events queued between the data. */
   readable(): void {
     const { stream } = this
     const { top } = stream

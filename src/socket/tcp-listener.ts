@@ -74,7 +74,7 @@ export class TcpListener {
     }
   }
 
-  /** The stack was closed: who waits for it to listen waits in vain. */
+  /** The stack was closed: if listening has not begun yet, reports the failure to `onOpen`. */
   private goesDown(): void {
     this.stream.release()
     const { error } = this.stream.poll()
@@ -106,7 +106,7 @@ export class TcpListener {
     if (!this.stream.isClosed) this.listening.change(settings)
   }
 
-  /** Stops listening; connections that nobody accepted are reset, those that were go on. Twice is harmless. */
+  /** Stops listening; connections not yet accepted are reset, accepted ones continue. Calling it twice is harmless. */
   close(): void {
     this.stream.close()
   }

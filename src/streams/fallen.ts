@@ -3,7 +3,7 @@ import type { AnyQueue } from './module.ts'
 
 type Stream = AnyQueue['stream']
 
-/** Of one stream; the oldest are forgotten first. */
+/** Most failed modules remembered for one stream; the oldest are forgotten first. */
 const FALLEN_MAX = 24
 const NONE: readonly AnyQueue[] = []
 const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
@@ -18,7 +18,7 @@ export function noteFallen(read: AnyQueue): void {
   fallen.set(read.stream, [...fallenOn(read.stream), read].slice(-FALLEN_MAX))
 }
 
-/** For those that have a successor, or that somebody has pushed again. */
+/** Forgets failed modules that have a successor, or were pushed again. */
 export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean): void {
   if (fallen.has(stream))
     fallen.set(
@@ -27,7 +27,7 @@ export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean
     )
 }
 
-/** What stands above the place of an instance now: what stood there may have gone since, or have a successor. */
+/** The queue now above an instance's position: the original one may have been removed or replaced since. */
 export function standingAbove(read: AnyQueue): AnyQueue {
   let above = read.next!
   while (above.removed) above = above.next!

@@ -29,7 +29,7 @@ export function flushAsAsked(q: AnyQueue, mp: BorrowedMblk): void {
   if ((flags & FLUSHW) !== 0) flushq(WR(q), FLUSHDATA, band)
 }
 
-/** What a driver's write put does with an M_FLUSH: flush, then turn it round for the read side. @param mp - consumed */
+/** Handles an M_FLUSH in a driver's write put: flushes, then turns it round for the read side. @param mp - consumed */
 export function driverFlush(q: AnyQueue, mp: Mblk): void {
   flushAsAsked(q, mp)
   const flags = mp.bytes[mp.rptr]!
@@ -41,7 +41,7 @@ export function driverFlush(q: AnyQueue, mp: Mblk): void {
   qreply(q, mp)
 }
 
-/** What a stream head's read put does with an M_FLUSH that came up: as {@link driverFlush}, mirrored. */
+/** Handles an M_FLUSH that came up, in a stream head's read put: as {@link driverFlush}, mirrored. */
 export function headFlush(q: AnyQueue, mp: Mblk): void {
   flushAsAsked(q, mp)
   const flags = mp.bytes[mp.rptr]!

@@ -20,7 +20,7 @@ export function noteOptions(read: AnyQueue, options: unknown): void {
   optionsOf.set(read, isRecord(before) && isRecord(options) ? { ...before, ...options } : options)
 }
 
-/** What a module throws as it is closed harms nobody. */
+/** Closes a module; an exception from its `close` is only logged. */
 export function closeModule(read: AnyQueue): void {
   try {
     read.info.close(read)

@@ -1,7 +1,7 @@
 /**
- * What a link tells of itself: an M_CTL that travels up when it is asked for by an M_CTL that travels down, and again
- * when something changes. Modules between pass both on; one that cannot stand super-segments clears the bits
- * on the way up. The part that DL_INFO_ACK and DL_NOTE_* play in DLPI.
+ * A link's report of its properties: an M_CTL that travels up when an M_CTL travelling down requests it, and again when
+ * something changes. Modules in between pass both on; one that cannot handle super-segments clears the bits on the way
+ * up. It plays the part of DL_INFO_ACK and DL_NOTE_* in DLPI.
  */
 import { allocb } from './mblk/alloc.ts'
 import type { Arena } from './mblk/arena.ts'
@@ -73,7 +73,10 @@ export function maskLinkCapabilities(mp: Mblk, clear: number): void {
   setWord(mp, 2, word(mp, 2) & ~clear)
 }
 
-/** Of a module that adds bytes to each packet: IP sends packets that leave room for them. @param mp - as {@link maskLinkCapabilities} */
+/**
+ * For a module that adds bytes to each packet: makes IP send packets that leave room for them.
+ * @param mp - as {@link maskLinkCapabilities}
+ */
 export function narrowLink(mp: Mblk, bytes: number): void {
   setWord(mp, 1, Math.max(0, word(mp, 1) - bytes))
 }

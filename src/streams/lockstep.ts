@@ -8,7 +8,7 @@ import { Runtime, type StackEvent } from './runtime.ts'
 const TURNS_MAX = 100_000
 
 export class Lockstep {
-  /** Of all stacks that have no other one. */
+  /** The arena shared by all stacks that have none of their own. */
   readonly arena: Arena
   readonly clock: ManualClock
   readonly runtimes: Runtime[] = []

@@ -1,4 +1,7 @@
-/** Notices that a stack's memory stays full, and who holds it. Nothing else would say why packets no longer pass. */
+/**
+ * Detects that a stack's memory stays full, and names the holder. Nothing else would explain why packets no longer
+ * pass.
+ */
 import type { Arena } from './mblk/arena.ts'
 
 const LOOK_EVERY_US = 1_000_000
@@ -21,7 +24,7 @@ export class MemoryWatch {
     this.arena = arena
   }
 
-  /** @returns what to tell people, or null */
+  /** @returns a message for the user, or null */
   look(now: number): string | null {
     this.lookAt = now + LOOK_EVERY_US
     if (this.arena.fullness < FULL) {

@@ -1,5 +1,5 @@
 /**
- * What a module, a driver or a multiplexor declares: module_info(9S), qinit(9S) and streamtab(9S) in one value.
+ * The declaration of a module, a driver or a multiplexor: module_info(9S), qinit(9S) and streamtab(9S) in one value.
  */
 import type { Counters } from '../base/counters.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -34,8 +34,8 @@ export interface ModuleInfo<S = unknown> {
    */
   open(q: Queue<S>, options?: unknown, former?: unknown): S
   /**
-   * What a new version of the module has to know of this instance, such as counters, keys and sequence numbers. The
-   * instance may have to go on, if the new version does not open: so it keeps all that it has.
+   * Returns the state that a new version of the module needs from this instance, such as counters, keys and sequence
+   * numbers. The instance must keep all its state: it has to continue if the new version does not open.
    */
   handOver?(q: Queue<S>): unknown
   /** Called after the last message, with the read queue: frees what the state holds. */
@@ -53,7 +53,7 @@ export interface ModuleInfo<S = unknown> {
 /** The bottom end of a stream: its write side takes what comes down, its read side is where messages begin. */
 export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly driver: true
-  /** The name of a stream that was opened without one; asked when somebody wants to know. */
+  /** The name of a stream that was opened without one; called on demand. */
   streamName?(state: S): string
   /** Present in a multiplexor: the procedures of the streams that are linked below it. */
   // biome-ignore lint/suspicious/noExplicitAny: each multiplexor knows the state of its own lower side

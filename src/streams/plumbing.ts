@@ -1,6 +1,7 @@
 /**
- * What a stream consists of and how that changes while messages flow: push, pop, insert, remove, link, unlink, and
- * the removal of a module that broke. {@link Stream} adds the program's calls. @see I_PUSH, I_POP, I_LINK of streamio(7I)
+ * The structure of a stream, and changes to it while messages flow: push, pop, insert, remove, link, unlink, and the
+ * removal of a module that failed. {@link Stream} adds the program's calls.
+ * @see I_PUSH, I_POP, I_LINK of streamio(7I)
  */
 import { StackError } from '../base/errors.ts'
 import { makeError } from './condition.ts'
@@ -40,7 +41,7 @@ export abstract class Plumbing {
   /** The multiplexor's lower side that took the head's place, if any. */
   protected lowerInfo: LowerInfo<unknown> | null = null
   protected readonly head: Head
-  /** What is linked below, by number; null until something is. */
+  /** The streams linked below, by number; null until the first is linked. */
   protected links: Map<number, Link> | null = null
   private nextLink = 1
   protected closed = false
@@ -80,7 +81,7 @@ export abstract class Plumbing {
     return this.givenName !== null
   }
 
-  /** Names of the modules, from the top down, without head and driver; equal ones are told apart by `#2`, `#3`. */
+  /** Names of the modules, from the top down, without head and driver; duplicates are distinguished by `#2`, `#3`. */
   get modules(): string[] {
     return this.instances().map(({ label }) => label)
   }
@@ -147,8 +148,8 @@ export abstract class Plumbing {
   private place(read: AnyQueue, below: AnyQueue, above: AnyQueue): void {
     this.join(below, read)
     this.join(read, above)
-    // Who was told that a queue beyond the new module is full is now back-enabled by the new module, which knows
-    // nothing of it: it has to look again.
+    // A queue that found a queue beyond the new module full now depends on the new module for back-enabling. The new
+    // module does not know that, so the queue has to check again.
     for (const q of [read, read.other]) if (q.back !== null) qenable(q.back)
   }
 
@@ -175,7 +176,7 @@ export abstract class Plumbing {
     }
   }
 
-  /** Puts a successor in its place, and closes the old instance. What waits on its queues goes to the successor. */
+  /** Puts a successor in its place, and closes the old instance. Messages on its queues go to the successor. */
   takeOver(old: AnyQueue, read: AnyQueue): void {
     const hasFallen = fallenOn(this.self).includes(old)
     if (old.removed && !hasFallen) return dismiss(read)
@@ -190,7 +191,7 @@ export abstract class Plumbing {
         if (to.service === null) put(to, mp)
         else putq(to, mp)
       }
-      // What is still on its way to the old instance follows.
+      // Messages still on their way to the old instance are forwarded.
       from.next = to
     }
     if (hasFallen) forgetFallen(this.self, one => one === old)
@@ -207,8 +208,8 @@ export abstract class Plumbing {
   }
 
   /**
-   * Takes a module off wherever it is. What its service procedures can still send goes on; what remains on its
-   * queues is freed and counted. A module that is off already is left alone.
+   * Removes a module from any position. Messages that its service procedures can still send go on; those left on its
+   * queues are freed and counted. A module that was already removed is left alone.
    */
   remove(q: AnyQueue): void {
     const read = q.isRead ? q : q.other
@@ -260,9 +261,10 @@ export abstract class Plumbing {
   }
 
   /**
-   * A procedure of a module on this stream threw: the module is taken off and the head hears of it. A driver cannot
-   * be taken off: the head hears of it, that is all. Of a head or a multiplexor's lower side the runtime's listener hears.
-   * What the module had in hand is lost, so a byte stream has a hole from then on: TCP resets the connection that it was on.
+   * A procedure of a module on this stream threw: the module is removed and the head is notified. A driver cannot be
+   * removed, so the head is only notified. A fault in a head or in a multiplexor's lower side goes to the runtime's
+   * listener. The messages that the module held are lost, so a byte stream has a hole from then on: TCP resets the
+   * connection that the module was on.
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other

@@ -60,7 +60,7 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
 }
 
 /**
- * A procedure of the queue's module threw. What it still had in hand is freed, and its stream takes it off.
+ * A procedure of the queue's module threw. The message that it still held is freed, and its stream removes the module.
  * @param mp - the message that it was given, or null when its service procedure threw
  */
 export function fault(q: AnyQueue, mp: Mblk | null, error: unknown): void {

@@ -24,7 +24,7 @@ export interface Band {
   hiwat: number
   lowat: number
   full: boolean
-  /** Somebody was told that this band is full and waits to be back-enabled. */
+  /** A writer found this band full and waits to be back-enabled. */
   wantsWriter: boolean
 }
 
@@ -291,7 +291,10 @@ export function holdq(q: AnyQueue): void {
   q.full = true
 }
 
-/** Ends {@link holdq}: the queue is as full as what waits on it makes it, and whoever was refused is back-enabled if that has room. */
+/**
+ * Ends {@link holdq}: the queue's fullness follows its content again, and a refused writer is back-enabled if there is
+ * room.
+ */
 export function releaseq(q: AnyQueue): void {
   q.full = q.count >= q.hiwat || q.messages >= QUEUE_MESSAGES_MAX
   if (q.full || !q.wantsWriter) return
@@ -299,14 +302,15 @@ export function releaseq(q: AnyQueue): void {
   backenable(q)
 }
 
-/** Enables the queue that was told to wait for this one. */
+/** Enables the queue that is waiting for this one. */
 function backenable(q: AnyQueue): void {
   if (q.back !== null) qenable(q.back)
 }
 
 /**
- * Whether the queue that will hold the message, at or after `q`, has room in band 0.
- * If not, the asker is back-enabled when there is. @see canput(9F)
+ * Whether the queue that will hold the message, at or after `q`, has room in band 0. If not, the caller is back-enabled
+ * when there is.
+ * @see canput(9F)
  */
 export function canput(q: AnyQueue): boolean {
   const band = q.forward

@@ -1,4 +1,7 @@
-/** What all streams of one stack share: memory, time, randomness, the run queue, the modules, and where events go. */
+/**
+ * Resources shared by all streams of one stack: memory, time, randomness, the run queue, the modules, and the event
+ * listener.
+ */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
@@ -28,7 +31,7 @@ export interface ProcessorUsage {
   readonly system: number
 }
 
-/** Keeps the program running while somebody waits for something of a stack, as a handle of Node does. */
+/** Keeps the program running while it waits for something from a stack, as a Node handle does. */
 export interface Keepalive {
   /** One more reason to go on. */
   ref(): void
@@ -39,11 +42,11 @@ export interface Keepalive {
 export interface RuntimeOptions {
   readonly arena: Arena
   readonly clock: Clock
-  /** What may happen again in another run, as losses on a link: a configured seed makes it repeatable. */
+  /** Randomness that another run may repeat, such as losses on a link: a configured seed makes it repeatable. */
   readonly random: Random
   /**
-   * What must not happen again, see {@link Runtime.identity}: the host's randomness by default. Only a run that is to repeat as a whole
-   * (a simulation, a test) gives a generator here, another one for each start of each stack.
+   * Randomness that must never repeat, see {@link Runtime.identity}: the host's by default. Only a run that is to
+   * repeat as a whole (a simulation, a test) passes a generator here, a different one for each start of each stack.
    */
   readonly identity?: Random
   /** The time of day in milliseconds since 1970, UTC; the host's by default. */
@@ -60,8 +63,9 @@ export class Runtime {
   readonly clock: Clock
   readonly random: Random
   /**
-   * Where everything comes from by which others know this stack, or which they must not guess: client ids, epochs, numbers of calls, secrets of sequence
-   * numbers and hash tables, ports, fragment ids. A stack that starts again, or a neighbour with the same seed, is somebody else.
+   * The source of all values that identify this stack to others, or that they must not guess: client ids, epochs, call
+   * numbers, secrets of sequence numbers and hash tables, ports, fragment ids. A restarted stack, or a neighbour with
+   * the same seed, has a different identity.
    */
   readonly identity: Random
   /** The time of day in milliseconds since 1970, UTC. It may jump: only for what people or certificates read. */
@@ -71,8 +75,8 @@ export class Runtime {
   readonly scheduler: Scheduler
   readonly timers: Timers
   /**
-   * When rights end. A stack that stood still has to know that before it handles what came meanwhile, so these are looked at first. They wake nobody:
-   * {@link timers} have to have the same deadline.
+   * Timers at which rights expire. A stack that was stalled has to notice that before it handles the input that arrived
+   * meanwhile, so these are checked first. They do not wake the stack: {@link timers} must have the same deadline.
    */
   readonly rights = new Timers(() => {})
   /**
@@ -86,11 +90,13 @@ export class Runtime {
   readonly streams = new Set<Stream>()
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
-  /** Called when the stack has ended and its streams are closed: for whoever waits for a timer, which will not come. */
+  /**
+   * Called when the stack has ended and its streams are closed: for code that waits for a timer, which will never fire.
+   */
   readonly ends = new Set<() => void>()
   /** Why nothing can be opened on this stack any more, if the node that has it is gone: time does not mend that. Null otherwise. */
   gone: StackError | null = null
-  /** Who keeps the program running while a program's stream is open; null where nobody does, as in simulations. */
+  /** Keeps the program running while a program's stream is open; null where nothing does, as in simulations. */
   keepalive: Keepalive | null = null
   /** Queues whose module failed: what they had in hand is freed when no procedure is running any more. */
   private readonly failed: AnyQueue[] = []
@@ -127,7 +133,7 @@ export class Runtime {
     if (this.failed.length > 0) this.reclaim()
     if (this.recent[0]! >= this.memory.lookAt) this.lookAtMemory()
     if (this.rights.isDue(this.recent[0]!)) this.rights.expire(this.recent[0]! as Instant)
-    // What came in first: a timer must not act on the want of something that waits to be handled.
+    // Input first: a timer must not fire for lack of something that has arrived but is not handled yet.
     this.scheduler.run(budget)
     if (this.timers.isDue(this.recent[0]!)) {
       this.timers.expire(this.recent[0]! as Instant)
@@ -136,12 +142,12 @@ export class Runtime {
     return !this.scheduler.idle
   }
 
-  /** Has {@link recent} tell the time of now. */
+  /** Updates {@link recent} to the current time. */
   refresh(): void {
     this.recent[0] = this.clock.now()
   }
 
-  /** A timer on behalf of a queue: if its callback throws, the queue's module is at fault, nobody else. */
+  /** A timer on behalf of a queue: if its callback throws, only the queue's module is at fault. */
   timer(q: AnyQueue, callback: (now: Instant) => void): Timer {
     return new Timer(now => {
       try {
@@ -168,7 +174,7 @@ export class Runtime {
     this.failed.length = 0
   }
 
-  /** Tells whoever listens. Not for the data path. */
+  /** Reports an event to the listener. Not for the data path. */
   event(level: StackEvent['level'], name: string, text: string): void {
     this.onEvent({ at: this.clock.now(), level, name, text })
   }

@@ -15,7 +15,7 @@ const HURRIED_BUDGET = 16
 /** Events in a row after which their answers leave: one exchange with the device serves them all, and no peer waits long. */
 const EVENTS_TOGETHER = 8
 
-/** Something that a program is told by the host's event loop. */
+/** An event that the host's event loop delivers to a program. */
 export interface ProgramEvent {
   /** Tells it. */
   step(): void
@@ -25,42 +25,43 @@ export class Scheduler {
   private first: AnyQueue | null = null
   private last: AnyQueue | null = null
   private running = false
-  /** Called when work appears while nobody runs it, so that the host can come back. */
+  /** Called when work appears while the run queue is not running, so that the host can come back. */
   private readonly wake: () => void
   /** Procedures run since the start. */
   runs = 0
   /**
-   * Events that a program is told of by the host's event loop, not by the run queue, and that wait for it: the run queue, and
-   * whoever drives it, lets the event loop have its turn soon.
+   * Number of pending events that the host's event loop, not the run queue, delivers to a program. While there are any,
+   * the run queue and its driver yield to the event loop soon.
    */
   programEvents = 0
   /**
-   * Whoever drives the run queue from a callback of the event loop may tell one such event itself, as the last thing of that callback:
-   * then the event needs no turn of its own. While it is true, an event that finds {@link event} empty may be left there.
+   * A driver that runs the run queue from a callback of the event loop may deliver one such event itself, as the last
+   * action of that callback: then the event needs no turn of its own. While this is true, an event that finds
+   * {@link event} empty may be left there.
    */
   takesEvent = false
   event: ProgramEvent | null = null
 
   private telling = false
-  /** Events told since the answers of the last ones left. */
+  /** Events delivered since the answers to the previous ones were sent. */
   private told = 0
 
   constructor(wake: () => void) {
     this.wake = wake
   }
 
-  /** Whether more events follow the one that a program is told right now: its answer can wait for theirs. */
+  /** Whether more events follow the one being delivered now: its answer can wait for theirs. */
   get gathersAnswers(): boolean {
     return this.telling && this.programEvents > 0
   }
 
-  /** One of {@link programEvents} is told now, in a way that cannot say when it ends. */
+  /** One of {@link programEvents} is being delivered, by a caller that cannot report when it ends. */
   eventDue(): void {
     this.programEvents--
     if (this.programEvents === 0 && !this.idle && !this.running) this.wake()
   }
 
-  /** One of {@link programEvents} is told until {@link endEvent}. */
+  /** One of {@link programEvents} is being delivered, until {@link endEvent}. */
   beginEvent(): void {
     this.programEvents--
     this.telling = true

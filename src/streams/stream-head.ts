@@ -45,7 +45,7 @@ export interface Program {
   uncaught(error: unknown): void
 }
 
-/** A program that gives a callback for what it wants to hear. */
+/** A program that sets a callback for each event it wants. */
 export class Callbacks implements Program {
   onReadable: (() => void) | null = null
   onWritable: (() => void) | null = null
@@ -75,7 +75,7 @@ export class Callbacks implements Program {
   }
 }
 
-/** Of streams that nobody reads or writes: those that are linked below a multiplexor, for instance. */
+/** The program of streams that no program reads or writes, such as those linked below a multiplexor. */
 export const NOBODY: Program = new Callbacks()
 
 /** State of a stream head. */

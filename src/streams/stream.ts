@@ -1,6 +1,7 @@
 /**
- * A stream as a program has it: opening, reading and writing, control requests, closing. What it consists of is in
- * {@link Plumbing}. @see streamio(7I), open(9E), getmsg(2), putmsg(2)
+ * A program's view of a stream: opening, reading and writing, control requests, closing. Its structure is in
+ * {@link Plumbing}.
+ * @see streamio(7I), open(9E), getmsg(2), putmsg(2)
  */
 import { StackError } from '../base/errors.ts'
 import { makeIoctl } from './ioctl.ts'
@@ -22,7 +23,7 @@ export interface OpenOptions {
   readonly options?: unknown
 }
 
-/** What {@link Stream.poll} tells. */
+/** The result of {@link Stream.poll}. */
 export interface PollState {
   readonly readable: boolean
   readonly writable: boolean
@@ -30,7 +31,7 @@ export interface PollState {
   readonly hangup: boolean
 }
 
-/** What came of a request: one of both. */
+/** The outcome of a request: either a value or an error. */
 export interface IoctlAnswer {
   readonly value?: unknown
   readonly error?: unknown
@@ -59,7 +60,7 @@ export class Stream extends Plumbing {
     return stream
   }
 
-  /** Who is told what happens at the head, in place of the callbacks below: one object for all of it. */
+  /** One object that receives all events of the head, in place of the callbacks below. */
   set program(program: Program) {
     this.head.program = program
     if (this.top.first !== null) qenable(this.top)
@@ -92,7 +93,7 @@ export class Stream extends Plumbing {
     this.callbacks.onControl = callback
   }
 
-  /** What a callback of the program threw goes here: it is no fault of the stream. */
+  /** Receives exceptions from the program's callbacks, which are not faults of the stream. */
   set onUncaught(callback: (error: unknown) => void) {
     this.callbacks.onUncaught = callback
   }
@@ -111,7 +112,8 @@ export class Stream extends Plumbing {
    */
   getmsg(): Mblk | null {
     const mp = getq(this.top)
-    // Whoever takes a fixed number may stop at the last message without asking for one more: the next must wake it.
+    // A reader that takes a fixed number may stop at the last message without asking for another: the next message must
+    // wake it.
     if (this.top.first === null) this.top.wantsReader = true
     if (mp === null && this.head.error !== null) throw this.head.error
     return mp
@@ -153,9 +155,9 @@ export class Stream extends Plumbing {
   }
 
   /**
-   * Sends a control request and waits for the answer of whoever knows it.
+   * Sends a control request and waits for the answer of the module that knows it.
    * @param argument - a JSON value
-   * @throws StackError what the answering module refused with; `ERR_IOCTL` if nobody knows the command
+   * @throws StackError the error with which the module refused; `ERR_IOCTL` if no module knows the command
    * @see streamio(7I), I_STR
    */
   ioctl(command: string, argument?: unknown): Promise<unknown> {
@@ -212,7 +214,9 @@ export class Stream extends Plumbing {
     this.runtime.keepalive?.ref()
   }
 
-  /** Lets the program end although the stream is open: whoever uses it holds the program in a way of its own, or not at all. */
+  /**
+   * Lets the program end although the stream is open: its user keeps the program running by other means, or not at all.
+   */
   release(): void {
     if (!this.holdsProgram) return
     this.holdsProgram = false

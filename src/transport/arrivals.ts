@@ -1,6 +1,6 @@
 /**
- * What a listener whose TCP is not of this stack (a port to another process, the kernel) has for its program: connections that wait, and
- * the primitives that tell of them. A primitive for which no block is left waits here until there is one.
+ * The queue of a listener whose TCP is outside this stack (a port to another process, the kernel): waiting connections,
+ * and the primitives that announce them. A primitive for which no block is left waits here until there is one.
  */
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
@@ -48,7 +48,7 @@ export class Arrivals<T> {
     if (!this.told) this.tellAgain()
   }
 
-  /** Tells of those that wait to a program that was not listening when it was told. */
+  /** Announces the waiting connections again, for a program that missed the first announcement. */
   tellAgain(): void {
     if (this.waiting.length === 0) return
     this.told = true

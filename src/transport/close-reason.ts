@@ -5,7 +5,7 @@ import { errorMeaning } from './path-errors.ts'
 export type CloseReason =
   /** Both directions ended in order. */
   | 'done'
-  /** Nobody listens there, or the peer reset the opening. */
+  /** There is no listener at that address, or the peer reset the opening. */
   | 'refused'
   /** The peer reset it. */
   | 'reset'
@@ -19,7 +19,7 @@ export type CloseReason =
   | 'no-memory'
 
 /**
- * What an end means for a program.
+ * The error that a program sees for a close reason.
  * @param softError - the last ICMP error that concerned the connection, 0 if none did
  * @returns null if it ended in order
  */
@@ -37,7 +37,7 @@ export function closeError(reason: CloseReason, softError: number): StackError |
       return new StackError('ERR_NO_BUFFERS', 'the connection was given up for want of memory')
     case 'timed-out':
     case 'unreachable': {
-      // RFC 9293 §3.9.2.2: what ICMP said last says more than that nobody answered.
+      // RFC 9293 §3.9.2.2: the last ICMP error is more informative than a plain timeout.
       if (softError === 0) return new StackError('ERR_TIMED_OUT', 'the peer does not answer')
       const { error, text } = errorMeaning(softError)
       return new StackError(error, text)

@@ -1,7 +1,8 @@
 /**
- * What a program's side asks of the driver's end of a datagram stream beside messages (`unitdata.ts`) and the requests
- * `udp.bind`, `udp.connect`, `udp.disconnect`, `udp.name` and `udp.set`: of this stack's UDP (`inet/udp/endpoint.ts`), or of any other
- * driver that is registered as `udp`. A driver that needs a control stream first has another state for that one.
+ * The interface that a program's side needs from the driver's end of a datagram stream, in addition to messages
+ * (`unitdata.ts`) and the requests `udp.bind`, `udp.connect`, `udp.disconnect`, `udp.name` and `udp.set`. It is
+ * implemented by this stack's UDP (`inet/udp/endpoint.ts`), and by any other driver that is registered as `udp`. A
+ * driver that needs a control stream first has a different state for that stream.
  */
 import type { SocketName } from './names.ts'
 

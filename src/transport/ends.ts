@@ -1,6 +1,7 @@
 /**
- * What a program's side asks of the driver's end of its stream beside messages: of this stack's TCP (`connection.ts`,
- * `listening.ts`), or of a port to a stack in another process. What such a port cannot know at once it does not know yet: names, above all.
+ * The interface that a program's side needs from the driver's end of its stream, in addition to messages. It is
+ * implemented by this stack's TCP (`connection.ts`, `listening.ts`), and by a port to a stack in another process. Such
+ * a port learns some values only later, names above all.
  */
 import type { StackError } from '../base/errors.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -17,14 +18,16 @@ export interface ConnectionEnd {
   readonly remote: SocketName
   /** Why it is over; null while it lives. */
   readonly reason: CloseReason | null
-  /** What that means for a program; null if it lives, or ended in order. */
+  /** The error that a program sees for that reason; null while it lives, or if it ended in order. */
   readonly error: StackError | null
   /** Bytes still to be read until the end of urgent data. */
   readonly urgentAhead: number
   readonly settings: ConnectionSettings
   /** Nothing goes up any more. */
   silent: boolean
-  /** What its program was given will not all be read, though nothing waits here: it is in another process. */
+  /**
+   * Some data delivered to its program will not be read, though nothing is queued here: the data is in another process.
+   */
   losesData?: boolean
   /** Changes settings. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
@@ -51,6 +54,6 @@ export interface ListeningEnd {
   readonly hasNext: boolean
   /** Changes settings: of what it answers from now on, and of the connections that come. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
-  /** Tells of those that wait to a program that was not listening when it was told. */
+  /** Announces the waiting connections again, for a program that missed the first announcement. */
   tellAgain(): void
 }

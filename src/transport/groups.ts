@@ -7,11 +7,11 @@ export interface GroupMember {
   link: number
   /** Four int32 words; v4-mapped for IPv4. */
   readonly group: AddressWords
-  /** From whom datagrams are wanted, as `group`; null for everybody. */
+  /** Sources from which datagrams are wanted, in the form of `group`; null for all. */
   sources: readonly AddressWords[] | null
 }
 
-/** What a transport asks of IP for members. */
+/** The interface that a transport needs from IP for group members. */
 export interface GroupChoice {
   /**
    * Number of the link that a program means.

@@ -1,6 +1,7 @@
 /**
- * What an ICMP error, or IP itself, tells a transport: one small number for both families, in the word `ERROR_CODE` of
- * a control block. Here is its meaning for programs; `inet/icmp/errors.ts` has its types and codes on the wire.
+ * Errors that ICMP, or IP itself, reports to a transport: one small number for both families, in the word `ERROR_CODE`
+ * of a control block. This file has their meaning for programs; `inet/icmp/errors.ts` has their types and codes on the
+ * wire.
  */
 import type { ErrorCode } from '../base/errors.ts'
 
@@ -22,7 +23,7 @@ export const ERROR_OPTION = 11
 export const ERROR_SOURCE_ROUTE = 12
 /** IPv6: a first fragment without all its headers (RFC 7112). */
 export const ERROR_HEADER_CHAIN = 13
-/** IPv4: as {@link ERROR_PROHIBITED}, which Linux tells IPv4 programs as an unreachable host. */
+/** IPv4: as {@link ERROR_PROHIBITED}, which Linux reports to IPv4 programs as an unreachable host. */
 export const ERROR_FILTERED = 14
 
 /** From here on: IP's own answers to a request, never seen on the wire. */

@@ -1,6 +1,6 @@
 /**
- * What passes between TCP and the program beside data: an M_PROTO of a word or two, in order with the data, in the manner
- * of TPI (T_CONN_IND, T_CONN_CON, T_ORDREL_IND, T_ORDREL_REQ, T_DISCON_IND). Modules pass on what they do not know.
+ * Control messages between TCP and the program: an M_PROTO of a word or two, in order with the data, in the manner of
+ * TPI (T_CONN_IND, T_CONN_CON, T_ORDREL_IND, T_ORDREL_REQ, T_DISCON_IND). Modules pass on those they do not know.
  */
 import { allocb } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -8,7 +8,7 @@ import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
 import type { CloseReason } from './close-reason.ts'
 
-/** Up a listener's stream: connections wait to be accepted. Told again only after somebody found none left. */
+/** Up a listener's stream: connections wait to be accepted. Sent again only after the program has found none left. */
 export const CONN_IND = 0x101
 /** Up: the connection that was asked for is there. */
 export const CONN_CON = 0x102

@@ -1,4 +1,4 @@
-/** What settings may be: the ranges, told apart by unit, and the checks. Configurations, commands and programs all come by here. */
+/** The valid ranges of settings, by unit, and their checks. Configurations, commands and programs all use them. */
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { bytesOf } from '../base/size.ts'
 import { CONGESTION_NAMES, congestionNamed } from './congestion/controls.ts'
@@ -12,7 +12,7 @@ export interface SettingRange {
   readonly unit: SettingUnit
   /** For people: what it is, as one sentence. */
   readonly text: string
-  /** What each number stands for, where it is a choice and no amount. */
+  /** The meaning of each number, if the setting is a choice rather than an amount. */
   readonly choices?: string
 }
 
@@ -112,7 +112,7 @@ function toNumber(value: unknown, unit: SettingUnit): number {
 
 const EXAMPLE = { bytes: ' bytes (or as 64KiB)', ms: ' milliseconds (or as 30s)', count: '' } as const
 
-/** What is wrong with a value; null if nothing is. */
+/** Describes the problem with a value; null if there is none. */
 export function problemWith(value: unknown, { min, max, unit, choices }: SettingRange): string | null {
   const number = toNumber(value, unit)
   return Number.isInteger(number) && number >= min && number <= max

@@ -1,9 +1,12 @@
-/** What can be set: for the whole stack, live, by `putnext plumb NODE set tcp …`; and for one connection. Units are in the names. */
+/**
+ * Settings for the whole stack, changed live by `putnext plumb NODE set tcp …`, and for one connection. Units are in
+ * the names.
+ */
 import type { CongestionName } from './congestion/controls.ts'
 
 /** Settings of the stack. All numbers; a switch is 0 or 1. */
 export interface TcpSettings {
-  /** Of all connections together: what may wait to be sent, to be read, to be put in order; in bytes of blocks. */
+  /** Memory limit of all connections together, in bytes of blocks: data waiting to be sent, read or put in order. */
   memoryBytes: number
   /** Bounds of a connection's window: at first, and what auto-tuning may reach. */
   receiveBytes: number
@@ -23,7 +26,10 @@ export interface TcpSettings {
   synBacklog: number
   synRetries: number
   synAckRetries: number
-  /** R1 and R2 of RFC 9293 §3.8.3: timeouts before the path is doubted and the program told, milliseconds before the connection ends. */
+  /**
+   * R1 and R2 of RFC 9293 §3.8.3: timeouts before the path is suspected and the program notified, milliseconds before
+   * the connection ends.
+   */
   r1Retries: number
   r2Ms: number
   /** RFC 6298: initial, least and greatest retransmission timeout. The least is Linux's, not the RFC's (docs/divergence.md). */
@@ -38,7 +44,7 @@ export interface TcpSettings {
   /** Twice the maximum segment lifetime (MUST-13: Linux's 60 s). */
   timeWaitMs: number
   timeWaitMax: number
-  /** How long FIN-WAIT-2 of a connection that nobody holds any more lasts. */
+  /** Time limit of FIN-WAIT-2 for an orphaned connection. */
   finWait2Ms: number
   connectionsMax: number
   /** Connections of one peer address with nothing but zero windows (Sockstress). */
@@ -98,7 +104,10 @@ export const TCP_SETTINGS: Readonly<TcpSettings> = {
   portLast: 60_999,
 }
 
-/** Of one connection. Immutable: changing one makes another, so that connections with the same share one. */
+/**
+ * Settings of one connection. Immutable: a change makes a new object, so that connections with equal settings share
+ * one.
+ */
 export interface ConnectionSettings {
   readonly noDelay: boolean
   /** Partial segments wait until it is off again, or for 200 ms: for a program that writes a message in pieces. */
@@ -118,24 +127,24 @@ export interface ConnectionSettings {
   /** Fixes the buffer; 0: auto-tuned. */
   readonly receiveBytes: number
   /**
-   * The buffer that auto-tuning begins with, where that is more than the stack's: for who takes large messages whole. A sender nearby would otherwise stop
-   * at each window and wait for an acknowledgment.
+   * Initial buffer size for auto-tuning, if larger than the stack's: for programs that read large messages whole. A
+   * nearby sender would otherwise stop at each window and wait for an acknowledgment.
    */
   readonly firstReceiveBytes: number
   /** Bytes that wait to be sent or acknowledged: the message that reaches the bound is taken whole, and none after it. */
   readonly sendBytes: number
   readonly congestion: CongestionName
-  /** Urgent data stays in the stream (RFC 6093's advice); otherwise the user hears of it. */
+  /** Urgent data stays in the stream (RFC 6093's advice); otherwise the user is notified of it. */
   readonly urgentInline: boolean
   /** Quick acknowledgments always: none is delayed. */
   readonly quickAck: boolean
-  /** Whether the user hears of trouble that does not end the connection (RFC 9293 §3.9.1.8). */
+  /** Whether the user is notified of errors that do not end the connection (RFC 9293 §3.9.1.8). */
   readonly troubleReports: boolean
 }
 
 /**
- * What the IP header of every segment gets from the settings, in one word, for segments without a control block: the TTL in the
- * low byte, the traffic class without its ECN bits in the next.
+ * The IP header fields that the settings give every segment, in one word, for segments without a control block: the TTL
+ * in the low byte, the traffic class without its ECN bits in the next.
  */
 export const ipMarks = ({ ttl, trafficClass }: ConnectionSettings): number =>
   ttl | ((trafficClass & 0xfc) << 8)

@@ -1,7 +1,7 @@
 /** Connection states (RFC 9293 §3.3.2). LISTEN, passive SYN-RECEIVED and TIME-WAIT are records of their own, not a {@link Tcb}. */
 export const CLOSED = 0
 export const SYN_SENT = 1
-/** Of a simultaneous open only; a listener's half-open connections are in `half-open.ts`. */
+/** Only for a simultaneous open; a listener's half-open connections are in `half-open.ts`. */
 export const SYN_RECEIVED = 2
 export const ESTABLISHED = 3
 export const FIN_WAIT_1 = 4

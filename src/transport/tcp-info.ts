@@ -1,11 +1,14 @@
 import type { CongestionName } from './congestion/controls.ts'
 import type { StateName } from './states.ts'
 
-/** Of congestion control, by Linux's names and numbers. */
+/** States of congestion control, with Linux's names and numbers. */
 export const CA_NAMES = ['open', 'disorder', 'cwr', 'recovery', 'loss'] as const
 export type CaState = (typeof CA_NAMES)[number]
 
-/** A snapshot of a connection, in the manner of Linux's TCP_INFO. Bytes and segments are told apart in the names; times in their unit. */
+/**
+ * A snapshot of a connection, in the manner of Linux's TCP_INFO. Field names distinguish bytes from segments, and give
+ * the unit of times.
+ */
 export interface TcpInfo {
   readonly state: StateName
   readonly caState: CaState

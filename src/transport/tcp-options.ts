@@ -3,7 +3,8 @@ import type { ConnectionSettings } from './settings.ts'
 
 export interface ConnectOptions {
   /**
-   * An IP address; names are somebody else's business. A v4-mapped address is the IPv4 address that it maps; 0.0.0.0 and :: are this host.
+   * An IP address; names are not resolved here. A v4-mapped address is the IPv4 address that it maps; 0.0.0.0 and ::
+   * are this host.
    */
   readonly address: string
   readonly port: number
@@ -25,7 +26,7 @@ export interface ListenOptions {
   readonly backlog?: number
   readonly ipv6Only?: boolean
   readonly reuseAddress?: boolean
-  /** What connections that are accepted begin with. */
+  /** Initial settings of accepted connections. */
   readonly settings?: Partial<ConnectionSettings>
 }
 

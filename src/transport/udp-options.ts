@@ -12,7 +12,7 @@ export interface EndpointSettings {
   readonly broadcast?: boolean
   /** TTL or hop limit of what goes to multicast groups, 0 to 255; 1 by default, 0 keeps it in this stack. */
   readonly multicastTtl?: number
-  /** What goes to a group comes back to its members in this stack; true by default. */
+  /** Whether datagrams sent to a group are also delivered to its members in this stack; true by default. */
   readonly multicastLoopback?: boolean
   /** An address of the link by which datagrams to groups leave, or `::%eth0`; the routes' choice if it is empty. */
   readonly multicastInterface?: string

@@ -15,8 +15,8 @@ export const UNITDATA_IND = 2
 /** An ICMP error that concerns the receiver; behind it nothing. Word {@link ERROR_CODE} says which. */
 export const ERROR_IND = 3
 /**
- * From a transport to IP: an indication turned round whose datagram nobody wants, data as it was indicated. IP
- * answers the sender with the ICMP error {@link ERROR_CODE} if it may, and frees the message.
+ * From a transport to IP: an indication, turned round, whose datagram has no receiver; the data is as it was indicated.
+ * IP answers the sender with the ICMP error {@link ERROR_CODE} if it may, and frees the message.
  */
 export const REJECT_REQ = 4
 

@@ -1,4 +1,4 @@
-/** The figures of `bench copies`: plots, and the tables that they were drawn from. What was not measured has no figure. */
+/** The figures of `bench copies`: plots, and the tables that they were drawn from. Only measured quantities get one. */
 import type { CopiesFigure, CopiesResult, CopiesSeries } from '../copies-result.ts'
 import { nameOf } from '../figures.ts'
 import { armLabel, type Run, runOf } from '../run.ts'

@@ -6,7 +6,7 @@ import { mark, styleOf } from './marks.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, textWidth, wrap } from './svg.ts'
 
 export interface DotRow {
-  /** Of its style. */
+  /** Selects the row's style. */
   readonly id: string
   readonly label: string
   readonly rounds: readonly number[]
@@ -15,7 +15,7 @@ export interface DotRow {
 interface DotPlot {
   readonly id: string
   readonly title: string
-  /** What the axis means, with its unit. */
+  /** Label of the axis, with its unit. */
   readonly axis: string
   readonly rows: readonly DotRow[]
   /** Ratios: a log axis around 1, which is marked. */

@@ -4,7 +4,7 @@ import { mark, styleOf } from './marks.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, units, wrap } from './svg.ts'
 
 interface Series {
-  /** Of its style. */
+  /** Selects the style of the series. */
   readonly id: string
   readonly label: string
   /** Ascending by x. */

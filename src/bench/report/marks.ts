@@ -52,7 +52,7 @@ const STYLES: Readonly<Record<string, Style>> = {
   rawtun: style(3, 'wedge', 'full', FINE),
 }
 
-/** Of an arm, or of whatever has no style of its own. */
+/** The style of an arm; a plain one for any id without its own. */
 export const styleOf = (id: string): Style => STYLES[id] ?? PLAIN
 
 /** A mark at a point. */

@@ -14,7 +14,7 @@ export interface Page {
   readonly title: string
   readonly subtitle: string
   readonly sections: readonly Section[]
-  /** What everything was made from. */
+  /** The data that the report was made from. */
   readonly document: unknown
   /** For the file that the document is saved as. */
   readonly fileName: string

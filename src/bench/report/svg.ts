@@ -2,7 +2,7 @@
 
 export type Attributes = Readonly<Record<string, string | number | undefined>>
 
-/** Of the text in figures, in units of the drawing; the style sheet of the page says the same. */
+/** Font size in figures, in units of the drawing; matches the page's style sheet. */
 export const FONT_SIZE = 12
 /** Beside ticks. */
 export const TICK_FONT_SIZE = 11
@@ -10,8 +10,8 @@ export const TICK_FONT_SIZE = 11
 export const LINE_HEIGHT = 15
 
 /**
- * What the widest common sans serif font (DejaVu Sans) needs on the average, so that what fits by this estimate fits
- * on the reader's machine too.
+ * Average character width of the widest common sans serif font (DejaVu Sans), so that text that fits by this estimate
+ * also fits on the reader's machine.
  */
 const CHARACTER_WIDTH = 0.58
 
@@ -65,12 +65,12 @@ export function wrap(text: string, characters: number): string[] {
   return lines
 }
 
-/** A whole drawing that tells readers of the screen what it is. */
+/** A whole drawing, with a description for screen readers. */
 interface Drawing {
   /** Unique in the page. */
   readonly id: string
   readonly title: string
-  /** What a person who cannot see it should know. */
+  /** Alternative text for readers who cannot see the drawing. */
   readonly description: string
   readonly width: number
   readonly height: number

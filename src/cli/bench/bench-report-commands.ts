@@ -1,4 +1,4 @@
-/** What is done with a measurement that was taken, as data; see {@link CommandSpec}. */
+/** Commands that process a finished measurement, as data; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
 const benchReport: CommandSpec = {

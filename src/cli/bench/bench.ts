@@ -1,4 +1,4 @@
-/** `putnext bench`: runs a measurement and tells its report. */
+/** `putnext bench`: runs a measurement and prints its report. */
 import { moduleCost } from '../../bench/module-cost.ts'
 import { runOf } from '../../bench/run.ts'
 import type { BenchReport } from '../../bench/saved.ts'
@@ -8,13 +8,13 @@ import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
 const NUMBERS = ['rounds', 'seconds', 'bytes', 'window', 'pings'] as const
 
-/** What a measurement may be told; each takes what its command has. */
+/** Options of all measurements; each uses those that its command declares. */
 interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number>>> {
   readonly family: 4 | 6
   readonly inproc: boolean
   readonly quick: boolean
   readonly only?: readonly string[]
-  /** Of `bench copies`. */
+  /** For `bench copies` only. */
   readonly module?: string
   readonly moduleOptions?: Readonly<Record<string, unknown>>
   readonly signal: AbortSignal
@@ -23,7 +23,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
 
 type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
 
-/** The path of a module file that loads: a mistake is told before anything is measured. */
+/** The path of the module file. It is loaded here, so that a mistake is reported before anything is measured. */
 async function ownModule(name: string | undefined): Promise<string | null> {
   if (name === undefined) return null
   const { loadModuleFile } = await import('../../node/module-loader.ts')

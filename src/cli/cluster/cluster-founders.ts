@@ -1,4 +1,4 @@
-/** Whether nodes can get a store together. */
+/** Checks whether nodes can share a store. */
 import { StackError } from '../../base/errors.ts'
 import { MemberStage, type MembersTold } from '../../store/protocol/store-types.ts'
 
@@ -34,7 +34,7 @@ export const hasItAlone = (node: string): StackError =>
     hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',
   })
 
-/** What an even number of votes means without a quorum device, and an odd one with it; null if all is well. */
+/** Advice for an even number of votes without a quorum device, or an odd number with one; otherwise null. */
 export function ofVotes(votes: number, hasDevice: boolean): string | null {
   if (votes % 2 === 1 && hasDevice)
     return `a store with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps an even number of them. "putnext cluster witness NODE none" takes it away`

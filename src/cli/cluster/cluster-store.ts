@@ -23,7 +23,7 @@ function groupOf(invocation: Invocation, node?: string): Group {
   return new Group(callerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
 }
 
-/** Whoever is on another machine is named by its address, and asked through a node of this one. */
+/** A node on another machine is named by its address, and reached through a local node. */
 function groupAt(invocation: Invocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
   const { args, out, signal } = invocation
@@ -65,7 +65,7 @@ export const clusterRemove: CommandRun = invocation =>
 export const clusterTransfer: CommandRun = invocation =>
   changed(invocation, group => group.lead(memberOf(invocation)))
 
-/** Who names a node of a lab as LAB/NODE does so for its member, too. */
+/** A user who names a lab's node as LAB/NODE may name the member that way too. */
 function memberOf({ args }: Invocation): string {
   const node = args.required('NODE')
   const member = args.required('MEMBER')
@@ -114,7 +114,7 @@ function lineOf(
   { name, address, port, votes, leads, behind, silent }: Omit<MembersTold['members'][number], 'id'>,
   isLed: boolean,
 ): string {
-  // Only a leader knows who answers.
+  // Only a leader knows which members respond.
   const answering = !votes ? 'gets the log, and has no vote yet' : isLed ? 'follows' : 'has a vote'
   const what = leads ? 'leads' : silent ? 'does not answer' : answering
   const lag = behind > 0 ? `, ${behind} entries behind` : ''

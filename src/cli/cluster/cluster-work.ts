@@ -59,7 +59,7 @@ export async function findCluster(invocation: Invocation): Promise<FoundCluster>
   const { cluster = null, store = [], port = 0 } = services.member ?? {}
   const given = invocation.args.string('cluster') ?? cluster
   const { signal } = invocation
-  // Whoever names a port means the store of the node itself.
+  // An explicit port refers to the node's own store.
   if (store.length === 0 || invocation.args.number('port') !== undefined)
     return findSoon({ uptimeSeconds, signal }, () => read(storeOf(invocation), given))
   const patience = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }

@@ -35,13 +35,13 @@ export interface Check {
   readonly name: string
   readonly state: CheckState
   readonly detail: string
-  /** What to do about it; '' if nothing has to be done. */
+  /** How to fix it; '' if nothing has to be done. */
   readonly remedy: string
 }
 
 const ok = (name: string, detail: string): Check => ({ name, state: 'ok', detail, remedy: '' })
 
-/** What the probe in a namespace found. */
+/** Result of the probe in a namespace. */
 export type Probe =
   | { readonly kind: 'opened'; readonly how: 'root' | 'user namespace'; readonly offloads: readonly string[] }
   | { readonly kind: 'refused'; readonly reason: string }
@@ -225,7 +225,7 @@ function toolChecks(): Check[] {
 
 const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
 
-/** Opens a device where it disturbs nobody: as root in a new network namespace, else in a new user namespace. */
+/** Opens a device in isolation: as root in a new network namespace, else in a new user namespace. */
 function probeInNamespace(): Probe {
   if (findProgram(['unshare']) === null) return { kind: 'refused', reason: 'no unshare(1) to try it with' }
   const attempts = [

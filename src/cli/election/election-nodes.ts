@@ -19,7 +19,7 @@ const WAIT_MS = 30_000
 const LOOK_MS = 100
 /** A node that stands still does not answer for longer. */
 const ANSWER_MS = 1_000
-/** Once there is a winner, members have so long to hear of it. */
+/** Time allowed for members to learn the winner once there is one. */
 const NEWS_MS = 2_000
 const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
 
@@ -58,7 +58,7 @@ class Watch {
     this.members = members
   }
 
-  /** Until all who answer know the winner, or the time is over. @returns the last answers */
+  /** Polls until all responding members know the winner, or the time is over. @returns the last answers */
   async until(
     election: number,
     waitMs: number,
@@ -76,7 +76,7 @@ class Watch {
       isWon ||= isKnown
       const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
       const lateMs = performance.now() - endsAt
-      // What was told last waits for one more round of questions.
+      // The latest steps are held back for one more round of questions.
       const isTold = !this.timeline.isWaiting || lateMs >= NEWS_MS
       if (signal.aborted || ((isOver || lateMs >= 0) && isTold)) return answers
       if (!isOver) await delay(LOOK_MS, undefined, { signal }).catch(() => {})

@@ -1,4 +1,4 @@
-/** `putnext farm`: who serves behind a virtual address, as a picture in text. */
+/** `putnext farm`: the backends behind a virtual address, as a text diagram. */
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
@@ -82,7 +82,7 @@ export function statusText({ counters, farms, serves }: BalancerStatus): string 
   return [...farms.map(farmText), ...trouble].join('\n')
 }
 
-/** What a check does not show: it asks a backend by its own address. */
+/** Problems that a health check misses, because it uses the backend's own address. */
 const muteTexts = ({ address, backends, mode }: FarmView): string[] =>
   backends
     .filter(({ isMute, state }) => isMute && state === 'well')

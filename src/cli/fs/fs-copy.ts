@@ -9,7 +9,7 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { FileServers } from './fs-server.ts'
 
-/** A copy that takes longer tells how far it is, and so often; where nobody looks, seldom. */
+/** Delay before a copy shows its progress, and the interval between updates. They are rarer without a terminal. */
 const EVERY_MS = 1_000
 
 export const fsCopy: CommandRun = invocation => {

@@ -118,7 +118,7 @@ function sendingTold({ out, signal }: Invocation): (sending: Sending) => void {
   }
 }
 
-/** Whoever takes this for a refusal submits the job once more. */
+/** Says that the job was accepted: a user who mistook this for a refusal would submit it again. */
 export const lostSight = (cause: StackError, node: string, id: number): StackError =>
   new ExitError(
     EXIT_FAILED,
@@ -162,7 +162,7 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
   }
 }
 
-/** Whoever keeps what a job printed has to know that it is not all. @returns the exit code */
+/** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
 function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number): number {
   // A program that ended well has no other trouble.
   const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')

@@ -1,4 +1,4 @@
-/** What `putnext kv load` reads: a folder of `kv save`, or a snapshot of etcd. */
+/** The input of `putnext kv load`: a folder from `kv save`, or an etcd snapshot. */
 import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import { BoltFault } from '../../service/etcd/bolt-reader.ts'

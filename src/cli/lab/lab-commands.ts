@@ -8,7 +8,7 @@ const NODE_ARGUMENT: ArgumentSpec = {
 }
 const LAB_ARGUMENT: ArgumentSpec = { name: 'LAB', summary: 'a lab by its name, or its file', names: 'labs' }
 
-/** What a link may do to packets; each is checked by the module `impair`. */
+/** Impairments of a link; the module `impair` validates each. */
 const IMPAIR_OPTIONS: Readonly<Record<string, OptionSpec>> = {
   delay: { type: 'string', value: 'TIME', summary: 'impair: delay of each packet, as 20ms' },
   jitter: { type: 'string', value: 'TIME', summary: 'impair: random part of the delay, as 2ms' },

@@ -41,7 +41,7 @@ const ON_NODES: Readonly<Record<string, Act>> = {
   continue: (lab, name) => continueNode(lab, name),
 }
 
-/** What a lab in one process calls what it does; other actions have the same name there. */
+/** Event names for these actions in a single-process lab; other actions keep their names. */
 const AS_EVENT: Readonly<Record<string, string>> = { down: 'cut', up: 'join' }
 const ON_PROCESSES = ['pause', 'continue']
 
@@ -62,7 +62,7 @@ async function askFor(
   await askLab(directory, [AS_EVENT[action] ?? action, ...targets, ...options].join(' '))
 }
 
-/** What takes the time of a fault. */
+/** Describes what a fault is waiting for. */
 const waitsFor = (action: string, name: string): string =>
   action.endsWith('start')
     ? `${name} to be healthy`

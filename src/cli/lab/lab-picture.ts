@@ -1,4 +1,4 @@
-/** `lab new`, `lab draw`, `lab ping`: a first file, a picture, and who reaches whom. */
+/** `lab new`, `lab draw`, `lab ping`: a first file, a picture, and which nodes reach each other. */
 import { existsSync } from 'node:fs'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
@@ -18,7 +18,7 @@ import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
 
-/** Wider tables are hard to read: larger labs tell only what does not work. */
+/** Most nodes in a table. Wider tables are hard to read, so larger labs list only the failures. */
 const TABLE_NODES = 12
 
 const firstLab = (name: string): string => `version: 1

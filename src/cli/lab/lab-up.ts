@@ -48,7 +48,7 @@ export const labUp: CommandRun = async invocation => {
   const topology = readLab(file, {
     // Addresses that the file leaves open stay as they are there.
     running: name => new LabDirectory(name).readTopology(),
-    // Inside, the same command has told it already.
+    // When running inside, the same command has already printed the warnings.
     ...(isInside() ? {} : { warn: text => out.warn(text) }),
     ...(mode === undefined ? {} : { mode }),
     ...(seed === undefined ? {} : { seed }),
@@ -140,7 +140,7 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
   return EXIT_DONE
 }
 
-/** A lab that is coming up, or being changed, is told to stop that first. */
+/** If a lab is starting or being changed, interrupt that first. */
 async function interruptOwner(directory: LabDirectory, out: Output): Promise<void> {
   const summary = summarize(readJournal(directory.journal))
   const owner = summary.up ? summary.changer : summary.owner

@@ -1,4 +1,4 @@
-/** What `putnext mapreduce` says at its end about inputs that it left out, or that may not be what their user thinks. */
+/** The final notes of `putnext mapreduce` about inputs that it skipped, or that may not be what the user expects. */
 import { counted } from '../../base/counted.ts'
 import { kindOf, type LeftOut } from '../../service/mapreduce/inputs.ts'
 import type { InputFile } from '../../service/mapreduce/splits.ts'

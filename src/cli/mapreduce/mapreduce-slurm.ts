@@ -77,7 +77,7 @@ export async function runOnSlurm(
   )
 }
 
-/** What tasks said that failed. */
+/** The logs of failed tasks. */
 function logsOf(folder: string): string {
   const logs = readdirSync(folder).filter(name => name.endsWith('.log'))
   return logs

@@ -1,4 +1,4 @@
-/** What a user gives as map and reduce is looked at before a job begins. */
+/** Checks the user's map and reduce steps before a job begins. */
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -23,7 +23,7 @@ export async function checkSteps(spec: JobSpec): Promise<void> {
 const load = (path: string, folder: string): Promise<unknown> =>
   import(pathToFileURL(path).href).catch(() => importFile(path, folder))
 
-/** What reduce is if nobody says it: that of map's module. */
+/** The default reduce step: the one that map's module exports. */
 export async function ownReduce({ map, folder }: JobSpec): Promise<Step | null> {
   if (map.kind !== StepKind.MODULE) return null
   const { reduce } = (await load(map.what, folder)) as Functions

@@ -1,4 +1,4 @@
-/** `putnext mapreduce`: gives a job to a cluster, and tells how it goes. */
+/** `putnext mapreduce`: submits a job to a cluster, and reports its progress. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
@@ -92,7 +92,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
     for await (const state of statesOf(given, { out, signal })) {
       if (!isOver(state)) out.progress(progressText(state))
       const { problems } = state.progress
-      // Why the job failed is told as its error.
+      // The problem that failed the job is reported as its error instead.
       for (const problem of problems)
         if (!told.includes(problem) && problem !== state.problem) out.warn(problem)
       told = problems
@@ -132,7 +132,10 @@ export async function* statesOf(
     }
 }
 
-/** What to do about problems; the first that fits. A record is quoted, so its text does not look like what comes behind it. */
+/**
+ * Hints for problems; the first match is used. A record is quoted, so its text cannot be mistaken for the message after
+ * it.
+ */
 const HINTS: readonly (readonly [problem: RegExp, hint: string])[] = [
   [/": sum adds whole numbers/, 'emit cents for an amount, or write a reduce function'],
   [/": (sum|min|max) needs numbers/, 'emit a number with each key, or write a reduce function'],
@@ -160,7 +163,7 @@ export function progressText({ phase, maps, reduces, progress }: JobState): stri
   return `map ${doneOf(maps)} of ${maps.length} (${share} %)${reduced}, ${running} running${skew === '' ? '' : `; ${skew}`}`
 }
 
-/** What makes one reduce task slower than others. */
+/** Explains why one reduce task is slower than the others. */
 function skewOf(
   { largest, largestBytes, shuffledBytes, hottest }: JobState['progress'],
   reduces: number,

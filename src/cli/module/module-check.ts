@@ -11,7 +11,7 @@ import type { ComplianceOptions } from '../../streams/testing/compliance-bench.t
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
-/** What "compliance" may have. */
+/** The keys allowed in "compliance". */
 const KNOWN: readonly string[] = [
   'open',
   'bad',
@@ -27,14 +27,14 @@ const CHANGES =
 /** Longest time for one rule, by default. Most need a few milliseconds. */
 const RULE_MS = 10_000
 
-/** What became of one rule. */
+/** The result of one rule. */
 interface CaseResult {
   readonly module: string
   readonly rule: string
   readonly ok: boolean
-  /** What was wrong; '' if nothing. */
+  /** Description of the failure; '' if there is none. */
   readonly problem: string
-  /** What to do if the module is meant to be so; '' if it cannot be. */
+  /** Advice in case the module's behaviour is intended; '' if it cannot be. */
   readonly hint: string
 }
 

@@ -86,7 +86,7 @@ async function succeeds(command: string, interrupt: AbortSignal): Promise<boolea
   return code === 0
 }
 
-/** Whether somebody listens there, as seen from the node. */
+/** Whether the node can connect to that address and port. */
 async function answers(client: ControlClient, to: string, toPort: number): Promise<boolean> {
   try {
     const { socket } = await client.openStream({ to, toPort, timeoutMs: CHECK_MS })

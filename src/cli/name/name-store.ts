@@ -34,7 +34,7 @@ export async function namesStore(invocation: Invocation, signal = invocation.sig
 
 export async function namesOf(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {
   const machine = new HostMachine()
-  // What it registered is taken back after Ctrl-C.
+  // A separate signal, because the registration must still be withdrawn after Ctrl-C.
   const store = await namesStore(invocation, new AbortController().signal)
   return new Names(store, { clock: machine.clock, timers: timersOf(machine) }, options)
 }

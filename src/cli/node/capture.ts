@@ -82,7 +82,7 @@ async function captureKernel(invocation: Invocation, file: string): Promise<Capt
   const [count, filter] = [args.number('count'), args.string('filter')]
   const capture = startKernelCapture({
     interface: args.required('NODE'),
-    // What is handed over is valid during the call only.
+    // The bytes are valid only during the call.
     sink: { startedAtUs: Date.now() * 1_000, write: bytes => void writable.write(bytes.slice()) },
     snaplen: Math.min(args.number('snaplen') ?? KERNEL_SNAPLEN_MAX, KERNEL_SNAPLEN_MAX),
     ...(count === undefined ? {} : { packets: count }),

@@ -11,8 +11,9 @@ const FLAGS: Readonly<Record<number, string>> = {
 }
 
 /**
- * Lets V8 compile after some hundred calls what it would interpret for thousands. A call passes many small functions of the stack, and each takes ten times
- * as long before: a node that has just begun answered some hundred calls a second, for seconds. What V8 compiles is as fast as ever.
+ * Makes V8 compile a function after a few hundred calls instead of thousands. A call passes through many small
+ * functions of the stack, and each is ten times slower when interpreted: a new node answered only a few hundred calls a
+ * second, for seconds. The compiled code is as fast as before.
  */
 export function compileSooner(version = process.versions.node): void {
   const flags = FLAGS[Number.parseInt(version, 10)]

@@ -1,4 +1,4 @@
-/** What `putnext inject` sends: packets of a capture, in the form that the joint takes. */
+/** The packets that `putnext inject` sends from a capture, in the form that the joint accepts. */
 import { readFileSync, statSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import { isPcap, readPcap } from '../../module/capture/pcap-reader.ts'
@@ -21,13 +21,13 @@ interface Recorded {
   readonly linkType: number
   readonly original: number
   readonly bytes: Uint8Array
-  /** 0 where the capture does not tell. */
+  /** 0 if the capture has no flags. */
   readonly flags: number
 }
 
-/** What can be sent of a capture. */
+/** The part of a capture that can be sent. */
 export interface Sendable {
-  /** Those that are whole, and did not go the other way when they were recorded. */
+  /** Packets that are complete and were not recorded in the opposite direction. */
   readonly packets: readonly Uint8Array[]
   /** The file ends in the middle of a packet. */
   readonly isCut: boolean

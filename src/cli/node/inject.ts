@@ -10,7 +10,7 @@ import { nodeClient } from '../remote/node-target.ts'
 import { type Joint, packetsOf } from './inject-packets.ts'
 
 const PACKETS_PER_SECOND = 1_000
-/** Of one request: the control port takes 3 MiB, and Base64 makes four bytes of three. */
+/** Limits of one request: the control port accepts 3 MiB, and Base64 turns three bytes into four. */
 const BATCH_PACKETS_MAX = 1_000
 const BATCH_BYTES_MAX = 1024 * 1024
 const TICK_MS = 10

@@ -70,7 +70,7 @@ export const nodeRun: CommandRun = async invocation => {
     faults.forget()
     for (const server of servers) server.close()
     await node.close()
-    // The socket goes last: who waits for it to go knows that the node has ended.
+    // Close the socket last: a client that sees it disappear knows that the node has ended.
     await port?.close()
   }
   return report(out, node, end)
@@ -93,7 +93,7 @@ async function readConfig(file: string): Promise<NodeConfig> {
   return parseNodeConfig(text, file)
 }
 
-/** @returns undefined for what may have been written by hand: keys given twice, which JSON lets pass, have to be told */
+/** @returns undefined for text that may be hand-written: duplicate keys, which JSON accepts, have to be reported */
 function writtenByProgram(text: string): unknown {
   if (!text.startsWith('{')) return undefined
   try {
@@ -129,12 +129,12 @@ function controlPath(
   return config.control ?? controlSocketPath(config.name, undefined, env)
 }
 
-/** What ends a node: a signal, a request, or a fault that nobody caught and that is no module's. */
+/** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
 class Ending {
   readonly wait: Promise<void>
   /** Asks for the end. */
   readonly ask: () => void
-  /** What nobody caught; null in a good life. */
+  /** The uncaught error; null if there was none. */
   fault: unknown = null
 
   constructor(signal: AbortSignal, faults: Uncaught) {

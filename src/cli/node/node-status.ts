@@ -9,7 +9,7 @@ import { knownNodes, resolveNode } from '../../node/state-dir.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
-/** What asking a node ends with that is no more. */
+/** Error codes from querying a node that no longer exists. */
 const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
 const STOP_POLL_MS = 50
 const STOP_TIMEOUT_MS = 10_000
@@ -52,7 +52,7 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
       const status = await new ControlClient(resolveNode(name, host.env)).status()
       return { name, alive: true, status, trouble: null }
     } catch (error) {
-      // Busy, paused, or another user's: only one that nobody listens for is dead.
+      // It may be busy, paused, or another user's: a node is dead only if nothing listens on its socket.
       const alive = !DEAD.includes((error as StackError).code)
       return { name, alive, status: null, trouble: (error as Error).message }
     }

@@ -1,4 +1,4 @@
-/** `putnext ping`: echo requests through a node's own stack, told as ping(8) tells it. */
+/** `putnext ping`: echo requests through a node's own stack, with output like that of ping(8). */
 import type { StackError } from '../../base/errors.ts'
 import type { EchoResult } from '../../node/network.ts'
 import { PingStatistics, type PingSummary } from '../../node/ping-statistics.ts'
@@ -22,7 +22,7 @@ export const ping: CommandRun = async invocation => {
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
   const results: EchoResult[] = []
   const client = nodeClient(invocation)
-  // Without a node nothing was sent, and nothing is to be told of it.
+  // Fail early without a node: nothing was sent, so there is nothing to report.
   await client.status()
   const address = await addressFrom(client, args.required('ADDRESS')).catch((error: StackError) => {
     throw new UsageError(error.message, error.hint)

@@ -39,7 +39,7 @@ export async function reload(
         for (const one of await once()) out.line(reloadedText(one))
         reloads++
       } catch (error) {
-        // What is wrong with the file can be mended. If the node is gone, this throws.
+        // An error in the file can be fixed. If the node is gone, this throws.
         await client.status()
         out.warn((error as Error).message)
       }
@@ -53,7 +53,7 @@ export async function reload(
 function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
-    // A node of an earlier version does not tell of these.
+    // A node of an earlier version does not report these.
     restored > 0 ? `${counted(restored, 'instance')} put back, with the options that it had` : '',
   ].filter(Boolean)
   if (done.length > 0) return `${module}: ${done.join(', ')}`
@@ -62,7 +62,7 @@ function reloadedText({ module, instances, current, restored, fallen }: Reloaded
   return `${module}: loaded; none of it runs`
 }
 
-/** What the node says of modules that threw, as far as the file is to blame. */
+/** The node's reports of modules that threw, as far as this file caused them. */
 class Faults {
   private readonly client: ControlClient
   private readonly file: string

@@ -51,7 +51,7 @@ export const plumb: CommandRun = async invocation => {
   out.report({ stream }, changed ?? streamLines(out, stream, null).join('\n'))
 }
 
-/** What a driver's settings are now, of those that were changed: the tree does not show them, since there are many. */
+/** Current values of the driver settings that were changed. The tree does not show them, since there are many. */
 function driverLine(stream: StreamView, request: PlumbingRequest): string | null {
   if (request.op !== 'configure') return null
   const told = stream.instances.find(
@@ -156,7 +156,7 @@ async function moduleName(word: string, client: ControlClient): Promise<string> 
 async function labelFor(client: ControlClient, name: string, key: string): Promise<string> {
   const { streams } = await client.plumbing()
   const instances = streams.find(stream => stream.name === name)?.instances ?? []
-  // What no stream has that name is told by the node; a stream of one driver, as tcp, has its settings there.
+  // The node reports an unknown stream name. A stream with only a driver, such as tcp, has its settings in the driver.
   if (instances.length === 0 || instances.at(-1)!.label === name) return name
   const labels = instances
     .filter(({ kind, settings }) => kind === 'module' && settings !== null)
@@ -237,7 +237,10 @@ async function show(
   })
 }
 
-/** A stream of nothing but its ends on one line. @param told - what was said of drivers, which is not said again */
+/**
+ * One line for a stream that has only a head and a driver. @param told - driver texts already printed, which are not
+ * repeated
+ */
 function plainLine(out: Output, stream: StreamView, told: Set<string>): string {
   const driver = stream.instances[1]!
   const text = instanceText(out, driver)
@@ -250,7 +253,7 @@ function plainLine(out: Output, stream: StreamView, told: Set<string>): string {
 export function streamLines(out: Output, stream: StreamView, about: string | null): string[] {
   const title = `${out.style('bold', stream.name)}${about === null ? '' : ` (${about})`}`
   const trouble = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
-  // What stands on top of a link is the multiplexor that it is linked under.
+  // For a linked stream, show the multiplexor above it instead of the head.
   const nameOf = ({ kind, label }: InstanceView): string =>
     kind === 'head' ? (stream.under ?? label) : label
   const width = Math.max(...stream.instances.map(instance => nameOf(instance).length))
@@ -271,7 +274,7 @@ function instanceText(out: Output, instance: InstanceView): string {
     read.bytes > 0 ? `${read.bytes} B wait up` : '',
     write.bytes > 0 ? `${write.bytes} B wait down` : '',
   ]
-  // What a driver has to tell, as TCP all its settings, is long.
+  // A driver's settings, such as all those of TCP, are long.
   const isTold = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
   const told = isTold ? out.style('dim', settingsText(out, settings)) : ''
   return [counted.join(', '), ...waits, told].filter(text => text !== '').join('  ')

@@ -30,7 +30,10 @@ export function portsOf(text: string | undefined): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i)
 }
 
-/** The same for who uses a node: it may know a name, as the nodes of a lab know each other. @throws StackError `ERR_NOT_FOUND` */
+/**
+ * The same through a node, which may know the name, as the nodes of a lab know each other. @throws StackError
+ * `ERR_NOT_FOUND`
+ */
 export async function addressFrom(
   client: ControlClient,
   name: string,
@@ -58,7 +61,7 @@ export async function addressFrom(
 
 const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
 
-/** What the node's own sockets would find: nobody else is asked. */
+/** Resolves a name as the node's own sockets would, with no other source. */
 async function foundBy(
   client: ControlClient,
   name: string,

@@ -20,9 +20,9 @@ export interface NodeService {
   /** The node itself by default. */
   readonly address?: string
   readonly port: number
-  /** What somebody can do if there is none. */
+  /** Advice for the user if the service is not there. */
   readonly hint: string
-  /** Of calls that wait on purpose. */
+  /** Timeout for calls that wait on purpose. */
   readonly timeoutMs?: (procedure: string) => number | undefined
 }
 

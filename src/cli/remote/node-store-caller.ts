@@ -11,14 +11,16 @@ import { storeV1Procedures } from '../../store/protocol/store-procedures.ts'
 import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
 
-/** What an answer may take beyond the time that a watch waits. */
+/** Time allowed for an answer beyond the time that a watch waits. */
 const WATCH_MS = 45_000
-/** Between two questions who leads, and how long they go on. */
+/** Pause between two queries for the leader, and how long they are repeated. */
 const PAUSE_MS = 100
 const LEADERLESS_MS = 5_000
-/** So often nobody leads before a change of the members is given up: longer than "cluster members" looks for a leader. */
+/**
+ * Queries that find no leader before a membership change is given up: longer than "cluster members" looks for a leader.
+ */
 const LEADERLESS_LOOKS = 60
-/** Between two questions who leads, while a watch waits for changes, and how long an answer may take. */
+/** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
 const LOOK_MS = 1_000
 const SILENT_MS = 3_000
 /** The same for a renewal, if other members are known: a lease of ten seconds must outlast the change to one of them. */
@@ -42,11 +44,11 @@ export class NodeStoreCaller implements RpcCaller {
   private readonly control: ControlClient | null
   private readonly signal: AbortSignal
   private readonly places: readonly NodeService[]
-  /** Who is asked first: the node itself, or a member that it knows. */
+  /** The member that is asked first: the node itself, or a member that it knows. */
   private home: NodeService
-  /** Of several, one that has answered. */
+  /** Whether one of several members has answered. */
   private isFound: boolean
-  /** Who led when that was last asked; null: whoever is asked first. */
+  /** The leader as of the last query; null means `home`. */
   private leader: NodeService | null = null
 
   /** @param control - of the node that makes the calls; null: the sockets of this machine do */
@@ -80,9 +82,9 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /**
-   * Somebody else leads by now, if the one that did was not reached.
-   * @param mayRepeat - also what was sent
-   * @param mayMove - to another one that is asked first
+   * If the leader was unreachable, assumes that another member leads by now.
+   * @param mayRepeat - also retry a call that was already sent
+   * @param mayMove - another member may become the one that is asked first
    * @throws the error of any other call
    */
   private goOn(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
@@ -95,7 +97,7 @@ export class NodeStoreCaller implements RpcCaller {
     this.leader = null
   }
 
-  /** For who follows the leader itself. */
+  /** For callers that follow the leader themselves. */
   get way(): WayToLeader {
     const api = new StoreV1Client({ call: this.once.bind(this) })
     let leaderless = 0
@@ -117,7 +119,7 @@ export class NodeStoreCaller implements RpcCaller {
       this.leader = { ...STORE, address, port }
       return
     }
-    // One that was removed never hears who leads.
+    // A removed member never learns the leader.
     if (address === '') this.leader = null
     await delay(PAUSE_MS)
   }
@@ -162,7 +164,10 @@ export class NodeStoreCaller implements RpcCaller {
     }
   }
 
-  /** Who is gone or cut off says nothing, as one does where nothing happens. Whoever is asked first knows whether another one leads. */
+  /**
+   * A dead or disconnected leader looks the same as one with nothing to report. So ask `home` whether another member
+   * leads.
+   */
   private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
     const { home } = this
     const isAlone = this.places.length === 1

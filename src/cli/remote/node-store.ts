@@ -57,7 +57,10 @@ export function textOf(value: Uint8Array): string {
 }
 export const nameOf = (key: string): string => textOf(keyBytes(key))
 
-/** What ends a line, moves a terminal's cursor or cannot be seen. Two joiners are parts of words and of emoji. */
+/**
+ * Characters that end a line, move a terminal's cursor or are invisible. Two joiners are exempt: they are parts of
+ * words and of emoji.
+ */
 const HIDDEN = /[\p{Cc}\p{Zl}\p{Zp}]|(?![\u200c\u200d])\p{Cf}/gu
 const escaped = (hidden: string): string =>
   hidden

@@ -2,12 +2,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 
-/** A node older than this, and those that started with it, have told the store what they have to tell. */
+/** Age by which a node, and those that started with it, have finished registering with the store. */
 const YOUNG_MS = 4_000
 const LOOK_MS = 50
 
 export interface Patience {
-  /** Of the node that was asked. */
+  /** Uptime of the node that was asked. */
   readonly uptimeSeconds: number
   readonly signal: AbortSignal
   /** Wait for this time at least, however old the node is. */

@@ -13,7 +13,7 @@ import { readInterfaceText } from '../rpcgen/rpcgen.ts'
 import { callBase, callMaker, callOnce, failure, numberOf, programOf, versionOf } from './rpc-target.ts'
 import { fromBase64, toBase64 } from './rpc-xdr.ts'
 
-/** What is called, whether a file says so or nobody does. */
+/** The procedure to call, with or without an interface file. */
 interface Target {
   readonly program: number
   readonly version: number
@@ -52,7 +52,7 @@ export const rpcCall: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-/** Who calls from bytes to bytes knows numbers only. */
+/** The raw caller knows only numbers, so put the procedure's name into its message. */
 function withName(line: RpcCallLine, { name }: Target): RpcCallLine {
   if (line.kind !== 'failed') return line
   return { ...line, message: line.message.replace(/^procedure \d+ of program \d+ version \d+/, name) }

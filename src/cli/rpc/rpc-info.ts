@@ -1,4 +1,4 @@
-/** `putnext rpc info`: what an rpcbind tells, as rpcinfo(8) prints it. */
+/** `putnext rpc info`: the registrations of an rpcbind, as rpcinfo(8) prints them. */
 import type { CallMaker, RpcCallLine } from '../../node/rpc-calls.ts'
 import { NETIDS } from '../../rpc/rpcbind/netid.ts'
 import {
@@ -19,7 +19,7 @@ interface Entry {
   readonly version: number
   readonly netid: string
   readonly address: string
-  /** Empty where nobody says. */
+  /** Empty if the server does not report it. */
   readonly owner: string
   readonly service: string | null
 }

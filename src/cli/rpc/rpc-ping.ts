@@ -1,4 +1,4 @@
-/** `putnext rpc ping`: null calls, told as ping(8) tells of its own. */
+/** `putnext rpc ping`: null calls, with output like that of ping(8). */
 import { PingStatistics, type PingSummary } from '../../node/ping-statistics.ts'
 import type { CallMaker, RpcCallLine } from '../../node/rpc-calls.ts'
 import { programName } from '../../rpc/rpcbind/well-known.ts'
@@ -8,7 +8,7 @@ import { type CallBase, callBase, callMaker, callOnce, programOf, versionOf } fr
 
 const COUNT = 4
 const INTERVAL_MS = 1_000
-/** No program has this version, so that the answer tells which ones there are. */
+/** No program has this version, so the reply lists the versions that exist. */
 const NO_VERSION = 0xffff_ffff
 
 export const rpcPing: CommandRun = async invocation => {

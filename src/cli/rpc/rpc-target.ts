@@ -1,4 +1,4 @@
-/** Which stack makes remote calls, and whom they go to, by a command line. */
+/** Finds from a command line which stack makes remote calls, and their destination. */
 import { StackError } from '../../base/errors.ts'
 import { kernelHost } from '../../kernel/index.ts'
 import { ControlClient } from '../../node/control-client.ts'
@@ -69,7 +69,7 @@ function waitText({ address, port, transport, program, timeoutMs }: RpcCallsRequ
   return `waiting for ${whom} to answer: ${timeoutMs / 1_000} s at most (--wait)`
 }
 
-/** Hints are for programs, or name a command that has to be told the stack, too. */
+/** Adapts hints that are written for programs, or that name a command which also needs the stack. */
 function helpful(stack: string, make: CallMaker): CallMaker {
   const adapted = (hint: string | undefined): string | undefined =>
     hint?.includes('atMostOnce')
@@ -90,10 +90,10 @@ function helpful(stack: string, make: CallMaker): CallMaker {
   }
 }
 
-/** What all requests of a command have in common: whom to call, and how. */
+/** Fields common to all requests of a command: the server to call, and how. */
 export type CallBase = Pick<RpcCallsRequest, 'address' | 'port' | 'transport' | 'timeoutMs' | 'uid'>
 
-/** @throws StackError `ERR_NOT_FOUND` if nobody knows the host */
+/** @throws StackError `ERR_NOT_FOUND` if the host is unknown */
 export async function callBase(invocation: Invocation): Promise<CallBase> {
   const { args } = invocation
   const [host, node] = [args.required('HOST'), args.string('node')]
@@ -119,7 +119,7 @@ export async function callOnce(
   return lines[0]
 }
 
-/** A failed call as people and the JSON document are told. */
+/** A failed call, as shown to users and in the JSON document. */
 export function failure({ code, message, hint }: Failed): { code: string; message: string; hint?: string } {
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }

@@ -67,7 +67,7 @@ function findIncluded(name: string, directories: readonly string[]): InterfaceTe
     try {
       return readInterfaceText(join(directory, name))
     } catch {
-      // The next directory may have it; if none has, that is told.
+      // The next directory may have it; if none does, that is reported.
     }
   }
   return null

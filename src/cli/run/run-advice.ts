@@ -1,12 +1,12 @@
-/** What `putnext run` says of a program that it does not help: only the sockets that Node opens are those of the node. */
+/** Advice from `putnext run` about a program that it cannot help: only sockets that Node opens go through the node. */
 import { closeSync, openSync, readSync, realpathSync } from 'node:fs'
 import { basename } from 'node:path'
 import { findProgram } from '../../host/privilege.ts'
 
-/** Of a script, for the name of its interpreter. */
+/** Bytes read from a script to find the name of its interpreter. */
 const FIRST_LINE_BYTES = 256
 const NODE = /^node/
-/** What they start may well be run by Node. */
+/** Programs that start others, which may well be run by Node. */
 const STARTERS = new Set(
   [
     'sh bash dash zsh ksh fish ash busybox env make ninja time timeout nice nohup setsid sudo doas su runuser setpriv',

@@ -49,7 +49,7 @@ export const run: CommandRun = async invocation => {
   return exitCode
 }
 
-/** Those of programs that Node does not run. */
+/** The sockets that programs not run by Node will use. */
 function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } | null): OtherSockets {
   if (inside === null) return 'host'
   return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'

@@ -1,4 +1,4 @@
-/** What ssh runs as its ProxyCommand: stdin and stdout become a connection through the SOCKS port of `putnext socks`. */
+/** The ProxyCommand for ssh: stdin and stdout become a connection through the SOCKS port of `putnext socks`. */
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { connectSocks } from '../../service/socks/socks5.ts'

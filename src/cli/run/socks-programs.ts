@@ -102,7 +102,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   iperf3: 'iperf NODE -c HOST',
 }
 
-/** What to say about a program that is known to ignore the variables; null if it is not. */
+/** Advice for a program that is known to ignore the variables; null for any other. */
 export function socksAdvice(program: string, node: string): string | null {
   const name = basename(program)
   if (!Object.hasOwn(INSTEAD, name)) return null

@@ -26,7 +26,7 @@ function campaignOf({ args }: Invocation, file: string): Campaign {
   return { file, topology: readLab(file, { mode: 'sim' }), seconds: args.number('seconds') ?? SECONDS }
 }
 
-/** What a program reads of a run. */
+/** The machine-readable form of a run. */
 const document = ({ seed, problems, faults, history, seconds, trace }: CampaignResult) => ({
   ...{ seed, problems, faults: faults.map(eventText), operations: operationsIn(history), seconds, trace },
 })

@@ -25,7 +25,7 @@ export const tcpScript: CommandRun = async ({ host, out, signal }) => {
   return EXIT_FAILED
 }
 
-/** What comes on stdin, until it ends or the command is to end. */
+/** Chunks from stdin, until it ends or the command is aborted. */
 async function* chunksOf({ stdin }: CommandHost, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const stop = (): void => {
     ;(stdin as { destroy?(): void }).destroy?.()

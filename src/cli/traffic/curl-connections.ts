@@ -13,12 +13,12 @@ const CONNECT_TIMEOUT_MS = 30_000
 const CLOSE_MS = 1_000
 
 export class NodeConnections {
-  /** Of the last connection. */
+  /** Time that the last connection took to open. */
   connectSeconds = 0
   remote: { address: string; port: number } | null = null
-  /** What the last attempt failed with. */
+  /** The error of the last attempt. */
   failure: Error | null = null
-  /** What each is used through: itself, or TLS on top of it. */
+  /** For each connection, the stream that is used: the connection itself, or TLS on top of it. */
   private readonly open = new Map<BridgedStream, Duplex>()
   private readonly invocation: Invocation
   private readonly client: ControlClient

@@ -9,7 +9,7 @@ export class DownloadProgress {
   private began = 0
   private shownAt = 0
 
-  /** @param total - bytes; NaN if nobody said */
+  /** @param total - bytes; NaN if unknown */
   constructor(total: number) {
     this.total = total
   }

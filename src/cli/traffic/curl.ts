@@ -132,7 +132,7 @@ async function fetchAll(
   return EXIT_REFUSED_BY_SERVER
 }
 
-/** With -f the page of an error is not what was asked for: nobody takes it for the file. */
+/** With -f an error page is discarded, so that it is not mistaken for the requested file. */
 function passOver({ body }: HttpAnswer): { bytes: number; text: null } {
   body.on('error', () => {})
   body.destroy()
@@ -248,7 +248,7 @@ async function openFile(path: string): Promise<ReturnType<FileHandle['createWrit
   }
 }
 
-/** Why it failed, in words for who typed the URL. A connection that came to nothing says more than the request that wanted it. */
+/** The failure, worded for the user. A connection's error says more than that of the request that needed it. */
 function asFailure(error: unknown, url: URL, { failure }: NodeConnections): Error {
   const cause = failure ?? (error as Error)
   if (cause instanceof StackError || cause instanceof UsageError) return cause

@@ -1,6 +1,7 @@
 /**
- * Requests of HTTP/1.1 over connections that somebody else makes: `node:http` with an agent that keeps them for the next request.
- * A server may close a kept connection whenever it likes, so a request that gets no answer on one is sent again on a new one.
+ * HTTP/1.1 requests over connections that the caller supplies: `node:http` with an agent that keeps them for the next
+ * request. A server may close a kept connection at any time, so a request that gets no answer on one is sent again on a
+ * new one.
  */
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -33,7 +34,7 @@ interface HttpRequest {
 
 /** How long a server may say nothing. */
 const SILENCE_MS = 300_000
-/** RFC 9110 §9.2.2: what may be sent again when nobody knows whether it was done. */
+/** RFC 9110 §9.2.2: methods that may be retried when it is unknown whether the request took effect. */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 
 class NodeAgent extends Agent {

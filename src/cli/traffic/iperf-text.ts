@@ -52,7 +52,7 @@ export function startText({ parameters, streams }: StartLine): string {
   return lines.join('\n')
 }
 
-/** Whether streams of both directions are there: then each line says which it is. */
+/** Whether there are streams in both directions; each line then shows its direction. */
 const isBoth = (streams: readonly { readonly sending: boolean }[]): boolean =>
   new Set(streams.map(({ sending }) => sending)).size > 1
 

@@ -64,7 +64,7 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
       }
       const { socket, local, remote } = await client.openStream({ accept: line.id }, signal)
       out.detail(`connection from ${remote.address} port ${remote.port}`)
-      // What comes on stdin goes to the first; the others are heard only.
+      // Stdin goes to the first connection; the others are only read.
       const counts = await converse(invocation, socket, connections.length === 0)
       connections.push({ local, remote, ...counts })
     }

@@ -8,7 +8,7 @@ import { addressFrom, portOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SILENCE_MS = 1_000
-/** What fits an IPv4 datagram. */
+/** Largest UDP payload in an IPv4 datagram. */
 const DATAGRAM_BYTES_MAX = 65_507
 
 export const ncUdp: CommandRun = async invocation => {

@@ -1,4 +1,4 @@
-/** What a test of the host needs, and why it is skipped where that is missing: the reason goes into its name. */
+/** Requirements of host tests. A test is skipped if one is not met, with the reason in its name. */
 
 import { readFileSync } from 'node:fs'
 import { findProgram, inspectTunNode, parseCapabilities } from '../privilege.ts'

@@ -7,7 +7,7 @@ import { HOPS_MAX } from '../ip/routes.ts'
 /** Backends of all services of a node together. */
 export const BACKENDS_MAX = HOPS_MAX
 
-/** Who has the connections of backends that are no longer there: nobody, and always dead. */
+/** Placeholder backend, always dead, for the connections of backends that were removed. */
 export const GONE = BACKENDS_MAX
 
 /** In {@link Backends.links}: the backend is this node. */
@@ -23,7 +23,7 @@ export class Backends {
   readonly links = new Int32Array(BACKENDS_MAX)
   /** The gateway on the way, 0 if it is on the link. */
   readonly routers = new Int32Array(BACKENDS_MAX)
-  /** Of the routes that {@link links} and {@link routers} are from. */
+  /** Version of the routes that {@link links} and {@link routers} are from. */
   readonly versions = new Int32Array(BACKENDS_MAX)
   /** 1 if connections that it has are lost: it is known to be dead. */
   readonly dead = new Uint8Array(BACKENDS_MAX + 1)

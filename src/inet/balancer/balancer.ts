@@ -1,7 +1,8 @@
 /**
- * The front-end switch: packets to a virtual address go to one of several backends, a connection's always to the same. It stands where IP
- * would hand a datagram to this stack's own transports, so fragments are put together by then. What it does not take, such as a connection
- * while no backend is well, goes on to these transports, which refuse it at once.
+ * The front-end switch: packets to a virtual address go to one of several backends, those of a connection always to the
+ * same. It sits where IP would hand a datagram to this stack's own transports, so fragments are already reassembled.
+ * Packets that it does not take, such as a connection while no backend is healthy, go on to these transports, which
+ * refuse them at once.
  */
 
 import { StackError } from '../../base/errors.ts'
@@ -60,7 +61,7 @@ export class Balancer implements FrontEnd {
   private readonly other = new PacketAddresses()
   /** By their last byte: whether there are virtual addresses that this stack answers for. */
   private readonly held = new Uint8Array(256)
-  /** Of the addresses that {@link held} is from. */
+  /** Version of the addresses that {@link held} is from. */
   private heldVersion = 0
 
   /** @param flows - a power of two */
@@ -151,14 +152,15 @@ export class Balancer implements FrontEnd {
   }
 
   /**
-   * Answers for a virtual address from now on; neighbours hear of it at once.
-   * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without a link
+   * Answers for a virtual address from now on, and announces it to neighbours at once.
+   * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without
+   * a link
    */
   hold(text: string): void {
     holdAddress(this.ip, text)
   }
 
-  /** Somebody else answers for it. Harmless if this stack does not. */
+  /** Stops answering for a virtual address. Harmless if this stack does not hold it. */
   release(text: string): void {
     releaseAddress(this.ip, text)
   }
@@ -283,8 +285,8 @@ export class Balancer implements FrontEnd {
   }
 
   /**
-   * A connection that is not known: a new one, or one that another balancer had.
-   * @param failed - who is not to get it, or `NOBODY`
+   * Handles an unknown connection: a new one, or one that another balancer had.
+   * @param failed - the backend to avoid, or `NOBODY`
    */
   private begin(ports: number, protocol: number, control: number, now: number, failed: number): number {
     const { packet } = this.ip
@@ -359,7 +361,10 @@ export class Balancer implements FrontEnd {
     return flow
   }
 
-  /** Routers tell the virtual address of packets that were too large, or could not be delivered: who sent them has to hear it. */
+  /**
+   * Routers report oversized or undeliverable packets to the virtual address. The error must reach the backend that
+   * sent them.
+   */
   takeError(
     _from: Interface,
     mp: Mblk,

@@ -1,4 +1,4 @@
-/** What a balancer counts. */
+/** The counters of a balancer. */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 const COUNTERS = [
@@ -8,7 +8,7 @@ const COUNTERS = [
   'refused',
   /** New ones that a backend did not answer, and another one got. */
   'unanswered',
-  /** Those of a backend that died. */
+  /** Connections whose backend died. */
   'broken',
   /** Full table: connections that had to make room. */
   'evicted',

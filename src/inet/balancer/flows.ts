@@ -1,6 +1,7 @@
 /**
- * Who talks to which backend, in one flat table: {@link FLOW_WORDS} int32 words for each flow, found by a hash. A translated connection has two
- * flows, one for each direction, that name each other. Time comes in as milliseconds in 32 bits, which wrap.
+ * Maps clients to backends in one flat hash table, with {@link FLOW_WORDS} int32 words for each flow. A translated
+ * connection has two flows, one for each direction, that refer to each other. Times are milliseconds in 32 bits, which
+ * wrap.
  */
 import type { PacketAddresses } from '../ip/packet-addresses.ts'
 import { ACK, FIN, RST, SYN } from '../wire/tcp.ts'
@@ -9,7 +10,7 @@ import { mix } from './maglev.ts'
 const FLOW_SHIFT = 4
 /** Words of one flow: a cache line. */
 export const FLOW_WORDS = 1 << FLOW_SHIFT
-/** Four words: who sent the packet. */
+/** Four words: the sender's address. */
 export const REMOTE = 0
 /** Four words: the virtual address. */
 export const LOCAL = 4
@@ -21,7 +22,7 @@ export const STATE = 10
 export const BACKEND = 11
 /** When a packet last came. */
 export const SEEN = 12
-/** Of the flow of the other direction, where it begins; -1 if there is none. */
+/** Offset of the flow of the other direction; -1 if there is none. */
 export const PARTNER = 13
 /** While it opens: when its first packet went to this backend. */
 export const SINCE = 14
@@ -43,7 +44,7 @@ const ABORTED = 2
 const SECOND = 1_000
 /** How long a flow is kept without a packet, by its state. RFC 5382 §5: an open connection for 2 hours and 4 minutes. */
 const IDLE_MS = [0, 60 * SECOND, 7_440 * SECOND, 60 * SECOND, 120 * SECOND] as const
-/** Of these the one that is most overdue makes room in a full table. */
+/** Flows examined when the table is full; the most overdue is evicted. */
 const CANDIDATES = 32
 /** Flows of a page, which is what is shared at once. */
 export const PAGE_FLOWS = 256
@@ -73,7 +74,10 @@ export class Flows {
   private hand = 0
   private sweep = 0
 
-  /** @param capacity - flows, a power of two; @param seed - secret, so that nobody can choose ports that meet in one bucket */
+  /**
+   * @param capacity - flows, a power of two
+   * @param seed - secret, so that an attacker cannot choose ports that fall into one bucket
+   */
   constructor(capacity: number, backends: number, seed: number) {
     this.capacity = capacity
     this.words = new Int32Array(capacity << FLOW_SHIFT)

@@ -1,9 +1,10 @@
 /**
- * Which backend a new connection goes to: the lookup table of Maglev (Eisenbud et al., NSDI 2016, §3.4), with weights. The table
- * depends on names, weights and shares alone, so two balancers with the same farm have the same table, whatever happened before.
+ * Which backend a new connection goes to: the lookup table of Maglev (Eisenbud et al., NSDI 2016, §3.4), with weights.
+ * The table depends on names, weights and shares alone, so two balancers with the same farm have the same table,
+ * whatever happened before.
  *
- * It is dealt twice. The first time all members take slots, well or not. Then those that take less than their share, none if they are
- * ill, give slots back, and the others take these. So nothing moves but what they had.
+ * Slots are dealt twice. First all members take slots, healthy or not. Then members with a reduced share (zero if
+ * unhealthy) give slots back, and the others take these. So only their slots move.
  */
 
 /**
@@ -14,11 +15,11 @@
 export const TABLE_SIZE = 65_537
 /** Backends of one service. */
 export const MEMBERS_MAX = 512
-/** A slot that nobody has. */
+/** An unassigned slot. */
 export const NOBODY = 0xffff
 
 export interface TableMember {
-  /** What is the same on every balancer. */
+  /** A name that is the same on every balancer. */
   readonly name: string
   /** Which number stands in the table; below {@link NOBODY}. */
   readonly number: number
@@ -44,7 +45,7 @@ export class MaglevTable {
   private readonly free = new Uint8Array(TABLE_SIZE)
   private dealt = ''
 
-  /** @param members - in any order; nobody has a slot if there is none that takes a share */
+  /** @param members - in any order; all slots stay unassigned if none takes a share */
   set(members: readonly TableMember[]): void {
     const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
     const deal = JSON.stringify(sorted.map(({ name, weight }) => [name, weight]))

@@ -23,9 +23,9 @@ const SLOT_BYTES = 128
 /** Then the client repeats it. */
 const HOLD_MS = 1_000
 const LOOK_MS = 25
-/** A backend that has not answered for so long, nor anybody since, should be asked. */
+/** A backend that has not answered for this long, nor answered any other connection since, should be checked. */
 const SILENT_MS = 50
-/** After so many backends its client hears that it is refused. */
+/** After this many backends have refused a connection, the client gets the refusal. */
 const REFUSALS_MAX = 3
 
 /** Where headers of IPv4 and IPv6 have the hops that are left. */
@@ -42,7 +42,7 @@ const CSUM_OFFSET = 5
 const AT = 6
 const NEWS = 7
 
-/** Somebody has been told that its backend is silent. */
+/** The silence of its backend has been reported. */
 const REPORTED = 1
 const REFUSED = 2
 
@@ -55,14 +55,14 @@ export class Openings {
   private readonly bytes = new Uint8Array(HELD_MAX * SLOT_BYTES)
   /** How many backends have refused each. */
   private readonly refusals = new Uint8Array(HELD_MAX)
-  /** What is sent again just now; -1 if nothing is. */
+  /** The slot that is being resent; -1 if none. */
   private sending = -1
   /** The oldest, and one past the latest; both only rise. */
   private first = 0
   private end = 0
   private readonly timer = new Timer(() => this.look())
 
-  /** @param tell - hears of backends that do not answer */
+  /** @param tell - called for backends that do not answer */
   constructor(ip: Ip, flows: Flows, backends: Backends, tell: (backend: number) => void) {
     this.ip = ip
     this.flows = flows
@@ -106,7 +106,7 @@ export class Openings {
 
   private look(): void {
     const { now } = this
-    // What is sent again is held again, behind these.
+    // A resent segment is held again, after the current end.
     const { end } = this
     for (let i = this.first; i < end; i++) this.lookAt(i & (HELD_MAX - 1), now)
     while (this.first < this.end && this.words[(this.first & (HELD_MAX - 1)) * SLOT_WORDS + SIZE] === 0)
@@ -134,7 +134,7 @@ export class Openings {
     }
   }
 
-  /** Whether the segment in hand is one that is sent again. */
+  /** Whether the current segment is a resent one. */
   get isSending(): boolean {
     return this.sending >= 0
   }

@@ -1,8 +1,10 @@
 /**
- * Connections whose backend is dead or gone: who only waits for an answer sends nothing, and would wait for ever. So the balancer resets them
- * from the virtual address. RFC 5961 §3.2: a client believes a reset that has the very number that it expects next, which is what it last
- * acknowledged. Who was not reached, or has told this balancer nothing yet, gets a segment that every client answers (§4.2), and the answer is
- * reset as any stray segment. The same question tells which connections of another balancer are still there: who has none resets it.
+ * Resets connections whose backend is dead or gone: a client that is only waiting for an answer sends nothing, and
+ * would wait for ever. So the balancer resets them from the virtual address. RFC 5961 §3.2: a client accepts a reset
+ * with exactly the sequence number that it expects next, which is the one it last acknowledged. A client that was not
+ * reached, or has sent this balancer nothing yet, gets a segment that every client answers (§4.2), and the answer is
+ * reset like any stray segment. The same probe shows which connections of another balancer still exist: a client
+ * without the connection answers with a reset.
  */
 import { isMapped } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
@@ -48,7 +50,7 @@ export class Resets {
   private readonly backends: Backends
   private readonly own: BalancerCounters
   private round = ROUNDS
-  /** Clients of whom this balancer has heard nothing are asked, too. */
+  /** Also probe clients from which this balancer has received nothing. */
   private asksAll = false
   /** The next flow to look at. */
   private next = 0

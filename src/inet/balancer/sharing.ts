@@ -1,7 +1,8 @@
 /**
- * What another balancer with the same farm cannot know: connections that are not where the table puts them, and all that are translated. Of the
- * others it knows the place, but not that they are there: it could not tell clients who only wait that their backend died. It is told by
- * pages of the flow table, of which only those are written anew that have changed.
+ * State that another balancer with the same farm cannot derive: connections that are not where the table puts them, and
+ * all translated ones. For the rest it knows the backend, but not that they exist, so it could not notify waiting
+ * clients that their backend died. The state is shared in pages of the flow table, and only changed pages are written
+ * again.
  */
 
 import { PROTOCOL_UDP } from '../ip/checksum-offload.ts'
@@ -24,7 +25,7 @@ import {
 } from './flows.ts'
 import type { VirtualService } from './virtual-service.ts'
 
-/** What a balancer has, as far as this goes. */
+/** The part of a balancer that sharing needs. */
 interface Sharer {
   readonly flows: Flows
   readonly now: number
@@ -40,7 +41,7 @@ interface Sharer {
   ): number
 }
 
-/** A connection, as one balancer tells another. */
+/** A connection, as one balancer sends it to another. */
 export interface SharedFlow {
   /** 6 or 17. */
   readonly protocol: number
@@ -66,7 +67,10 @@ export function takeChangedPages({ flows }: Sharer): number[] {
   return changed
 }
 
-/** @param isPlaced - those that are open where the table puts them, instead of those that it does not tell */
+/**
+ * @param isPlaced - list the open flows that are where the table puts them, instead of those that the table does not
+ * predict
+ */
 export function sharedFlows(balancer: Sharer, page: number, isPlaced: boolean): SharedFlow[] {
   const { words } = balancer.flows
   const shared: SharedFlow[] = []

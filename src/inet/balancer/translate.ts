@@ -1,6 +1,6 @@
 /**
- * Other addresses and ports in the headers of a packet, without reading the rest: RFC 1624. Where somebody else finishes the transport's
- * checksum, the field holds the sum of the pseudo-header, in which the addresses count and the ports do not.
+ * Rewrites addresses and ports in the headers of a packet, without reading the rest: RFC 1624. If the transport's
+ * checksum is offloaded, the field holds the sum of the pseudo-header, which includes the addresses but not the ports.
  */
 import { fold } from '../../base/checksum.ts'
 import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'

@@ -1,4 +1,4 @@
-/** One virtual address with some ports of one protocol, and who serves them. */
+/** One virtual address with some ports of one protocol, and the backends that serve them. */
 import { type AddressWords, formatAddress, type IpAddress, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { type Backends, GONE } from './backends.ts'
@@ -13,7 +13,7 @@ export interface ServiceOptions {
   readonly address: string
   readonly ports: readonly number[]
   readonly protocol: 'tcp' | 'udp'
-  /** Whether packets get other addresses; else they go on as they are, to the backend's hardware address. */
+  /** Whether addresses are translated; otherwise packets go on unchanged, to the backend's hardware address. */
   readonly translates: boolean
   /** Connections that are not closed are kept at least so long without a packet. */
   readonly idleMs?: number
@@ -37,7 +37,7 @@ export interface Member {
 export interface MemberView {
   readonly address: string
   readonly port: number
-  /** Of all new connections. */
+  /** Its fraction of all new connections. */
   readonly share: number
   readonly connections: number
   /** Connections that it did not answer. */
@@ -46,7 +46,7 @@ export interface MemberView {
   readonly isMute: boolean
 }
 
-/** What is the same on every balancer. */
+/** A name that is the same on every balancer. */
 const nameOf = ({ address, port }: Pick<Member, 'address' | 'port'>): string => `${address} ${port}`
 
 export class VirtualService {
@@ -68,7 +68,10 @@ export class VirtualService {
   /** Told of a backend that does not answer new connections. */
   onSilent: (address: string, port: number) => void = () => {}
 
-  /** @param onChange - told whether connections may have lost their backend @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT` */
+  /**
+   * @param onChange - called with whether connections may have lost their backend
+   * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`
+   */
   constructor(
     options: ServiceOptions,
     protocol: number,
@@ -97,7 +100,7 @@ export class VirtualService {
   }
 
   /**
-   * Who serves from now on. Connections stay where they are, except those of backends that are gone.
+   * Sets the backends. Connections stay where they are, except those of backends that are gone.
    * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NO_BUFFERS`; nothing has changed then
    */
   set(members: readonly Member[]): void {
@@ -170,7 +173,7 @@ export class VirtualService {
     return this.numbers.get(name) ?? -1
   }
 
-  /** What {@link numberOf} takes; '' if there is no such backend any more. */
+  /** The name that {@link numberOf} accepts; '' if there is no such backend any more. */
   nameOf(backend: number): string {
     return this.names[backend] ?? ''
   }

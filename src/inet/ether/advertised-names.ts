@@ -1,7 +1,7 @@
-/** Name servers and domains that routers tell of a link, each for a time of its own: RFC 8106 §5. */
+/** Name servers and domains that routers advertise on a link, each with its own lifetime: RFC 8106 §5. */
 import type { TimedName } from '../wire/router.ts'
 
-/** Of each kind; what ends first makes room. */
+/** Most names of each kind; the one that expires first makes room. */
 const NAMES_MAX = 8
 const SECOND = 1_000_000
 
@@ -19,7 +19,7 @@ export class AdvertisedNames {
     }
   }
 
-  /** Those that are still good. */
+  /** The names that have not expired. */
   at(now: number): string[] {
     return [...this.until].filter(([, until]) => until > now).map(([name]) => name)
   }

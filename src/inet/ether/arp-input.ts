@@ -52,7 +52,7 @@ function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {
   if (operation === ARP_REQUEST && asked !== null) sendArpReply(ether, target, sender, high, low)
 }
 
-/** RFC 826: who is known is updated; who is not is remembered if he talks to us. */
+/** RFC 826: a known sender is updated; an unknown one is added if its message is addressed to us. */
 function learn(
   ether: Ether,
   sender: number,

@@ -6,8 +6,8 @@ import type { FrameLink } from './frame-link.ts'
 
 /**
  * Asks for the hardware address of `target`.
- * @param sender - our address; 0 asks without telling it (a probe), `target` itself tells everybody (an announcement)
- * @param to - whom to ask
+ * @param sender - our address; 0 for a probe, which does not reveal it; `target` itself for an announcement
+ * @param to - the destination's hardware address
  */
 export function sendArpRequest(link: FrameLink, sender: number, target: number, to: MacAddress): void {
   const mp = link.block(ARP_SIZE)
@@ -18,7 +18,7 @@ export function sendArpRequest(link: FrameLink, sender: number, target: number, 
   link.send(mp, to.high, to.low, ETHERTYPE_ARP)
 }
 
-/** Tells whoever asked that `sender` is ours. @param target - who asked, and his hardware address */
+/** Replies that `sender` is ours. @param target - the requester's address, followed by its hardware address */
 export function sendArpReply(
   link: FrameLink,
   sender: number,

@@ -1,6 +1,6 @@
 /**
- * The link's own addresses: looking whether somebody else has them, telling everybody, defending them. RFC 5227 for IPv4, RFC 4862
- * §5.4 for IPv6. A core without I/O, as `neighbours.ts` is. An address is used from the beginning, while it is being looked for.
+ * The link's own addresses: probing for duplicates, announcing and defending them. RFC 5227 for IPv4, RFC 4862 §5.4 for
+ * IPv6. A core without I/O, like `neighbours.ts`. An address is used from the start, while it is still being probed.
  */
 import type { IpAddress } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -17,25 +17,26 @@ export interface Claim {
   due: number
   /** When it was last defended. */
   defended: number
-  /** What comes before all else, if neighbours are to hear early. */
+  /** The step that precedes the usual probing, if the address is to be announced early. */
   eager: 'asks' | 'tells' | null
 }
 
 /**
- * `taken`: another node had it, so that there is nothing to look for, and everybody has to hear at once. `eager`: everybody hears as soon as nobody answers a first
- * question. Neighbours that remember another host there would send to it until the search is over.
+ * `taken`: the address comes from another node, so it is announced at once, without probing. `eager`: it is announced
+ * as soon as a first probe goes unanswered. Otherwise neighbours that remember another host there would send to it
+ * until probing is over.
  */
 export type ClaimManner = 'usual' | 'eager' | 'taken'
 
-/** What the core asks of its link. */
+/** Services that the core needs from its link. */
 export interface ClaimHost {
-  /** Asks whether somebody has the address, without telling that we do. */
+  /** Asks whether another host has the address, without claiming it. */
   probe(address: IpAddress): void
-  /** Tells everybody that the address is ours. */
+  /** Announces to all neighbours that the address is ours. */
   announce(address: IpAddress): void
-  /** Somebody else had the address first: it has to go. */
+  /** Another host had the address first: it must be removed. */
   lost(address: IpAddress, macHigh: number, macLow: number): void
-  /** Somebody uses an address that is ours, or wants to, and was told whose it is. */
+  /** Another host uses an address of ours, or wants to, and we have defended it. */
   defended(address: IpAddress, macHigh: number, macLow: number): void
   /** {@link Claims.expire} is to be called at this time, if not earlier. */
   schedule(at: number): void
@@ -44,7 +45,7 @@ export interface ClaimHost {
 const SECOND = 1_000_000
 // RFC 5227 §1.1
 const PROBE_WAIT = SECOND
-/** For an answer to the first question, if neighbours are to hear early. */
+/** Wait for an answer to the first probe, if the address is to be announced early. */
 const EAGER_WAIT = SECOND / 50
 const PROBES4 = 3
 const PROBE_MIN = SECOND
@@ -99,8 +100,8 @@ export class Claims {
   }
 
   /**
-   * Somebody else uses an address of ours, or wants to.
-   * @param macHigh - whose hardware address this is
+   * Another host uses an address of ours, or wants to.
+   * @param macHigh - that host's hardware address
    */
   contested(claim: Claim, macHigh: number, macLow: number, now: number): void {
     if (claim.phase === 'probing') return this.host.lost(claim.address, macHigh, macLow)
@@ -110,7 +111,7 @@ export class Claims {
     this.host.defended(claim.address, macHigh, macLow)
   }
 
-  /** RFC 4862 §5.4.3: somebody has asked whether an address of ours is free, and was told that it is not. */
+  /** RFC 4862 §5.4.3: another host has probed an address of ours, and we answered that it is in use. */
   refused(claim: Claim, macHigh: number, macLow: number, now: number): void {
     if (isDefenceDue(claim, now)) this.host.defended(claim.address, macHigh, macLow)
   }
@@ -147,7 +148,7 @@ export class Claims {
     claim.due = isLast ? -1 : now + ANNOUNCE_INTERVAL
   }
 
-  /** Behind it the search begins as ever, and who has the address is still heard. */
+  /** The early probe and announcement. The usual probing follows, so a host that has the address is still detected. */
   private hurry(claim: Claim, now: number): void {
     const asks = claim.eager === 'asks'
     claim.eager = asks ? 'tells' : null

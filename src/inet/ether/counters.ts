@@ -42,7 +42,7 @@ export const ETHER_COUNTERS = [
   'waiting-dropped',
   'addresses-lost',
   'addresses-defended',
-  // What comes down
+  // Packets from above
   'packet-malformed',
   'no-buffers',
 ] as const

@@ -47,7 +47,7 @@ export class DeadGateways {
     return true
   }
 
-  /** A neighbour has sent something. Only an answer proves that it hears us too, so it is probed. */
+  /** A neighbour has sent something. Only an answer proves that it receives our packets too, so it is probed. */
   heard(address: AddressWords, now: number): void {
     const gateway = this.dead.find(each => isSame(each.address, address))
     if (gateway === undefined) return

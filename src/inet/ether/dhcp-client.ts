@@ -14,9 +14,9 @@ import {
 
 export type DhcpState = 'idle' | 'selecting' | 'requesting' | 'bound' | 'renewing' | 'rebinding'
 
-/** What the core asks of its link. */
+/** Services that the core needs from its link. */
 export interface DhcpHost {
-  /** @param to - the server alone; 0 for everybody */
+  /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void
   /** The link has an address, for as long as nothing else is said. */
   bound(lease: DhcpReply): void
@@ -33,14 +33,14 @@ const RETRY_MAX = 64 * SECOND
 const REQUESTS_MAX = 4
 /** RFC 2131 §4.4.5 */
 const RENEW_RETRY_MIN = 60 * SECOND
-/** RFC 2131 §3.1.5: after an address that somebody else had. */
+/** RFC 2131 §3.1.5: wait after declining an address that another host had. */
 const DECLINED_WAIT = 10 * SECOND
 /** RFC 2131 §3.3 */
 const FOR_EVER = 0xffffffff
 
 export class DhcpClient {
   state: DhcpState = 'idle'
-  /** What was granted, or in state `requesting` offered. */
+  /** The granted lease, or in state `requesting` the offer. */
   lease: DhcpReply | null = null
   private readonly host: DhcpHost
   private readonly random: Random
@@ -134,7 +134,7 @@ export class DhcpClient {
     this.start(now)
   }
 
-  /** Somebody else has the address that the server gave. */
+  /** Another host has the address that the server gave. */
   declined(now: number): void {
     if (this.lease === null) return
     const { address, server } = this.lease
@@ -191,7 +191,7 @@ export class DhcpClient {
   }
 }
 
-/** Whether a host can use what is offered. */
+/** Whether a host can use the offer. */
 function isLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): boolean {
   const isHost = !isThisNetworkV4(address) && !isLoopbackV4(address) && !isMulticastV4(address)
   return (

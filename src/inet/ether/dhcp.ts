@@ -1,6 +1,6 @@
 /**
- * What a DHCP server gives (`dhcp-client.ts`), done to IP, and the packets between. They pass here and not through UDP, since a
- * host without an address can neither send nor receive there.
+ * Applies a DHCP lease (`dhcp-client.ts`) to IP, and carries the DHCP packets. They pass here and not through UDP,
+ * since a host without an address can neither send nor receive there.
  */
 import { formatAddress, formatV4Word, fromV4Word, LIMITED_BROADCAST } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
@@ -47,7 +47,7 @@ const PROTOCOL_UDP = 17
 const HOP_LIMIT = 64
 /** Room for a message with every option that we send. */
 const MESSAGE_BYTES = 576
-/** As of routes that routers tell of: those that people add win. */
+/** The same metric as for advertised routes, so that manually added routes win. */
 const METRIC = 1_024
 /** Routes of one lease: a server must not fill the whole table. */
 const LEASE_ROUTES_MAX = ROUTES_MAX / 2
@@ -224,7 +224,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const { ip } = this.ether
     this.address = null
     if (link === null) return
-    // It may have gone already, because somebody took it away.
+    // The address may have been removed already.
     const isThere = ip.addresses.all.some(
       own => own.interface === link && formatAddress(own.prefix.address) === address,
     )

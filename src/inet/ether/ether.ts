@@ -53,7 +53,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   link: Interface | null = null
   /** The link-local address that was made here; null if the configuration has one. */
   private linkLocal: string | null = null
-  /** Null unless the link takes what routers tell. */
+  /** Null unless the link accepts router advertisements. */
   slaac: RouterListener | null = null
   /** Null unless a server is to give the link an address. */
   dhcp: AddressGiver | null = null
@@ -61,7 +61,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   private readonly isEager: boolean
   private readonly timer: Timer
 
-  /** @param isEager - neighbours hear of addresses at once */
+  /** @param isEager - announce addresses to neighbours at once */
   constructor(ip: Ip, q: Queue<Ether>, mac: MacAddress, isEager: boolean, reroute: Reroute) {
     super(q.other, mac)
     this.reroute = reroute
@@ -131,13 +131,13 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.waiting.close()
   }
 
-  /** What a DHCP server and routers tell. */
+  /** Name servers learned from a DHCP server and from routers. */
   nameServers(): NameServers {
     const all = [this.dhcp, this.slaac].flatMap(each => each?.nameServers() ?? [])
     return { servers: all.flatMap(each => each.servers), search: all.flatMap(each => each.search) }
   }
 
-  // ---- IP tells of the link's addresses
+  // ---- IP reports the link's addresses
 
   addressAdded(address: IpAddress, isTaken: boolean): void {
     this.claims.add(address, this.ip.now(), isTaken ? 'taken' : this.isEager ? 'eager' : 'usual')

@@ -1,4 +1,7 @@
-/** Routers and switches ask who is in which group: IGMP (RFC 3376 §5.2) and MLD (RFC 3810 §6.2). What other hosts answer is ignored. */
+/**
+ * Membership queries from routers and switches: IGMP (RFC 3376 §5.2) and MLD (RFC 3810 §6.2). Reports of other hosts
+ * are ignored.
+ */
 import { fold } from '../../base/checksum.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -30,7 +33,7 @@ import {
 import { MLD_SIZE, ROUTER_ALERT_HEADER_SIZE, readMldQuery } from '../wire/mld.ts'
 import type { Ether } from './ether.ts'
 
-/** Whether an IPv4 packet is of IGMP. @param mp - borrowed; the header contiguous */
+/** Whether an IPv4 packet is IGMP. @param mp - borrowed; the header contiguous */
 export const isIgmp = ({ bytes, rptr }: Mblk): boolean => ipv4Protocol(bytes, rptr) === PROTOCOL_IGMP
 
 /** @param mp - consumed: what {@link isIgmp} says yes to; it goes on if a program takes IGMP itself */
@@ -52,7 +55,10 @@ export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
   done(ether, whole, query)
 }
 
-/** Whether an IPv6 packet is of MLD: of interest to the link alone, and not to modules above. @param mp - borrowed; the header contiguous */
+/**
+ * Whether an IPv6 packet is MLD, which concerns only the link and not the modules above. @param mp - borrowed; the
+ * header contiguous
+ */
 export function isMld({ bytes, rptr, wptr }: Mblk): boolean {
   if (ipv6NextHeader(bytes, rptr) !== NH_HOP_BY_HOP) return false
   const at = rptr + IPV6_HEADER_SIZE

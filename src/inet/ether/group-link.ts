@@ -3,7 +3,7 @@ import type { Ip } from '../ip/ip.ts'
 import type { Claims } from './claims.ts'
 import type { FrameLink } from './frame-link.ts'
 
-/** The link whose groups are told to others: what `groups.ts` and `group-send.ts` need of it. */
+/** A link that reports its groups: the part that `groups.ts` and `group-send.ts` need. */
 export interface GroupLink extends FrameLink {
   readonly ip: Ip
   readonly claims: Claims

@@ -1,17 +1,17 @@
 /**
- * What a link tells routers and snooping switches of the groups that it wants, so that they pass them on: the host's part of IGMP (RFC 1112,
- * 2236, 3376 §5) and of MLD (RFC 2710, 3810 §6), one core for each. It has no I/O, as `neighbours.ts`. Reports of other hosts silence none
- * of ours: a snooping switch has to hear of each port.
+ * Reports a link's groups to routers and snooping switches, so that they forward them: the host's part of IGMP (RFC
+ * 1112, 2236, 3376 §5) and of MLD (RFC 2710, 3810 §6), one core for each. Like `neighbours.ts`, it has no I/O. Reports
+ * of other hosts do not suppress ours: a snooping switch needs one from each port.
  */
 import type { AddressWords } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
 import type { GroupQuery, GroupRecord } from '../wire/group-records.ts'
 
-/** What the core asks of its link. */
+/** Services that the core needs from its link. */
 export interface GroupReportHost {
   /**
-   * @param version - that whoever asks understands, as {@link GroupQuery.version}
-   * @param isChange - the records have just changed; otherwise somebody has asked for them
+   * @param version - the version that the querier understands, as {@link GroupQuery.version}
+   * @param isChange - the records have just changed; otherwise this answers a query
    */
   report(version: number, records: readonly GroupRecord[], isChange: boolean): void
   /** {@link GroupReports.expire} is to be called at this time, if not earlier. */
@@ -19,17 +19,17 @@ export interface GroupReportHost {
 }
 
 const SECOND = 1_000_000
-/** RFC 3376 §8.1: each change is told so often, since a report may be lost. */
+/** RFC 3376 §8.1: how often each change is reported, since a report may be lost. */
 const ROBUSTNESS = 2
 /** RFC 3376 §8.11, RFC 2236 §8.10 */
 const CHANGE_INTERVAL = SECOND
 const CHANGE_INTERVAL_OLD = 10 * SECOND
-/** RFC 3376 §8.12: whoever asked in an old version may still be there. */
+/** RFC 3376 §8.12: how long a querier of an old version is assumed to be present. */
 const OLD_QUERIER = 260 * SECOND
 
 interface Entry extends GroupRecord {
   sources: readonly AddressWords[] | null
-  /** How often its last change is still to be told, and when next; -1 for never. */
+  /** How many more times its last change is to be reported, and when next; -1 for never. */
   changes: number
   changeAt: number
   /** When to answer a question; -1 for never. */
@@ -42,7 +42,7 @@ export class GroupReports {
   private entries: Entry[] = []
   /** When to answer a question for all groups; -1 for never. */
   private answerAt = -1
-  /** Until when whoever speaks version 1 or 2 counts as there. */
+  /** Until when a querier of version 1 or 2 counts as present. */
   private readonly oldUntil: [number, number] = [-1, -1]
 
   constructor(host: GroupReportHost, random: Random) {
@@ -50,7 +50,7 @@ export class GroupReports {
     this.random = random
   }
 
-  /** The version that everybody on the link understands. */
+  /** The version that all queriers on the link understand. */
   versionAt(now: number): 1 | 2 | 3 {
     return now < this.oldUntil[0] ? 1 : now < this.oldUntil[1] ? 2 : 3
   }
@@ -68,7 +68,7 @@ export class GroupReports {
     this.tell(entry, now)
   }
 
-  /** Everything is forgotten, without a word to anybody. */
+  /** Forgets everything, without sending any report. */
   clear(): void {
     this.entries = []
     this.answerAt = -1
@@ -94,7 +94,7 @@ export class GroupReports {
   asked({ version, group, maxResponse }: GroupQuery, now: number): void {
     const before = this.versionAt(now)
     if (version < 3) this.oldUntil[version - 1] = now + OLD_QUERIER
-    // RFC 3376 §7.2.1: answers in the version of before are for nobody.
+    // RFC 3376 §7.2.1: pending answers in the previous version are useless.
     if (this.versionAt(now) !== before) this.forgetAnswers()
     const answerBy = (planned: number): number => {
       const at = now + this.random.below(Math.max(1, maxResponse))

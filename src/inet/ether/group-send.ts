@@ -1,4 +1,4 @@
-/** Messages of IGMP and MLD that we send: to all who listen for reports, or in old versions to the group itself. */
+/** IGMP and MLD messages that we send: to all listeners for reports, or in old versions to the group itself. */
 import type { AddressWords } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
 import type { UniqueMblk } from '../../streams/mblk/mblk.ts'
@@ -142,7 +142,7 @@ function sendOver6(ether: GroupLink, mp: UniqueMblk, to: AddressWords): void {
   mp.rptr -= IPV6_HEADER_SIZE
   const at = mp.rptr
   emitIpv6(bytes, at, 0, ROUTER_ALERT_HEADER_SIZE + size, NH_HOP_BY_HOP, HOP_LIMIT)
-  // RFC 3590 §4: without a link-local address yet, it comes from nobody.
+  // RFC 3590 §4: without a link-local address yet, the source is the unspecified address.
   putIpv6Source(bytes, at, ...(ether.linkLocalAddress ?? ([0, 0, 0, 0] as const)))
   putIpv6Destination(bytes, at, ...to)
   const headerBytes = IPV6_HEADER_SIZE + ROUTER_ALERT_HEADER_SIZE

@@ -1,4 +1,4 @@
-/** The groups of a link, told to routers and switches (`group-reports.ts`): IGMP for IPv4, MLD for IPv6. */
+/** Reports the groups of a link to routers and switches (`group-reports.ts`): IGMP for IPv4, MLD for IPv6. */
 import { type AddressWords, type IpAddress, isMapped } from '../../base/address.ts'
 import type { GroupRecord } from '../wire/group-records.ts'
 import type { GroupLink } from './group-link.ts'

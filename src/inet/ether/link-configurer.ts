@@ -3,14 +3,14 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Interface } from '../ip/interfaces.ts'
 import type { Advertisement } from '../wire/router.ts'
 
-/** Who knows names, as a link is told. */
+/** The DNS configuration that a link has learned. */
 export interface NameServers {
   readonly servers: readonly string[]
   /** Domains that short names are looked up in. */
   readonly search: readonly string[]
 }
 
-/** Who gives a link addresses and routes that others on the link tell. */
+/** Configures a link with addresses and routes learned from other nodes on it. */
 export interface LinkConfigurer {
   /** The link is below IP. */
   start(link: Interface): void
@@ -23,7 +23,7 @@ export interface LinkConfigurer {
   nameServers(): NameServers
 }
 
-/** Who asks a server for an address. */
+/** A configurer that asks a server for an address. */
 export interface AddressGiver extends LinkConfigurer {
   /** Another host has an address of the link's. */
   lost(address: string): void
@@ -32,10 +32,12 @@ export interface AddressGiver extends LinkConfigurer {
   describe(): Record<string, unknown>
 }
 
-/** Who listens to routers. */
+/** A configurer that listens to router advertisements. */
 export interface RouterListener extends LinkConfigurer {
   advertised(router: AddressWords, told: Advertisement): void
-  /** Whether an address was made of a prefix that this gateway advertises. @param nextHop - the gateway's number */
+  /**
+   * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
+   */
   isAdvertisedBy(address: AddressWords, nextHop: number): boolean
   /** A router says that it no longer forwards. */
   resigned(router: AddressWords): void

@@ -72,7 +72,9 @@ function readPut(q: Queue<Ether>, mp: Mblk): void {
   putnext(q, mp)
 }
 
-/** Above this module the link carries packets. If it did so below, nobody would understand what is sent. */
+/**
+ * Above this module the link carries packets. Below it must carry frames, or no receiver would understand what is sent.
+ */
 function tellInfo(q: Queue<Ether>, mp: Mblk): void {
   const info = readLinkInfo(mp)
   if (info?.up === true && (info.capabilities & LINK_FRAMES) === 0) {

@@ -36,7 +36,7 @@ import { ADVERTISEMENT_SIZE, ROUTER_ADVERTISEMENT, readAdvertisement } from '../
 import type { Ether } from './ether.ts'
 import { sendAdvertisement } from './ndp-send.ts'
 
-/** Whether an IPv6 packet is of neighbour discovery. @param mp - borrowed; the IPv6 header contiguous */
+/** Whether an IPv6 packet belongs to neighbour discovery. @param mp - borrowed; the IPv6 header contiguous */
 export function isNdp(mp: Mblk): boolean {
   const { bytes, rptr } = mp
   if (ipv6NextHeader(bytes, rptr) !== PROTOCOL_ICMPV6 || mp.wptr - rptr <= IPV6_HEADER_SIZE) return false
@@ -98,7 +98,7 @@ const sourceOf = ({ bytes, rptr }: Mblk): AddressWords => [
   ipv6SourceWord(bytes, rptr, 3),
 ]
 
-/** Somebody asks for a hardware address, or whether an address is free. */
+/** A neighbour asks for a hardware address, or whether an address is free. */
 function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const at = rptr + IPV6_HEADER_SIZE
@@ -115,14 +115,14 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
   if (claim === null) return
   const isRouter = ether.ip.forwarding
   if (isProbe) {
-    // RFC 4862 §5.4.3: two that look for the same address both do without it; one who has it says so.
+    // RFC 4862 §5.4.3: if two hosts probe the same address, both give it up; a host that holds it answers.
     if (claim.phase === 'probing') return ether.claims.contested(claim, high, low, ether.now)
     sendAdvertisement(ether, claim.address.words, null, isRouter, true)
     return ether.claims.refused(claim, high, low, ether.now)
   }
   const mac = macAt === 0 ? { high, low } : { high: u16(bytes, macAt), low: i32(bytes, macAt + 2) }
   if (macAt > 0) ether.neighbours.heard(...source, mac.high, mac.low, true, ether.now)
-  // RFC 4429 §3.3: what is still being looked for replaces nobody's.
+  // RFC 4429 §3.3: an address that is still being probed must not override another host's entry.
   const override = claim.phase !== 'probing'
   sendAdvertisement(ether, claim.address.words, { address: source, mac }, isRouter, override)
 }
@@ -137,7 +137,7 @@ function findTarget(ether: Ether, { bytes, rptr }: Mblk): ReturnType<Ether['clai
   )
 }
 
-/** Somebody tells his hardware address. */
+/** A neighbour advertises its hardware address. */
 function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const at = rptr + IPV6_HEADER_SIZE

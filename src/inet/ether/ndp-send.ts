@@ -33,8 +33,8 @@ const groupMac = (group: AddressWords): MacAddress => ({ high: GROUP6_HIGH, low:
 
 /**
  * Asks for the hardware address of `target`.
- * @param source - our address; null asks whether anybody has it, without telling who we are (RFC 4862 §5.4.2)
- * @param mac - the neighbour alone, if it is known; null for all who may have the address
+ * @param source - our address; null probes whether any host has the target, without identifying us (RFC 4862 §5.4.2)
+ * @param mac - the neighbour's, if it is known; null for all hosts that may have the address
  */
 export function sendSolicitation(
   link: FrameLink,
@@ -49,9 +49,9 @@ export function sendSolicitation(
 }
 
 /**
- * Tells that `address` is ours.
- * @param to - who asked, with his hardware address; null to tell everybody
- * @param override - whoever remembers another hardware address is to forget it
+ * Advertises that `address` is ours.
+ * @param to - the requester, with its hardware address; null for all nodes
+ * @param override - receivers must replace any other hardware address that they remember
  */
 export function sendAdvertisement(
   link: FrameLink,
@@ -86,7 +86,7 @@ function send(
   sendIcmp6(link, mp, source, destination, mac)
 }
 
-/** RFC 4861 §6.3.7: asks all routers to tell of themselves. @param source - our address, null if there is none */
+/** RFC 4861 §6.3.7: asks all routers to advertise themselves. @param source - our address, null if there is none */
 export function sendRouterSolicitation(link: FrameLink, source: AddressWords | null): void {
   const length = ROUTER_SOLICITATION_SIZE + (source === null ? 0 : NDP_OPTION_SIZE)
   const mp = link.block(length)

@@ -28,7 +28,7 @@ const DELAY_FIRST_PROBE_US = 5_000_000
 const SOLICITS_MAX = 3
 /** How long an answer counts for a gateway that another one could replace, in µs. With the probes, failover takes 5 s at most. */
 const GATEWAY_REACHABLE_US = 2_000_000
-/** Who was neither heard nor sent to for so long is forgotten. */
+/** A neighbour is forgotten after this long without traffic from or to it. */
 const FORGET_US = 600_000_000
 
 const SHIFT = 4
@@ -40,9 +40,9 @@ const IS_ROUTER = 8
 const NEXT = 9
 const BUCKETS = NEIGHBOURS_MAX
 
-/** What the table asks of its link. */
+/** Services that the table needs from its link. */
 export interface NeighbourHost {
-  /** Asks for the hardware address of an entry: the neighbour alone if it was known, else everybody. */
+  /** Asks for the hardware address of an entry: by unicast if it was known, else by broadcast or multicast. */
   solicit(entry: number, wasKnown: boolean): void
   /** The hardware address has come: what waits for it may go. */
   resolved(entry: number): void
@@ -50,7 +50,7 @@ export interface NeighbourHost {
   answered(entry: number): void
   /** A neighbour has sent its hardware address unasked. */
   heard(address: AddressWords): void
-  /** Nobody has answered: what waits for the entry cannot be sent. The entry itself is gone. */
+  /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
   /** The entry had to go for another one, and what waits for it too. */
   evicted(entry: number): void
@@ -173,8 +173,9 @@ export class Neighbours {
   }
 
   /**
-   * A neighbour was heard that asks us, or that tells everybody (RFC 4861 §7.2.3, RFC 826): whether it hears us too is not known.
-   * @param add - remember it even if nobody has asked for it
+   * A neighbour sent us a request, or an announcement (RFC 4861 §7.2.3, RFC 826). This does not show that it receives
+   * our packets.
+   * @param add - remember it even if it has no entry yet
    */
   heard(
     w0: number,
@@ -198,8 +199,8 @@ export class Neighbours {
   }
 
   /**
-   * A neighbour has told its address (RFC 4861 §7.2.5). Who was never asked for is not remembered.
-   * @param solicited - in answer to us, so that it is reachable
+   * A neighbour has advertised its address (RFC 4861 §7.2.5). One that we never asked for is not remembered.
+   * @param solicited - in answer to us, so it is reachable
    * @param override - the address replaces another one
    */
   advertised(
@@ -213,7 +214,7 @@ export class Neighbours {
     const state = this.state(entry)
     const changed = state === STATE_INCOMPLETE || !this.hasMac(entry, high, low)
     if (changed && !override && state !== STATE_INCOMPLETE) {
-      // Somebody else claims the address: whoever is right, the next packet will find out.
+      // Another host claims the address: the next packet will find out which is right.
       if (state === STATE_REACHABLE) this.enter(entry, STATE_STALE, now + FORGET_US)
       return
     }
@@ -307,7 +308,7 @@ export class Neighbours {
     return entry
   }
 
-  /** RFC 6583 §6.1: who scans the subnet through us loses his own questions first, not the neighbours that are there. */
+  /** RFC 6583 §6.1: a scan of the subnet through us evicts its own pending entries first, not real neighbours. */
   private evict(): void {
     let victim = 0
     for (let entry = 1; entry < NEIGHBOURS_MAX; entry++) if (this.goesBefore(entry, victim)) victim = entry

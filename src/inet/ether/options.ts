@@ -3,15 +3,18 @@ import { StackError } from '../../base/errors.ts'
 import { isHostMac, type MacAddress, parseMac } from '../../base/mac.ts'
 
 export interface EtherOptions {
-  /** The hardware address, as `02:00:5e:10:00:01`; one of nobody's by default. */
+  /** The hardware address, as `02:00:5e:10:00:01`; a locally administered one by default. */
   readonly mac?: string
   /** Take IPv6 addresses and routes from routers (RFC 4861, RFC 4862); off by default. */
   readonly slaac?: boolean
   /** Ask a DHCP server for an IPv4 address and routes (RFC 2131); off by default. */
   readonly dhcp?: boolean
-  /** Tell neighbours of the link's addresses as soon as nobody answers for them, and then look for somebody who has them; off by default. */
+  /**
+   * Announce the link's addresses as soon as a first probe goes unanswered, and check for duplicates afterwards; off by
+   * default.
+   */
   readonly eager?: boolean
-  /** What DHCP servers call this host, and often the DNS too; nothing by default. */
+  /** This host's name for DHCP servers, and often for the DNS too; none by default. */
   readonly hostName?: string
 }
 

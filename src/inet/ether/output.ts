@@ -1,4 +1,7 @@
-/** From an IP packet to a frame: whom it is for on this link, and where he is (RFC 1112 §6.4, RFC 2464 §7, RFC 4861 §5.2). */
+/**
+ * From an IP packet to a frame: finds the next hop on this link and its hardware address (RFC 1112 §6.4, RFC 2464 §7,
+ * RFC 4861 §5.2).
+ */
 import { isMulticastV4, isMulticastV6, MAPPED_WORD } from '../../base/address.ts'
 import { MAC_BROADCAST } from '../../base/mac.ts'
 import { type Mblk, NEXT_HOP_ALL } from '../../streams/mblk/mblk.ts'

@@ -1,6 +1,6 @@
 /**
- * What routers tell of a link: RFC 4861 §6.3, and the addresses that a host makes of it: RFC 4862 §5.5. A core without I/O, as
- * `neighbours.ts` is.
+ * Router advertisements on a link (RFC 4861 §6.3), and the addresses that a host derives from them (RFC 4862 §5.5). A
+ * core without I/O, like `neighbours.ts`.
  */
 import { type AddressWords, isLinkLocalV6, isMulticastV6 } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -22,7 +22,7 @@ const TWO_HOURS = 7_200 * SECOND
 /** RFC 4291 §2.5.1: an interface identifier has 64 bits. */
 const PREFIX_LENGTH = 64
 
-/** What the core asks of its link. */
+/** Services that the core needs from its link. */
 export interface RouterHost {
   solicitRouters(): void
   /** There is one more route through a router. @param slot - its own number, from 0 on, as long as it is there */
@@ -75,7 +75,7 @@ export class Routers {
     this.askAt = -1
   }
 
-  /** @param router - who sent it, a link-local address */
+  /** @param router - the sender, a link-local address */
   advertised(router: AddressWords, told: Advertisement, now: number): void {
     const { lifetimeSeconds: seconds, preference, prefixes, routes } = told
     this.askAt = -1

@@ -1,4 +1,4 @@
-/** What routers tell of a link (`routers.ts`), done to IP: default routes, routes to prefixes, addresses. */
+/** Applies router advertisements (`routers.ts`) to IP: default routes, routes to prefixes, addresses. */
 import { type AddressWords, formatV6Words, type Prefix, sameAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
@@ -52,7 +52,7 @@ export class Slaac implements RouterHost, RouterListener {
     this.routers.start(this.ether.ip.now())
   }
 
-  /** Takes back everything that routers told. */
+  /** Removes everything that routers advertised. */
   stop(): void {
     const { link } = this
     if (link === null) return
@@ -122,7 +122,7 @@ export class Slaac implements RouterHost, RouterListener {
 
   solicitRouters(): void {
     const { claims } = this.ether
-    // RFC 4861 §6.1.1: not from an address that may be somebody else's.
+    // RFC 4861 §6.1.1: not from an address that may belong to another host.
     const held = claims.all.find(
       ({ address, phase }) =>
         address.family === 6 && address.words[0] === LINK_LOCAL_WORD && phase !== 'probing',
@@ -218,12 +218,12 @@ export class Slaac implements RouterHost, RouterListener {
       ip.destinations.invalidate()
   }
 
-  /** Those of IPv4 came from DHCP. */
+  /** Advertised IPv4 routes came from DHCP. */
   private owns(route: Route): boolean {
     return route.interface === this.link && route.origin === 'advertised' && route.prefix.address.family === 6
   }
 
-  /** A table is full, or somebody configured the same by hand. */
+  /** A table is full, or the same was configured by hand. */
   private tell(error: unknown): void {
     if (!(error instanceof StackError)) throw error
     this.ether.ip.runtime.event('warn', 'ether.not-configured', `${this.link?.name}: ${error.message}`)

@@ -115,7 +115,7 @@ function answer6(ip: Ip, from: Interface, mp: Mblk, headerBytes: number, size: n
   const trafficClass = ipv6TrafficClass(bytes, rptr)
   const { source0, source1, source2, source3 } = ip.packet
   const { destination0, destination1, destination2, destination3 } = ip.packet
-  // A link-local peer is on the link that it was heard on.
+  // A link-local peer is on the link that its request arrived on.
   const scope = !from.loopback && isLinkScoped(source0, source1, source2, source3) ? from.index : 0
   const at = pathTo(ip, source0, source1, source2, source3, scope)
   if (at < 0) return drop(ip, mp, 'icmp-unanswerable')

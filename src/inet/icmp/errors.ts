@@ -58,7 +58,7 @@ const UNREACHABLE6 = [
 
 const PARAMETER6 = [ERROR_PARAMETER, ERROR_NEXT_HEADER, ERROR_OPTION, ERROR_HEADER_CHAIN]
 
-/** What an ICMP error that came in means; 0 for a code that nobody defined. */
+/** The meaning of a received ICMP error; 0 for an undefined code. */
 export function errorOfIcmp4(type: number, code: number): number {
   if (type === ICMP4_UNREACHABLE) return UNREACHABLE4[code] ?? 0
   if (type === ICMP4_TIME_EXCEEDED)
@@ -87,7 +87,7 @@ const WIRE6 = [
   0x0101,
 ]
 
-/** Type and code that tell an error to a peer. @returns `type << 8 | code`, 0 if the family has no such error */
+/** Type and code that report an error to a peer. @returns `type << 8 | code`, 0 if the family has no such error */
 export function icmpOfError(family: number, code: number): number {
   return (family === 4 ? WIRE4[code] : WIRE6[code]) ?? 0
 }

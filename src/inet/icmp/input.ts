@@ -83,7 +83,7 @@ function echoReply(
   indicate(ip, upper, from, mp, family, protocol, headerBytes, false)
 }
 
-/** What a host does not act upon, by name. @returns null for an error, or a type that nobody knows */
+/** The counter for a type that a host ignores. @returns null for an error, or an unknown type */
 function ignoredType4(type: number): IpCounter | null {
   switch (type) {
     case ICMP4_REDIRECT:

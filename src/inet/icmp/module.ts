@@ -1,11 +1,12 @@
 /**
- * The multiplexor "icmp": echo endpoints above, one stream of IP below that has protocols 1 and 58. The first stream opened
- * is for control (`{ control: true }`): IP is linked below it. Every other one is an endpoint with an identifier of its own.
+ * The multiplexor "icmp": echo endpoints above, one stream of IP below that has protocols 1 and 58. The first stream
+ * opened is for control (`{ control: true }`): IP is linked below it. Every other one is an endpoint with an identifier
+ * of its own.
  *
- * What an endpoint sends: an UNITDATA_REQ with FAMILY, REMOTE and, in REMOTE_PORT, the sequence number, in front of the payload;
- * the module makes the echo request. What it receives: an UNITDATA_IND with the same fields in front of the reply's payload, or
- * an ERROR_IND that names the sequence number in REMOTE_PORT. LOCAL_PORT is always the identifier.
- * Echo requests to this stack never come here: IP answers them.
+ * An endpoint sends an UNITDATA_REQ with FAMILY, REMOTE and, in REMOTE_PORT, the sequence number, in front of the
+ * payload; the module makes the echo request. It receives an UNITDATA_IND with the same fields in front of the reply's
+ * payload, or an ERROR_IND that names the sequence number in REMOTE_PORT. LOCAL_PORT is always the identifier. Echo
+ * requests to this stack never come here: IP answers them.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -60,7 +61,7 @@ const ICMP_COUNTERS = [
   'not-linked',
 ] as const
 
-/** What all echo endpoints of one stack share. */
+/** State shared by all echo endpoints of one stack. */
 class IcmpState {
   readonly runtime: Runtime
   readonly counters: Counters<(typeof ICMP_COUNTERS)[number]> = makeCounters(ICMP_COUNTERS)
@@ -115,7 +116,7 @@ function open(icmp: IcmpState, q: Queue<Endpoint>, options: unknown): Endpoint {
   return { identifier: chosen }
 }
 
-/** A random one: whoever cannot see our packets cannot forge replies. */
+/** Random, so that an attacker who cannot see our packets cannot forge replies. */
 function freeIdentifier(icmp: IcmpState): number {
   for (;;) {
     const identifier = icmp.runtime.identity.below(IDENTIFIERS)

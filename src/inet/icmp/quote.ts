@@ -1,6 +1,6 @@
 /** The packet that an ICMP error is about. */
 
-/** What an error quotes; one record serves all. */
+/** Fields of the packet that an error quotes; one record is reused for all. */
 export class Quote {
   family = 4
   protocol = 0
@@ -10,7 +10,7 @@ export class Quote {
   remotePort = 0
   /** Bytes from its IP header to the ports. */
   headerBytes = 0
-  /** Of TCP; else 0. */
+  /** The TCP sequence number; 0 for other protocols. */
   sequence = 0
   local0 = 0
   local1 = 0

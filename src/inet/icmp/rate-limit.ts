@@ -56,7 +56,7 @@ export class RateLimit {
 
   /**
    * Whether one more error may leave, and if so counts it.
-   * @param destination - any word that tells destinations apart
+   * @param destination - any word that distinguishes destinations
    */
   allow(destination: number, now: Instant): boolean {
     const { perSecond, burst, perDestinationPerSecond, perDestinationBurst } = this.limits
@@ -66,7 +66,8 @@ export class RateLimit {
     this.look(BUCKETS, perSecond, burst, now)
     if (this.tokens[group]! < 1 || this.tokens[BUCKETS]! < 1) return false
     this.tokens[group]!--
-    // A shared limit that can be counted from outside tells which ports are open (CVE-2020-25705), so it is blurred.
+    // A shared limit that can be measured from outside reveals which ports are open (CVE-2020-25705), so it is
+    // randomized.
     this.tokens[BUCKETS]! -= 1 + 0.5 * this.random.unit()
     return true
   }

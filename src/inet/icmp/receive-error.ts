@@ -1,6 +1,6 @@
 /**
- * An ICMP error that came in: whose packet it quotes, what that means for the path, and who is to hear of it.
- * RFC 1122 §3.2.2, RFC 1191, RFC 8201 §4, RFC 4443 §2.4; what it claims is believed only as far as RFC 5927 advises.
+ * A received ICMP error: which packet it quotes, what that means for the path, and which transport is notified. RFC
+ * 1122 §3.2.2, RFC 1191, RFC 8201 §4, RFC 4443 §2.4; its claims are trusted only as far as RFC 5927 advises.
  */
 
 import { MAPPED_WORD } from '../../base/address.ts'
@@ -122,7 +122,7 @@ export function errorInput(
   tell(ip, from, error, mtu)
 }
 
-/** Whether the quoted packet is one that we sent, by a way on which the reporter could have seen it. */
+/** Whether the quoted packet is one that we sent, on a path where the reporter could have seen it. */
 function isFromUs(ip: Ip, from: Interface): boolean {
   const { destinations } = ip
   const { table } = destinations
@@ -212,8 +212,8 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
 }
 
 /**
- * Whether a smaller path MTU can be: the quoted packet must have been larger, and to somebody we sent to lately.
- * @returns why the error is not believed, or null
+ * Checks that a smaller path MTU is plausible: the quoted packet must have been larger, and to a recent destination.
+ * @returns why the error is not trusted, or null
  */
 function mtuFault(ip: Ip, claimed: number): IpCounter | null {
   // RFC 8201 §4: less than 1280 is no answer of a router.

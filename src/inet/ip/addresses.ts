@@ -30,11 +30,11 @@ import type { Interface } from './interfaces.ts'
 /** Addresses of one stack. */
 export const ADDRESSES_MAX = 1_024
 
-/** What an address is to us. */
+/** Kinds of addresses, from this stack's point of view. */
 export const KIND_UNREACHABLE = 0
 /** One of our own. */
 export const KIND_LOCAL = 1
-/** Of somebody else, and there is a route. */
+/** Another host's, and there is a route. */
 export const KIND_UNICAST = 2
 /** Limited, or of a subnet that we are on. */
 export const KIND_BROADCAST = 3
@@ -50,8 +50,9 @@ export const KIND_INVALID = 7
 export const KIND_ZONE_UNKNOWN = 8
 
 /**
- * `own`: neighbours hear of it, and packets of ours come from it. `virtual`: neighbours hear of it, at once, since another node may have had it.
- * `silent`: nobody hears of it, since another node answers for it. From the last two come only answers to what was sent there.
+ * `own`: announced to neighbours, and used as the source of our packets. `virtual`: announced at once, since another
+ * node may have had it. `silent`: not announced, since another node answers for it. The last two are the source only of
+ * replies to packets that were sent to them.
  */
 export type AddressRole = 'own' | 'virtual' | 'silent'
 
@@ -124,7 +125,7 @@ export class AddressTable {
     return this.list.some(own => sameAddress(own.prefix.address, address))
   }
 
-  /** What four words are to us; `KIND_UNICAST` if they are somebody else's, whether or not there is a route. */
+  /** The kind of an address; `KIND_UNICAST` if it is another host's, whether or not there is a route. */
   kindOf(w0: number, w1: number, w2: number, w3: number): number {
     return isMapped(w0, w1, w2) ? this.kindOf4(w3) : this.kindOf6(w0, w1, w2, w3)
   }

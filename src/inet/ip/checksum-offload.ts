@@ -1,4 +1,4 @@
-/** Transport checksums that somebody left to be finished, and offload fields that must fit their packet. */
+/** Transport checksums that were left unfinished, and offload fields that must fit their packet. */
 import { fold } from '../../base/checksum.ts'
 import {
   type BorrowedMblk,
@@ -25,7 +25,7 @@ const TCP_DATA_OFFSET = 12
 export const UDP_SEGMENTS_MAX = 128
 
 /**
- * Makes the first `size` bytes of a message contiguous and its first block nobody else's.
+ * Makes the first `size` bytes of a message contiguous and its first block unshared.
  * @param mp - consumed; a message of at least `size` bytes
  * @returns null when no block is left (`mp` is freed)
  */

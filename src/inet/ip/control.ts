@@ -1,4 +1,6 @@
-/** What people and configurations change on a live IP, checked, and what they see of it. Nothing here is on the data path. */
+/**
+ * Checked changes to a live IP by users and configurations, and views of its state. Nothing here is on the data path.
+ */
 
 import {
   formatAddress,
@@ -29,7 +31,7 @@ import { Ip, type IpOptions } from './ip.ts'
 import { describeRoute, METRIC_MAX } from './routes.ts'
 import { emitPiece } from './transmit.ts'
 
-/** What every host can put together (RFC 791 §3.1). */
+/** The datagram size that every host can reassemble (RFC 791 §3.1). */
 const IPV4_MTU_MIN = 576
 
 /** An IP without links; `makeIpDriver` makes it a driver. */

@@ -2,7 +2,7 @@
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 export const IP_COUNTERS = [
-  // What passed
+  // Packets that passed
   'packets-in',
   'packets-out',
   'packets-delivered',

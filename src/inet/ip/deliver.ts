@@ -81,7 +81,8 @@ export function indicate(
   words[at + TAG + 1] = 0
   words[at + TAG + 2] = 0
   mp.rptr += headerBytes
-  // What is unfinished came from this host, so there is nothing to verify; what else a device says is kept.
+  // A packet with an unfinished checksum came from this host, so there is nothing to verify; the device's other flags
+  // are kept.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0) mp.csumStart -= headerBytes
   else mp.csumStart = 0
   control.cont = mp

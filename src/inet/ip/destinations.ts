@@ -47,7 +47,7 @@ export const SENT = 1
 /** The last identification of an unfragmented IPv4 packet (RFC 6864: any value will do, merging wants them in order). */
 export const DEST_ID = 15
 
-/** What the entries are made from. */
+/** The tables from which entries are computed. */
 export interface RoutingTables {
   readonly addresses: AddressTable
   readonly routes: RouteTable
@@ -61,7 +61,7 @@ export interface RoutingTables {
   nowSeconds(): number
 }
 
-/** What packets to a destination get as `Mblk.nextHop`. @param at - where its entry begins */
+/** The `Mblk.nextHop` for packets to a destination. @param at - where its entry begins */
 export const nextHopOf = (table: Int32Array, at: number): number => table[at + DEST_HOP]! >> 1
 
 export class Destinations {
@@ -96,9 +96,9 @@ export class Destinations {
   }
 
   /**
-   * What is known of an address.
+   * Looks up the entry of an address.
    * @param scope - number of the interface to leave by; 0 for the routes' choice
-   * @returns where the entry begins in {@link table}; good until the next call
+   * @returns where the entry begins in {@link table}; valid until the next call
    */
   find(w0: number, w1: number, w2: number, w3: number, scope: number): number {
     const table = this.table
@@ -242,7 +242,7 @@ export class Destinations {
     }
   }
 
-  /** Where 255.255.255.255 goes when nobody says: there must be just one link. */
+  /** The interface for 255.255.255.255 if none is given: there must be just one link. */
   private onlyInterface(): Interface | null {
     let found: Interface | null = null
     for (const each of this.tables.interfaces) {
@@ -273,13 +273,13 @@ export class Destinations {
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!
     if (words[0] !== LINK_LOCAL_WORD) return
-    // What we send to an address of our own comes from there, though another link have the same.
+    // A packet to an address of our own has that address as its source, even if another link has the same one.
     const toItself = out.loopback && w1 !== 0 && wanted[0] === LINK_LOCAL_WORD
     table[at + DEST_SOURCE + 1] = toItself ? w1 : source.interface.zone
   }
 }
 
-/** Whether an address means something on its own link only, so that no router may pass it on. */
+/** Whether an address is valid on its own link only, so that no router may forward it. */
 export function isLinkScoped(w0: number, w1: number, w2: number, w3: number): boolean {
   return isMapped(w0, w1, w2) ? isLinkLocalV4(w3) : isLinkLocalV6(w0)
 }

@@ -12,7 +12,7 @@ import {
 } from '../wire/ipv6.ts'
 import type { IpCounter } from './counters.ts'
 
-/** Extension headers in one packet; nobody honest has more than four. */
+/** Most extension headers in one packet; legitimate packets have at most four. */
 export const HEADERS_MAX = 8
 /** Bytes of all extension headers together. */
 export const HEADERS_BYTES_MAX = 512
@@ -34,7 +34,7 @@ export class HeaderWalk {
   offset = 0
   /** Where the byte stands that announces it. */
   nextHeaderAt = 0
-  /** `ERROR_*` to tell the sender, 0 for none; {@link pointer} goes with it. */
+  /** `ERROR_*` to report to the sender, 0 for none; {@link pointer} goes with it. */
   error = 0
   pointer = 0
 }

@@ -62,8 +62,9 @@ export function forward(
 }
 
 /**
- * Whether a packet can go on by a link. If not, its sender hears why, and the packet is consumed.
- * @param wasCut - it came in fragments, so that it may leave in fragments
+ * Whether a packet can be forwarded on a link. If not, the reason is reported to its sender, and the packet is
+ * consumed.
+ * @param wasCut - it arrived in fragments, so it may leave in fragments
  */
 export function mayPass(
   ip: Ip,
@@ -83,7 +84,7 @@ export function mayPass(
   return false
 }
 
-/** Sends a packet on that {@link mayPass}. @param mp - consumed; its IP header is nobody else's */
+/** Forwards a packet that {@link mayPass} has accepted. @param mp - consumed; its IP header is unshared */
 export function pass(ip: Ip, mp: Mblk, family: number, size: number, out: Interface, nextHop: number): void {
   const { bytes } = mp.dblk
   if (family === 4) decrementTimeToLive(bytes, mp.rptr)
@@ -128,8 +129,8 @@ function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
 }
 
 /**
- * What is left to be finished must be where the fields say. A super-packet behind extension
- * headers is refused, since nobody could cut it.
+ * An unfinished checksum must be where the offload fields say. A super-packet with extension headers is refused, since
+ * it could not be segmented.
  */
 function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: number): boolean {
   const { bytes, rptr, offload } = mp

@@ -1,4 +1,7 @@
-/** What is done to the blocks of fragments: compared, copied out of large blocks, chained, and given one IP header. */
+/**
+ * Operations on the blocks of fragments: comparing, copying out of large blocks, chaining, and giving them one IP
+ * header.
+ */
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { allocb, copyHead, freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
@@ -23,7 +26,7 @@ import type { Datagram } from './fragment-table.ts'
 export const COMPACT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 const CE = 3
 
-/** What a message keeps from others: all of each block, however little of it is used. */
+/** Memory that a message pins: all of each block, however little of it is used. */
 export function pinnedBytes(mp: BorrowedMblk): number {
   let pinned = 0
   for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) pinned += bp.dblk.lim - bp.dblk.base

@@ -1,6 +1,6 @@
 /**
- * What one fragment says of itself, and whether that can be: RFC 791 §3.2, RFC 8200 §4.5, and the attacks of
- * RFC 1858, RFC 3128 and RFC 7112. Nothing here knows of other fragments.
+ * Parses one fragment and checks that it is valid: RFC 791 §3.2, RFC 8200 §4.5, and the attacks of RFC 1858, RFC 3128
+ * and RFC 7112. Nothing here knows of other fragments.
  */
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { type BorrowedMblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -57,7 +57,7 @@ const ROUTING = 43
 export const FRAGMENT = 44
 const AUTHENTICATION = 51
 const DESTINATION_OPTIONS = 60
-/** IPv6 extension headers in one packet; nobody honest has more than four. */
+/** Most IPv6 extension headers in one packet; legitimate packets have at most four. */
 const EXTENSION_HEADERS_MAX = 8
 
 const TCP_HEADER_SIZE = 20
@@ -126,7 +126,8 @@ export function readFragment4(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   fields.more = (flags & IPV4_MORE_FRAGMENTS) !== 0
   const fault = checkExtent(mp, fields, headerBytes)
   if (fault !== null) return fault
-  // RFC 1858 §3.2.2 and RFC 3128 §2: whoever begins 8 bytes into a TCP header wants to change its flags.
+  // RFC 1858 §3.2.2 and RFC 3128 §2: a fragment that begins 8 bytes into a TCP header is an attempt to change its
+  // flags.
   if (fields.start === 8 && fields.protocol === TCP) return 'fragment-tiny'
   if (fields.start !== 0 || !fields.more) return null
   return transportFits(mp, headerBytes, fields.end, fields.protocol) ? null : 'fragment-tiny'

@@ -1,16 +1,16 @@
 /**
- * The datagrams that are being reassembled, and who sent them: a seeded hash over the key, a list by age (every datagram
- * has the same time to live, so the oldest is the next to expire), and for each sender its own list by age.
+ * The datagrams that are being reassembled, and their senders: a seeded hash over the key, a list by age (every
+ * datagram has the same time to live, so the oldest is the next to expire), and for each sender its own list by age.
  * Records are pooled: in steady state nothing is allocated.
  */
 import { assert } from '../../base/assert.ts'
 import type { Instant } from '../../base/time.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 
-/** What identifies a datagram, and where its sender is counted. Filled anew for each fragment. */
+/** The identity of a datagram, and the sender that it is charged to. Refilled for each fragment. */
 export class FragmentKey {
   family = 4
-  /** Of IPv4; 0 for IPv6, whose key has none (RFC 8200 §4.5). */
+  /** The IPv4 protocol; 0 for IPv6, whose key has none (RFC 8200 §4.5). */
   protocol = 0
   identification = 0
   source0 = 0
@@ -23,7 +23,7 @@ export class FragmentKey {
   destination3 = 0
 }
 
-/** A sender: an IPv4 address, or an IPv6 /64, since whoever has one address of that has all. */
+/** A sender: an IPv4 address, or an IPv6 /64, since a host with one address in it can use them all. */
 export class FragmentSource {
   family = 4
   word0 = 0
@@ -69,7 +69,10 @@ export class Datagram extends FragmentKey {
   end = -1
   /** A bit for each ECN codepoint that was seen. */
   codepoints = 0
-  /** Of the first fragment, meaningful when it came: where its data begin, where its fragment header lies, ... */
+  /**
+   * Offsets in the first fragment, valid once it has arrived: where its data begins, where its fragment header lies,
+   * ...
+   */
   headerBytes = 0
   fragmentHeaderAt = 0
   /** ... where the number of the fragment header stands, and which header follows. */
@@ -155,7 +158,7 @@ export class FragmentTable {
   /** Memory that all pieces pin. */
   bytes = 0
 
-  /** @param seed - secret, so that nobody can choose keys that fall into one bucket */
+  /** @param seed - secret, so that an attacker cannot choose keys that fall into one bucket */
   constructor(seed: number) {
     this.seed = seed | 0
   }

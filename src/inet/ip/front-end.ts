@@ -1,12 +1,15 @@
-/** Who takes packets to an address that several backends share, before the transports of this stack see them: `../balancer/balancer.ts`. */
+/**
+ * The hook that takes packets to an address shared by several backends, before this stack's transports see them:
+ * `../balancer/balancer.ts`.
+ */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Quote } from '../icmp/quote.ts'
 import type { Interface } from './interfaces.ts'
 
 export interface FrontEnd {
   /**
-   * A packet that is no fragment, whoever it is for; its names are in `ip.packet`. Those of open connections are taken here, before
-   * anybody looks up their addresses: they were right when the connection began.
+   * Offers an unfragmented packet, whatever its destination; its names are in `ip.packet`. Packets of open connections
+   * are taken here, before any address lookup: their addresses were valid when the connection began.
    * @param mp - consumed if it is taken
    * @param headerBytes - from the IP header to the transport's
    * @returns whether it was taken

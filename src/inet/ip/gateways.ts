@@ -3,7 +3,7 @@ import type { AddressWords, IpAddress } from '../../base/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 
 export class Gateways {
-  /** Four words for each number, as on the wire: without zones. Number 0 is nobody's. */
+  /** Four words for each number, as on the wire: without zones. Number 0 is not assigned. */
   readonly words: Int32Array
   /** How many routes name a gateway, by its number. */
   private readonly routes: Int32Array

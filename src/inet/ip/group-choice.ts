@@ -1,4 +1,4 @@
-/** What transports ask of IP for endpoints that join multicast groups. */
+/** IP's services to transports for endpoints that join multicast groups. */
 import type { IpAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { readZone } from '../../base/zone.ts'

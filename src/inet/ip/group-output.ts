@@ -1,4 +1,7 @@
-/** A datagram to a multicast group leaves by its link, and comes back to who of this stack is in the group there (RFC 1112 §6.1). */
+/**
+ * A datagram to a multicast group leaves by its link, and is looped back to this stack's members of the group on that
+ * link (RFC 1112 §6.1).
+ */
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { UD_GROUP_NO_LOOP, UD_GROUP_STAYS } from '../../transport/unitdata.ts'
@@ -12,7 +15,7 @@ import { transmit } from './transmit.ts'
 export function transmitToGroup(ip: Ip, out: Interface, mp: Mblk, size: number): void {
   const { destinations, loopback, request } = ip
   const { family, flags, mtu, remote0, remote1, remote2, remote3 } = request
-  // What leaves by the loopback comes back by itself.
+  // A datagram sent on the loopback comes back by itself.
   if ((flags & UD_GROUP_NO_LOOP) === 0 && !out.loopback && loopback !== null) {
     const at = destinations.find(remote0, remote1, remote2, remote3, out.index)
     if (destinations.table[at + DEST_KIND] === KIND_MEMBER) loopBack(ip, loopback, out, mp, family, size)

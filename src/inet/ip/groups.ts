@@ -1,11 +1,14 @@
-/** The multicast groups that endpoints are in, by link: what a link has to take in, and has to tell of (RFC 1112 §7.1, RFC 3376 §3.2). */
+/**
+ * The multicast groups that endpoints are in, by link: the groups that a link has to receive and report (RFC 1112 §7.1,
+ * RFC 3376 §3.2).
+ */
 import type { AddressWords } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 
 /** Groups of one stack, each counted on each of its links. */
 export const GROUPS_MAX = 1_024
-/** Sources of a group that a link tells of; with more of them it asks for all, and endpoints choose. */
+/** Most sources of a group that a link reports; with more it asks for all, and endpoints filter. */
 export const LINK_SOURCES_MAX = 64
 
 /** A group on one link. */
@@ -22,7 +25,7 @@ export class GroupTable {
     return this.list
   }
 
-  /** Whether somebody is in a group. @param link - 0 for any */
+  /** Whether any endpoint is in a group. @param link - 0 for any */
   has(link: number, w0: number, w1: number, w2: number, w3: number): boolean {
     const { list } = this
     for (let i = 0; i < list.length; i++) {
@@ -69,7 +72,10 @@ export function isSame(a: AddressWords, b: AddressWords): boolean {
   return a[3] === b[3] && a[2] === b[2] && a[1] === b[1] && a[0] === b[0]
 }
 
-/** From whom a link has to take datagrams to a group: null for everybody, none if nobody is in it (RFC 3376 §3.2). */
+/**
+ * The sources from which a link must accept datagrams to a group: null for all, empty if the group has no members (RFC
+ * 3376 §3.2).
+ */
 export function sourcesOf({ members }: JoinedGroup): readonly AddressWords[] | null {
   const wanted: AddressWords[] = []
   for (const { sources } of members) {

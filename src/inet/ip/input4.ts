@@ -1,4 +1,4 @@
-/** What happens to an IPv4 packet that a link brings: RFC 791, RFC 1122 §3.2.1. */
+/** Processing of an IPv4 packet received from a link: RFC 791, RFC 1122 §3.2.1. */
 
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'

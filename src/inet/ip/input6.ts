@@ -1,4 +1,4 @@
-/** What happens to an IPv6 packet that a link brings: RFC 8200, RFC 4291. */
+/** Processing of an IPv6 packet received from a link: RFC 8200, RFC 4291. */
 
 import { isMapped } from '../../base/address.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -108,7 +108,7 @@ function setZones(packet: PacketAddresses, from: Interface): boolean {
   )
 }
 
-/** An IPv4-mapped address on the wire would be taken for the IPv4 address by whoever compares words. */
+/** Code that compares words would mistake an IPv4-mapped address on the wire for the IPv4 address. */
 const KIND_MAPPED = -1
 
 function kindOf(ip: Ip, w0: number, w1: number, w2: number, w3: number): number {

@@ -16,11 +16,11 @@ import type { AnyQueue } from '../../streams/module.ts'
 
 /** Links below one IP. */
 export const INTERFACES_MAX = 256
-/** Assumed until the link tells. */
+/** Assumed until the link reports its MTU. */
 export const MTU_DEFAULT = 1_500
 /** RFC 791: every module must be able to forward 68 bytes. */
 export const MTU_MIN = 68
-/** What an IP packet can be at most. */
+/** Largest size of an IP packet. */
 export const MTU_MAX = 65_535
 
 export interface InterfaceOptions {
@@ -34,16 +34,21 @@ export interface InterfaceOptions {
   readonly loopback?: boolean
 }
 
-/** A module on a link with neighbours, who have to be told whose addresses are whose. */
+/** A module on a link with neighbours, to which it announces the link's addresses. */
 export interface AddressKeeper {
   /** The link's own hardware address. */
   readonly mac: MacAddress
-  /** @param isTaken - it comes from another node: neighbours have to hear at once */
+  /** @param isTaken - the address comes from another node: announce it at once */
   addressAdded(address: IpAddress, isTaken: boolean): void
   addressRemoved(address: IpAddress): void
-  /** @param sources - from whom datagrams to the group are wanted: null for everybody, none if nobody is in it any more */
+  /**
+   * @param sources - the sources whose datagrams to the group are wanted: null for all, empty if the group has no
+   * members left
+   */
   groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void
-  /** Whether an address was made of a prefix that this gateway advertises. @param nextHop - the gateway's number */
+  /**
+   * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
+   */
   isAdvertisedBy(address: AddressWords, nextHop: number): boolean
   /** The link is no longer below IP. */
   detached(): void
@@ -90,7 +95,7 @@ export class Interface {
     return hasZone(w0) && (!this.loopback || w0 !== LINK_LOCAL_WORD) ? 0 : w1
   }
 
-  /** Takes what the link tells of itself. @returns whether routing has to look again */
+  /** Applies the properties that the link reports. @returns whether routes have to be looked up again */
   learn(mtu: number, capabilities: number, up: boolean): boolean {
     this.linkMtu = Math.min(Math.max(mtu, MTU_MIN), MTU_MAX)
     const before = this.mtu

@@ -1,6 +1,7 @@
 /**
- * What the streams of one stack's IP multiplexor share: tables, limits, counters. The data path is in `input4.ts`,
- * `input6.ts`, `output.ts`, `forward.ts` and `transmit.ts`; the module in `module.ts`; what people may change in `control.ts`.
+ * State shared by the streams of one stack's IP multiplexor: tables, limits, counters. The data path is in `input4.ts`,
+ * `input6.ts`, `output.ts`, `forward.ts` and `transmit.ts`; the module in `module.ts`; configuration changes in
+ * `control.ts`.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Instant } from '../../base/time.ts'
@@ -24,7 +25,7 @@ import { PathMtuCache } from './path-mtu.ts'
 import { Reassembly, type ReassemblyLimits } from './reassembly.ts'
 import { RouteTable } from './routes.ts'
 
-/** RFC 1700's advice, and what everybody uses. */
+/** RFC 1700's advice, and the usual value. */
 export const HOP_LIMIT_DEFAULT = 64
 const MICROSECONDS = 1_000_000
 /** RFC 8200 §4.5: an incomplete header chain in the first fragment. */

@@ -23,7 +23,7 @@ import { putnext, qreply } from '../../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../../streams/queue.ts'
 
 const MTU = 65_535
-/** Packets turned round in one run, as many as a device's driver moves: nobody else waits for long. */
+/** Most packets looped back in one run, as many as a device's driver moves, so that other work does not wait long. */
 const BURST_PACKETS = 64
 /** Nothing is summed, cut or put together between us and us. */
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
@@ -52,7 +52,7 @@ function writePut(q: Queue<null>, mp: Mblk): void {
   freemsg(mp)
 }
 
-/** What waits now is turned round; what that causes to be sent waits for the next run. */
+/** Loops back the packets that are queued now; any that they cause wait for the next run. */
 function writeService(q: Queue<null>): void {
   for (let left = Math.min(q.zero.messages, BURST_PACKETS); left > 0; left--) {
     if (!canputnext(q.other)) return

@@ -4,10 +4,10 @@ import type { Ip } from './ip.ts'
 import { PATH_MTU_MIN4 } from './path-mtu.ts'
 
 /**
- * Takes a smaller path MTU. Whoever calls has checked that it can be true: an ICMP error is believed only if the quoted
+ * Lowers a path MTU. The caller has checked that the value is plausible: an ICMP error is trusted only if the quoted
  * packet was sent (RFC 5927 §7.2, RFC 8201 §4).
  * @param w0 - the remote address, four int32 words
- * @param claimed - bytes of an IP packet; for IPv4 no less than `PATH_MTU_MIN4` is taken
+ * @param claimed - bytes of an IP packet; for IPv4 no less than `PATH_MTU_MIN4` is used
  */
 export function lowerPathMtu(
   ip: Ip,

@@ -83,7 +83,7 @@ function close(ip: Ip, q: Queue<Upper>): void {
   for (const protocol of q.state.protocols) ip.bound[protocol] = null
   ip.uppers.delete(q)
   if (ip.uppers.size > 0) return
-  // The last one closes the door: nobody is left to take what waits for its fragments.
+  // No stream is left above IP, so drop incomplete datagrams.
   ip.reassembly.clear()
   if (ip.reassemblyTimer !== null) ip.runtime.timers.cancel(ip.reassemblyTimer)
   ip.reassemblyTimer = null
@@ -147,7 +147,7 @@ function askLink(ip: Ip, q: AnyQueue): void {
   if (query !== null) putnext(q.other, query)
 }
 
-/** A link has room again: whoever waits above may go on. */
+/** A link has room again: enable the streams above that are waiting. */
 function enableUppers(ip: Ip): void {
   for (const upper of ip.uppers) if (upper.other.first !== null) qenable(upper.other)
 }

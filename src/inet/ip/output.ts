@@ -81,7 +81,7 @@ import { transmit } from './transmit.ts'
 const LENGTH_MAX = 65_535
 
 /**
- * Sends what a transport asked for, or tells it why not.
+ * Sends a transport's datagram, or reports an error to the transport.
  * @param q - write queue that the request came down
  * @param mp - consumed if the answer is true: an UNITDATA_REQ and the transport's message
  * @returns false if the link is full: queue it, the link's queue enables `q` again
@@ -247,8 +247,8 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const { bytes } = packet.dblk
   const at = packet.rptr
   const size = IPV4_HEADER_SIZE + request.payloadBytes
-  // RFC 1191: what fits the path says so; what has to be cut says that it may be cut again, and nobody can tell its
-  // number beforehand (RFC 7739).
+  // RFC 1191: a packet that fits the path has DF set. One that must be fragmented may be fragmented again, and gets an
+  // unpredictable identification (RFC 7739).
   const fits = request.largestBytes <= request.mtu && request.mtu > PATH_MTU_MIN4
   const fragment = fits ? IPV4_DF : 0
   const id = fits ? request.id : ip.random.int32() & 0xffff
@@ -271,7 +271,7 @@ function emitHeader6(request: OutputRequest, packet: UniqueMblk, out: Interface)
     putPseudoSum(packet, addressSum(request) + protocol + payloadBytes)
 }
 
-/** What both addresses add to a checksum, without their zones; below 2^20. */
+/** The contribution of both addresses to a checksum, without their zones; below 2^20. */
 function addressSum(request: OutputRequest): number {
   const { local0, local1, local2, local3, remote0, remote1, remote2, remote3 } = request
   return (
@@ -288,7 +288,7 @@ function addressSum(request: OutputRequest): number {
 
 const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
 
-/** The checksum field gets the pseudo-header's sum; whoever finishes the checksum sums over it. */
+/** The checksum field gets the pseudo-header's sum, which is included when the checksum is finished. */
 function putPseudoSum(packet: UniqueMblk, sum: number): void {
   // When the header went into a block of its own, the transport's is the next one, writable as makeWritable left it.
   const own = packet.wptr - packet.rptr > packet.csumStart
@@ -298,8 +298,8 @@ function putPseudoSum(packet: UniqueMblk, sum: number): void {
 }
 
 /**
- * Turns a request round into an ERROR_IND for who made it.
- * @param mp - consumed; what hangs on it is freed
+ * Turns a request into an ERROR_IND for its sender.
+ * @param mp - consumed; its data is freed
  * @returns true: the request is done with
  */
 function refuse(ip: Ip, q: AnyQueue, mp: Mblk, error: number, mtu: number): true {

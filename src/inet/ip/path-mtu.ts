@@ -1,14 +1,14 @@
 /**
- * What paths were found to take, where that is less than the first link does (RFC 1191, RFC 8201). Bounded; an entry is
- * forgotten ten minutes after it was learnt (RFC 8201 §5.3), by looking at the time when it is used.
+ * Path MTUs that were found to be smaller than the first link's (RFC 1191, RFC 8201). Bounded; an entry expires ten
+ * minutes after it was learnt (RFC 8201 §5.3), which is checked when it is used.
  */
 import { formatAddress, fromWords, isMapped } from '../../base/address.ts'
 
 /** Entries that are held; the one that would be forgotten first makes room. */
 export const PATH_MTU_ENTRIES = 256
 /**
- * No IPv4 path is taken to be smaller: who claims less wants us to send headers only. Packets on a path that is found to be
- * so small may be cut on the way, in case the claim is true.
+ * Smallest IPv4 path MTU that is accepted: a smaller claim is an attempt to make us send only headers. Packets on such
+ * a path may be fragmented on the way, in case the claim is true.
  */
 export const PATH_MTU_MIN4 = 552
 const WAYS = 4
@@ -35,7 +35,7 @@ export class PathMtuCache {
   private readonly entries: readonly Entry[] = Array.from({ length: PATH_MTU_ENTRIES }, () => new Entry())
   private readonly seed: number
 
-  /** @param seed - secret, so that nobody can choose addresses that displace one another */
+  /** @param seed - secret, so that an attacker cannot choose addresses that displace one another */
   constructor(seed: number) {
     this.seed = seed
   }
@@ -84,7 +84,7 @@ export class PathMtuCache {
     for (const entry of this.entries) entry.expiresAt = 0
   }
 
-  /** What holds now, for people. */
+  /** The current entries, for display. */
   describe(nowSeconds: number): { destination: string; mtu: number; expiresInSeconds: number }[] {
     return this.entries
       .filter(entry => entry.expiresAt > nowSeconds)

@@ -1,10 +1,10 @@
 /**
- * Reassembly of IPv4 and IPv6 datagrams, a pure core. Read first: RFC 791 §3.2, RFC 8200 §4.5, RFC 5722, RFC 6946,
- * RFC 8021, RFC 7112, RFC 1858, RFC 3128, RFC 3168 §5.3, RFC 1122 §3.3.2, and why CVE-2018-5391 was one.
+ * Reassembly of IPv4 and IPv6 datagrams, a pure core. Read first: RFC 791 §3.2, RFC 8200 §4.5, RFC 5722, RFC 6946, RFC
+ * 8021, RFC 7112, RFC 1858, RFC 3128, RFC 3168 §5.3, RFC 1122 §3.3.2, and the cause of CVE-2018-5391.
  *
- * Nothing is copied: the data blocks of the fragments are chained, and each counts for the memory that it pins, not
- * for what it holds. Finding the place of a fragment is logarithmic. Two fragments that overlap discard their
- * datagram, in both families: no honest sender makes them, and whoever lets either win is wrong for somebody.
+ * Nothing is copied: the data blocks of the fragments are chained, and each is charged for the memory that it pins, not
+ * for its data. Finding the place of a fragment is logarithmic. Two fragments that overlap discard their datagram, in
+ * both families: no legitimate sender makes them, and preferring either one would disagree with some other system.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -43,8 +43,8 @@ import {
 import { type Datagram, type FragmentSource, FragmentTable } from './fragment-table.ts'
 
 /**
- * Counters. Every fragment that comes in ends in one of those marked with a dot, in `fragments-reassembled`, or
- * still waits. Those named `datagrams-` tell how often, not how many fragments.
+ * Counters. Every incoming fragment ends up in one of those marked with a dot or in `fragments-reassembled`, or is
+ * still waiting. Those named `datagrams-` count events, not fragments.
  */
 export const REASSEMBLY_COUNTERS = [
   'fragments-in',
@@ -69,7 +69,7 @@ export const REASSEMBLY_COUNTERS = [
   'fragment-past-end', // ·
   'fragment-too-many', // ·
   'fragment-ecn', // ·
-  // What had been collected of a datagram was freed.
+  // The fragments collected for a datagram were freed.
   'fragments-discarded', // ·
   'fragments-evicted', // ·
   'fragments-expired', // ·
@@ -108,7 +108,7 @@ export const REASSEMBLY_LIMITS: ReassemblyLimits = {
 
 export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
-  /** A secret number for the hash; without it, whoever chooses the keys can make lookups slow. */
+  /** A secret number for the hash; without it, an attacker who chooses the keys can make lookups slow. */
   readonly seed?: number
   /** A datagram took too long, and its first fragment is known: takes it, for an ICMP time exceeded with code 1. */
   readonly onExpire: (first: Mblk) => void
@@ -151,10 +151,10 @@ export class Reassembly {
 
   /**
    * Takes a fragment.
-   * @param mp - consumed; an IP packet, headers contiguous in the first block up to and with the fragment header,
-   * trimmed to the length that the header tells
-   * @returns the whole datagram, owned, with its IP header repaired and its transport checksum still to be verified;
-   * or null while it is incomplete, and when the fragment was refused
+   * @param mp - consumed; an IP packet, headers contiguous in the first block up to and including the fragment header,
+   * trimmed to the length in the header
+   * @returns the whole datagram, owned, with its IP header repaired and its transport checksum still to be verified; or
+   * null while it is incomplete, and when the fragment was refused
    */
   input(mp: Mblk, family: 4 | 6, now: Instant): Mblk | null {
     const { counters, fields } = this
@@ -192,7 +192,7 @@ export class Reassembly {
     }
   }
 
-  /** Frees everything, telling nobody. */
+  /** Frees everything, without reporting errors. */
   clear(): void {
     for (let at = this.table.oldest; at !== null; at = this.table.oldest) {
       this.counters['fragments-evicted'] += at.count
@@ -212,7 +212,7 @@ export class Reassembly {
     return null
   }
 
-  /** Refuses a fragment for what it is, and tells an IPv6 sender where the RFC wants that. */
+  /** Refuses a fragment that is invalid in itself, and notifies an IPv6 sender where the RFC requires that. */
   private refuse(mp: Mblk, fault: FragmentFault): null {
     this.counters[fault]++
     const tell = this.onParameterProblem
@@ -242,7 +242,7 @@ export class Reassembly {
     datagram.discarded = true
   }
 
-  /** What the fragment says about the end of the datagram, against what others said. */
+  /** Checks the fragment against the end of the datagram that other fragments imply. */
   private contradiction(datagram: Datagram): ReassemblyCounter | null {
     const { more, end } = this.fields
     if (more) return datagram.end >= 0 && end >= datagram.end ? 'fragment-past-end' : null
@@ -276,7 +276,7 @@ export class Reassembly {
     piece.csumStart = 0
     piece.csumOffset = 0
     const data = fields.start === 0 ? piece : withoutHeader(piece, fields.headerBytes)
-    // What waits here is in nobody's hand: a module that fails meanwhile does not take it along.
+    // A queued fragment has no current holder, so it is not freed with a module that fails meanwhile.
     data.at = null
     const pinned = pinnedBytes(data)
     if (!this.makeRoom(pinned, datagram === null)) return this.drop(data, 'fragment-memory')

@@ -1,4 +1,7 @@
-/** A datagram that a transport hands back because nobody wants it: its sender hears of it by ICMP (RFC 1122 §4.1.3.1). */
+/**
+ * A datagram that a transport hands back because no endpoint wants it: its sender is notified by ICMP (RFC 1122
+ * §4.1.3.1).
+ */
 
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
@@ -29,8 +32,8 @@ export function reject(ip: Ip, mp: Mblk): void {
 }
 
 /**
- * Whether the IP header still lies in front of the data: a module on the way may have moved the datagram elsewhere, and
- * then there is no telling what lies there.
+ * Whether the IP header still lies in front of the data: a module on the way may have moved the datagram, and then
+ * those bytes could be anything.
  */
 function headerIsThere(words: Int32Array, at: number, data: Mblk, headerBytes: number): boolean {
   const family = words[at + FAMILY]!

@@ -25,16 +25,16 @@ export interface Route {
   /** Host bits are clear. */
   readonly prefix: Prefix
   readonly interface: Interface
-  /** Whom a link with neighbours sends to; on a point-to-point link it is for people. */
+  /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
   readonly gateway: IpAddress | null
   readonly metric: number
-  /** Whether it came with an address, somebody added it, or a router told of it. */
+  /** Whether it came with an address, was added by hand, or was advertised by a router. */
   readonly origin: 'connected' | 'static' | 'advertised'
 }
 
 /** A route of the table. */
 export interface PlacedRoute extends Route {
-  /** Of its gateway in {@link RouteTable.gateways}, 0 if the destination is on the link. */
+  /** Number of its gateway in {@link RouteTable.gateways}; 0 if the destination is on the link. */
   readonly nextHop: number
   /** 0 while its gateway counts as alive. Otherwise a number that is larger for later failures. */
   failure: number

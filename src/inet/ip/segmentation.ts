@@ -58,7 +58,7 @@ function adapt(header: UniqueMblk, family: number, number: number, length: numbe
     setIpv4LengthAndId(bytes, at, header.csumStart + length, (ipv4Id(bytes, at) + number) & 0xffff)
   else setIpv6PayloadLength(bytes, at, header.csumStart - IPV6_HEADER_SIZE + length)
   const isUdp = header.csumOffset === UDP_CSUM_OFFSET
-  // The sum is made anew: whoever made the super-packet may have left its length out.
+  // Recompute the sum: the creator of the super-packet may have left its length out.
   const protocol = isUdp ? PROTOCOL_UDP : PROTOCOL_TCP
   const addresses =
     family === 4 ? addressSum4(ipv4Source(bytes, at), ipv4Destination(bytes, at)) : addressSum6(bytes, at)

@@ -40,10 +40,10 @@ export function largestPacket(mp: Mblk, headerBytes: number, size: number): numb
 }
 
 /**
- * Sends a packet, in as many pieces as it takes. Whether it may be cut at all is the caller's to know.
+ * Sends a packet, in as many pieces as it takes. The caller must have checked that it may be split.
  * @param mp - consumed; IP header first, contiguous
  * @param size - its bytes
- * @param mtu - of the path, or the link's
+ * @param mtu - the path's, or the link's
  */
 export function transmit(ip: Ip, out: Interface, mp: Mblk, family: number, size: number, mtu: number): void {
   if (!canputnext(out.out)) {
@@ -62,7 +62,7 @@ function sendOut(ip: Ip, out: Interface, mp: Mblk): void {
 }
 
 function transmitWithWork(ip: Ip, out: Interface, mp: Mblk, family: number, size: number, mtu: number): void {
-  // What a device vouched for on the way in means nothing on the way out.
+  // A device's verification on input means nothing on output.
   mp.offload &= OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO
   const gso = mp.offload & OFFLOAD_GSO
   if (gso !== 0) {
@@ -77,7 +77,7 @@ function transmitWithWork(ip: Ip, out: Interface, mp: Mblk, family: number, size
   if (size <= mtu) return sendOut(ip, out, finished)
   ip.counters['datagrams-fragmented']++
   ip.pieceOut = out
-  // RFC 7739: unpredictable. An IPv4 packet has its number from whoever made its header.
+  // RFC 7739: unpredictable. An IPv4 packet already has its identification in its header.
   const id = family === 4 ? ipv4Id(finished.bytes, finished.rptr) : ip.random.int32()
   const count = fragment(finished, family as 4 | 6, mtu, id, ip.emitPiece)
   ip.counters['fragments-out'] += count
@@ -85,8 +85,8 @@ function transmitWithWork(ip: Ip, out: Interface, mp: Mblk, family: number, size
 }
 
 /**
- * Whether a super-segment of TCP is but one segment, which it would have been without the offload too. That it fits the MTU says
- * nothing: a peer may take less (RFC 9293 MUST-16).
+ * Whether a TCP super-segment is only one segment, as it would have been without the offload too. Fitting the MTU does
+ * not prove that: a peer may accept less (RFC 9293 MUST-16).
  */
 function isOneSegment(mp: Mblk, size: number): boolean {
   const header = segmentHeaderBytes(mp, mp.csumStart)

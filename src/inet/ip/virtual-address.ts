@@ -1,12 +1,13 @@
-/** Addresses that go from node to node: whoever serves answers for them. */
+/** Addresses that move between nodes: the node that currently serves answers for them. */
 import { parseAddress, sameAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { addAddress, removeAddress } from './control.ts'
 import type { Ip } from './ip.ts'
 
 /**
- * Answers for an address from now on; neighbours hear of it at once.
- * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without a link
+ * Answers for an address from now on, and announces it to neighbours at once.
+ * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without a
+ * link
  */
 export function holdAddress(ip: Ip, text: string): void {
   const { family, words } = read(text)
@@ -16,7 +17,7 @@ export function holdAddress(ip: Ip, text: string): void {
   addAddress(ip, link.name, `${text}/${family === 4 ? 32 : 128}`, 'virtual')
 }
 
-/** Somebody else answers for it. Harmless if this stack does not. */
+/** Stops answering for an address. Harmless if this stack does not hold it. */
 export function releaseAddress(ip: Ip, text: string): void {
   const address = read(text)
   const own = ip.addresses.all.find(

@@ -65,7 +65,7 @@ export class Switch {
   readonly table: MacTable
   /** By number, from 1 on. */
   readonly ports: (Port | null)[] = [null]
-  /** In the second that began at `times[0]`; `times[1]` is when people were told of too many. */
+  /** Floods in the second that began at `times[0]`; `times[1]` is when too many were last reported. */
   private floods = 0
   private readonly times = new Float64Array([0, -TELL_AGAIN])
 

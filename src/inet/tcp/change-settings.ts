@@ -31,7 +31,7 @@ export function changeSettings(transport: Transport, tcb: Tcb, given: unknown): 
     else clearTimer(tcb, T_KEEP)
   }
   if (settings.userTimeoutMs !== before.userTimeoutMs) userTimeoutChanged(tcp, tcb)
-  // What the old ones held back may leave.
+  // Data that the old settings held back may leave.
   tcp.schedule(tcb)
 }
 

@@ -1,15 +1,17 @@
 /**
- * Election by nomination: members agree on one of them, whatever links and members do.
+ * Election by nomination: members agree on one of them, however links and members fail.
  *
- * 1. Members broadcast nominations. 2. All judge them by one rule. 3. After a while each acknowledges the best that it saw. 4. Who has the
- * acknowledgments of a majority announces the winner. 5. Those who hear it in time agree. 6. When a majority agrees, the election is over.
+ * 1. Members broadcast nominations. 2. All judge them by one rule. 3. After a while each acknowledges the best that it
+ * saw. 4. A member with the acknowledgments of a majority announces the winner. 5. Members that receive this in time
+ * agree. 6. When a majority agrees, the election is over.
  *
- * A round in which this does not come to its end is followed by another one. Two promises keep their winners the same. Who acknowledges a nomination
- * acknowledges no other in this round, so only one member can announce. And it agrees to no announcement of an earlier round any more, but tells
- * the last one that it agreed to: that may have ended the election already, so it is announced again.
+ * A round that does not finish is followed by another. Two promises keep their winners the same. A member that
+ * acknowledges a nomination acknowledges no other in this round, so only one member can announce. And it no longer
+ * agrees to an announcement of an earlier round, but reports the last one that it agreed to: that may have ended the
+ * election already, so it is announced again.
  *
- * A nomination counts for those whom its sender hears, once a majority and the sender hear each other: who cannot be answered cannot win, and does
- * not stand in the way of others.
+ * A nomination counts for the members that its sender hears, once a majority and the sender hear each other: a member
+ * that cannot receive answers cannot win, and does not block others.
  */
 import { unreachable } from '../../base/assert.ts'
 import {
@@ -24,7 +26,7 @@ import {
 } from '../../store/commit/sites.ts'
 import { betterOf, type Nomination, type Rule } from './rules.ts'
 
-/** What was announced in a round. */
+/** The winner announced in a round. */
 export interface Announcement {
   readonly round: number
   readonly winner: number
@@ -32,10 +34,10 @@ export interface Announcement {
 
 export type Message =
   | {
-      /** Repeated all the time: it also tells whom its sender hears, and in which round it is. */
+      /** Repeated continually: it also reports which members its sender hears, and the sender's round. */
       readonly kind: 'nominate'
       readonly round: number
-      /** Null while a majority does not hear it, or if it nominates nobody. */
+      /** Null while a majority does not hear the sender, or if it has no nominee. */
       readonly nominee: number | null
       readonly hears: SiteSet
       /** It waits for nothing in this round any more. */
@@ -47,7 +49,7 @@ export type Message =
   | { readonly kind: 'elected'; readonly winner: number }
 
 export interface Kept {
-  /** The last round that it has heard of; 0 before the first. */
+  /** The latest round that it knows of; 0 before the first. */
   readonly round: number
   /** In this round. */
   readonly acknowledged: Nomination | null
@@ -56,31 +58,31 @@ export interface Kept {
   readonly winner: number | null
 }
 
-/** What a member knows of a round, and forgets with it. */
+/** A member's state for one round, discarded when the round ends. */
 export interface Round {
   readonly hears: SiteSet
-  /** Those whom it hears, and who hear it. */
+  /** Members that it hears and that hear it. */
   readonly reaches: SiteSet
-  /** Who waits for nothing any more. */
+  /** Members that have stopped waiting in this round. */
   readonly over: SiteSet
   readonly best: Nomination | null
-  /** Who acknowledged its nomination, and the last announcement that any of them had agreed to. */
+  /** Members that acknowledged its nomination, and the last announcement that any of them had agreed to. */
   readonly acknowledgedBy: SiteSet
   readonly latest: Announcement | null
-  /** Whom it announced, and who agrees. */
+  /** The winner that it announced, and the members that agree. */
   readonly announced: number | null
   readonly agreedBy: SiteSet
-  /** Its program started again in this round. What it announced before is forgotten, so it must not announce anything else. */
+  /** It restarted in this round. Any earlier announcement is forgotten, so it must not make another. */
   readonly isResting: boolean
 }
 
 export interface Member extends Round {
   readonly self: number
   readonly count: number
-  /** So many decide; any two such groups have one in common. */
+  /** Number of members needed for a decision; any two such groups overlap. */
   readonly quorum: number
   readonly rule: Rule
-  /** Whom it nominates, if anybody: itself, or somebody whom it reaches. */
+  /** Its nominee, if any: itself, or a member that it reaches. */
   readonly nominee: number | null
   readonly kept: Kept
 }
@@ -121,7 +123,7 @@ const reply = (site: Member, to: number, message: Message): Result =>
 const tell = ({ self, count }: Member, message: Message): readonly Envelope<Message>[] =>
   toAll(self, allOf(count), message)
 
-/** What it nominates now. */
+/** The member's current nomination. */
 export function nominationOf(member: Member): Nomination | null {
   const { self, nominee, quorum, reaches, isResting } = member
   const canWin = !isResting && sizeOf(reaches) >= quorum
@@ -134,7 +136,7 @@ export const enter = (member: Member, round: number): Member => ({
   ...newRound(member.self),
 })
 
-/** All that others may not have heard. To be called again and again until there is a winner. */
+/** Resends every message that others may have missed. Call it repeatedly until there is a winner. */
 export function sayAgain(member: Member): Result {
   const { self, kept, hears, over, announced } = member
   const { round, acknowledged, agreed, winner } = kept
@@ -158,7 +160,10 @@ export function judge(member: Member): Result {
   return reply(next, best.by, { kind: 'acknowledge', round, agreed })
 }
 
-/** Nothing comes of this round as far as this member can see. The next one begins when a majority says so: one that hears nobody disturbs nobody. */
+/**
+ * This member gives up on the round. The next one begins when a majority has done so: an isolated member cannot disturb
+ * the others.
+ */
 export const giveUp = (member: Member): Result =>
   member.kept.winner === null ? stay(overFor(member, member.self)) : stay(member)
 

@@ -1,4 +1,4 @@
-/** What a member of elections has promised, in a small file: a line that says what it is, and one of JSON. */
+/** The promises of an election member, in a small file: one line that identifies it, and one of JSON. */
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
@@ -29,7 +29,8 @@ export class KeptFile {
   }
 
   /**
-   * Opens the folder, or makes it, with what a new member keeps. One that is there without a file is refused: its disk may not be mounted, and who forgets its promises breaks them.
+   * Opens the folder, or creates it with the state of a new member. An existing folder without the file is refused: its
+   * disk may not be mounted, and a member that forgets its promises would break them.
    * @throws StackError `ERR_BUSY`, `ERR_NOT_FOUND`
    */
   static async open(disk: Disk, folder: string, first: KeptElection): Promise<KeptFile> {

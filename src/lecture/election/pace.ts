@@ -4,7 +4,7 @@ import { type Envelope, has, type Step } from '../../store/commit/sites.ts'
 import { enter, giveUp, judge, type Member, type Message, receive, sayAgain } from './election.ts'
 
 export interface Pace {
-  /** So long a member waits for nominations in the first round: several times what a message takes. */
+  /** Time that a member waits for nominations in the first round: several times the delay of a message. */
   readonly patience: Duration
 }
 
@@ -19,7 +19,7 @@ export interface Paced {
   readonly member: Member
   /** When it entered its round. */
   readonly since: Instant
-  /** When to call {@link tick}; null for never: nobody has begun, or the election is over. */
+  /** When to call {@link tick}; null for never: the election has not begun, or is over. */
   readonly pollAt: Instant | null
 }
 
@@ -31,11 +31,13 @@ export interface PacedStep {
 
 export const atRest = (member: Member, now: Instant): Paced => ({ member, since: now, pollAt: null })
 
-/** So long a member waits for nominations in a round. */
+/** Time that a member waits for nominations in a round. */
 export const waitIn = (round: number, { patience }: Pace): Duration =>
   (patience * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
 
-/** So long an election takes at most once a majority is connected, and messages take an eighth of the longest wait or less. */
+/**
+ * Longest duration of an election once a majority is connected, if messages take at most an eighth of the longest wait.
+ */
 export const boundOf = (pace: Pace): Duration =>
   (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
 
@@ -64,7 +66,7 @@ export function hear(paced: Paced, envelope: Envelope<Message>, now: Instant, pa
   const { kept } = step.paced.member
   if (kept.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
   if (kept.round === paced.member.kept.round) return step
-  // Who hears of an election, or of a later round, takes part at once.
+  // A member that learns of an election, or of a later round, joins at once.
   const { paced: next, sendAfterKept } = tick(step.paced, now, pace)
   return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
 }
@@ -76,6 +78,6 @@ function take(paced: Paced, { site, sendAfterKept }: Step<Member, Message>, now:
 
 function nextBeat({ self, kept, over }: Member, now: Instant, { patience }: Pace): Instant | null {
   if (kept.winner !== null) return null
-  // Who can do nothing but wait for others does not have to hurry.
+  // A member that is only waiting for others can send less often.
   return after(now, (has(over, self) ? patience : Math.ceil(patience / BEATS)) as Duration)
 }

@@ -1,7 +1,7 @@
 /** By what members judge nominations. All of them need the same rule, and it has to put any two nominations in an order. */
 import { unreachable } from '../../base/assert.ts'
 
-/** `turn`: the next one each time, so that everybody has a turn. */
+/** `turn`: the next member each time, so that all take turns. */
 export const RULES = ['largest', 'smallest', 'turn'] as const
 export type RuleName = (typeof RULES)[number]
 

@@ -1,8 +1,9 @@
 /**
- * A node as a member of elections: the core with a clock, a disk and links. Each step is durable before anybody hears of it.
+ * A node as a member of elections: the core with a clock, a disk and links. Each step is durable before its messages
+ * are sent.
  *
- * Members speak by datagrams, so that a link that works one way carries what it can. Nothing waits for an answer: all is said again until the
- * election is over.
+ * Members use datagrams, so that even a one-way link is of use. Nothing waits for an answer: all messages are repeated
+ * until the election is over.
  */
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
@@ -40,18 +41,18 @@ export interface ElectionOptions {
   readonly members: Readonly<Record<string, string>>
   readonly port?: number
   readonly rule?: RuleName
-  /** The node's own name by default; null for nobody. */
+  /** The node's own name by default; null for no nominee. */
   readonly nominee?: string | null
   /** Until nominations are judged, in the first round. */
   readonly patienceMs?: number
 }
 
-/** What waits for the disk; votes beyond that are lost, as on a bad link. */
+/** Most votes that may wait for the disk; further ones are dropped, as on a bad link. */
 const WAITING_MAX = 1_024
 /** After its disk refused something. */
 const RETRY_MS = 1_000
 
-/** So long a member that starts tries to hear of the last election. */
+/** How long a starting member tries to learn the result of the last election. */
 const ASK_MS = 10_000
 
 interface State {
@@ -127,7 +128,7 @@ export class ElectionServer {
       this.record(election, [{ kind: StepKind.GOES_ON, round, who: NOBODY, by: NOBODY, members: 0 }])
       void this.change(state => this.onTime(state))
     }
-    // Who has slept through an election hears how it ended.
+    // A member that missed an election learns its result this way.
     else this.ask()
   }
 
@@ -179,7 +180,7 @@ export class ElectionServer {
     this.arm()
   }
 
-  /** What could not be kept was not said either: the member is where it was, and tries again. */
+  /** A step that could not be saved was not sent either: the member keeps its state, and tries again. */
   private failed(error: Error): void {
     this.tell('error', 'election.not-saved', error.message)
     this.arm(RETRY_MS)
@@ -225,7 +226,7 @@ export class ElectionServer {
     const { winner } = state.paced.member.kept
     const unchanged = { ...state, sendAfterKept: [] }
     if (vote.election < state.election) {
-      // A later election has begun; who asks from an earlier one is told how it ended.
+      // A later election has begun; a member still in an earlier one is sent the result.
       const message = { kind: 'elected' as const, winner: winner ?? 0 }
       return winner === null
         ? unchanged
@@ -248,7 +249,7 @@ export class ElectionServer {
     return { group: this.group, election, from: this.self, to, time: this.time }
   }
 
-  /** Speaks from before all elections: whoever knows a winner answers. */
+  /** Sends a vote that predates all elections, so that any member that knows a winner answers. */
   private ask(): void {
     const nothing = {
       kind: VoteKind.NOMINATE,
@@ -286,13 +287,13 @@ export class ElectionServer {
     this.host.runtime.event(level, name, text)
   }
 
-  /** @param onStep - told of each step as soon as it is durable, and of those before */
+  /** @param onStep - called with all earlier steps, then with each new one as soon as it is durable */
   watch(onStep: (step: Step) => void): void {
     for (const step of this.steps) onStep(step)
     this.onStep = onStep
   }
 
-  /** Of the members, in their order. */
+  /** Names of the members, in their order. */
   get members(): readonly string[] {
     return this.names
   }

@@ -1,4 +1,4 @@
-/** What members do if their files say nothing else. Those of one election need the same. */
+/** Defaults for members whose files do not set them. All members of one election need the same values. */
 
 export const ELECTION_PORT = 7_380
 /** Until nominations are judged, in the first round. */

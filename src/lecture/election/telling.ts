@@ -1,4 +1,4 @@
-/** What a member did, as people want to see it: the difference between what it was and what it is. */
+/** Describes a member's step for users: the difference between its old and new state. */
 import { allOf, has, type SiteSet, sitesOf, sizeOf } from '../../store/commit/sites.ts'
 import { enter, type Member, nominationOf } from './election.ts'
 import { type Step, StepKind } from './election-types.ts'

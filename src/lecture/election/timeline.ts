@@ -1,20 +1,23 @@
-/** What several members did, in an order in which causes come before what they cause, from answers that come bit by bit. */
+/** Merges the steps of several members into causal order, from answers that arrive piecemeal. */
 import type { Progress, Question, Step } from './election-types.ts'
 
 export class Timeline {
-  /** The largest time that anybody told. */
+  /** The largest time that any member reported. */
   private time = 0
   private asked = 0
   private readonly last = new Map<string, number>()
   private waiting: Step[] = []
 
-  /** Begins a round of questions, one to each member. Whoever hears one writes no step with this time or a smaller one any more. */
+  /**
+   * Begins a round of questions, one to each member. A member that receives one writes no further step with this time
+   * or a smaller one.
+   */
   ask(): (member: string) => Question {
     this.asked = this.time
     return member => ({ time: this.asked, after: this.last.get(member) ?? 0 })
   }
 
-  /** @returns steps before which nothing can come any more, but from members who did not answer */
+  /** @returns steps that no other step can still precede, except from members that did not answer */
   take(answers: ReadonlyMap<string, Progress>): readonly Step[] {
     for (const [member, { steps }] of answers) {
       const last = steps.at(-1)

@@ -1,4 +1,4 @@
-/** What members say, as it travels. */
+/** The wire format of members' messages. */
 import { unreachable } from '../../base/assert.ts'
 import type { Message } from './election.ts'
 import { type Vote, VoteKind } from './election-types.ts'

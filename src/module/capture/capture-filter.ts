@@ -40,7 +40,7 @@ const FAMILIES: readonly string[] = ['ip', 'ip6', 'arp', 'rarp', ...Object.keys(
 const WITH_PORTS = ['tcp', 'udp', 'sctp']
 const NETWORKS = ['ip', 'ip6', 'arp', 'rarp']
 const OPERATORS = ['and', 'or', 'not', '&&', '||', '!', '(', ')']
-/** What no address and no port is written as. */
+/** Words that are never an address or a port. */
 const KEYWORDS = new Set([
   ...OPERATORS,
   ...FAMILIES,
@@ -65,10 +65,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   inbound: 'push the module capture with direction=in',
   outbound: 'push the module capture with direction=out',
 }
-/** What stands in comparisons of bytes: `tcp[tcpflags] & tcp-syn != 0`. */
+/** Characters of byte comparisons: `tcp[tcpflags] & tcp-syn != 0`. */
 const ARITHMETIC = /[[\]<>=+*%]|(?<!&)&(?!&)|(?<!\|)\|(?!\|)/
 
-/** What an address or a port stands for: `udp dst port`. A bare one behind "and" or "or" has those of the one before. */
+/**
+ * The qualifiers of an address or a port: `udp dst port`. A bare value after "and" or "or" inherits those of the one
+ * before.
+ */
 interface Qualifiers {
   readonly family: string | null
   readonly side: Side

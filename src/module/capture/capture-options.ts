@@ -1,9 +1,9 @@
-/** What a capture records and how much of it. */
+/** Options of a capture: which packets it records, and how much of each. */
 import { StackError } from '../../base/errors.ts'
 import { type PacketFilter, parseCaptureFilter } from './capture-filter.ts'
 
 export interface CaptureOptions {
-  /** A file to write; opened by whoever made the module. */
+  /** A file to write; opened by the code that made the module. */
   readonly file: string | null
   /** A sink given in code, instead of a file. */
   readonly sink: CaptureSink | null
@@ -22,9 +22,9 @@ export interface CaptureOptions {
   readonly filter: PacketFilter | null
   /** For the reader of the file. */
   readonly comment: string
-  /** Whether Ethernet frames pass, and not packets. A filter then is about the packet in each. */
+  /** Whether Ethernet frames pass instead of IP packets. A filter then applies to the packet in each frame. */
   readonly frames: boolean
-  /** Whether packets carry a comment that tells of their offload fields. */
+  /** Whether packets carry a comment that describes their offload fields. */
   readonly comments: boolean
 }
 

@@ -27,7 +27,7 @@ import {
   statisticsBlock,
 } from './pcapng.ts'
 
-/** What a capture has seen. */
+/** The counters of a capture. */
 export interface CaptureTotals {
   /** Packets that passed and were wanted. */
   seen: number
@@ -117,7 +117,7 @@ export class CaptureRecording {
     this.writeLater()
   }
 
-  /** The finer clock tells, until it and the wall clock have parted: after a sleep, or when somebody set the clock. */
+  /** Uses the finer clock until it diverges from the wall clock: after a sleep, or when the clock was set. */
   private timeUs(): number {
     const now = this.runtime.clock.now()
     const wall = this.sink.wallClockUs?.() ?? now + this.offsetUs

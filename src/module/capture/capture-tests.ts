@@ -1,4 +1,4 @@
-/** What the words of a capture filter test of a packet, and how their values are read. */
+/** The packet tests behind the words of a capture filter, and the parsing of their values. */
 import { type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
 import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
 import { hasPrefix } from '../impair-packet.ts'
@@ -108,7 +108,7 @@ export const hasProtocol =
   (_mp, { protocol }) =>
     protocol === wanted
 
-/** Of the whole packet, with both bounds. */
+/** Tests the length of the whole packet; both bounds are inclusive. */
 export const hasLength =
   (least: number, most: number): Test =>
   mp => {

@@ -26,7 +26,7 @@ const IOC_STOP = 'capture-stop'
 /** State of one instance; it records while `recording` is set. */
 export interface Capture {
   recording: CaptureRecording | null
-  /** Of the last capture, or the one that runs. */
+  /** Totals of the running capture, or of the last one. */
   totals: CaptureTotals
 }
 

@@ -3,7 +3,7 @@ import type { BorrowedMblk } from '../../streams/index.ts'
 
 const HEADER_BYTES = 14
 
-/** What filters look at. */
+/** The fields of a message that filters read. */
 type View = { -readonly [Key in 'bytes' | 'rptr' | 'wptr' | 'cont']: BorrowedMblk[Key] }
 
 export class FramedPacket {

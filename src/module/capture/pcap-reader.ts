@@ -8,7 +8,7 @@ const PACKET_HEADER = 16
 const PACKET_BYTES_MAX = 262_144
 
 export interface PcapPacket {
-  /** Of the packet on the wire; more than `bytes` has if the capture cut it. */
+  /** Length of the packet on the wire; more than that of `bytes` if the capture truncated it. */
   readonly original: number
   readonly bytes: Uint8Array
 }
@@ -47,6 +47,6 @@ export function readPcap(bytes: Uint8Array): PcapFile {
     packets.push({ original: view.getUint32(at + 12, little), bytes: bytes.subarray(start, start + size) })
     at = start + size
   }
-  // The upper bits tell of checksums at the end of frames.
+  // The upper bits describe checksums at the end of frames.
   return { linkType: view.getUint32(20, little) & 0xffff, packets, isCut: at < bytes.length }
 }

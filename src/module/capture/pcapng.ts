@@ -72,7 +72,7 @@ function putOption(to: Uint8Array, at: number, code: number, value: Uint8Array):
   return at
 }
 
-/** What stands around the packet of an enhanced packet block. */
+/** The fields of an enhanced packet block, other than the packet. */
 export interface PacketFields {
   readonly interfaceId: number
   /** Microseconds since 1970-01-01 UTC. */

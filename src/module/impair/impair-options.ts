@@ -1,4 +1,4 @@
-/** What a link can be made to do to packets, as people write it: `delay: 10ms`, `loss: 0.5%`, `rate: 20mbit`. */
+/** Impairments of a link, as users write them: `delay: 10ms`, `loss: 0.5%`, `rate: 20mbit`. */
 
 import { addressText, type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
 import { StackError } from '../../base/errors.ts'
@@ -31,13 +31,13 @@ export interface ImpairSettings {
 export interface ImpairOptions {
   readonly out: ImpairSettings
   readonly in: ImpairSettings
-  /** What the settings that name no direction are for. */
+  /** The direction for settings that name none. */
   readonly direction: 'in' | 'out' | 'both'
   /** Only packets to (out) or from (in) these are impaired; all if there are none. */
   readonly match: readonly IpPrefix[]
-  /** Of the Ethernet frames that come in, only those of these senders are impaired; all if there are none. */
+  /** Only incoming Ethernet frames from these senders are impaired; all if the list is empty. */
   readonly from: readonly MacAddress[]
-  /** Of this instance's own random numbers; null takes them from the runtime's. */
+  /** Seed of this instance's own random numbers; null takes them from the runtime's. */
   readonly seed: number | null
 }
 
@@ -222,13 +222,13 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
   }
 }
 
-/** Whether packets come and go as they are. */
+/** Whether packets pass unimpaired. */
 export function isHarmless(settings: ImpairSettings): boolean {
   const { delay, jitter, loss, duplicate, reorder, corrupt, rate, partition } = settings
   return delay + jitter + loss + duplicate + reorder + corrupt + rate === 0 && !partition
 }
 
-/** Whether what happens depends on which packet it is, so that a super-packet is not to be one. */
+/** Whether the effect differs from packet to packet, so that a super-packet must not be treated as one. */
 export function actsPerPacket(settings: ImpairSettings): boolean {
   const { jitter, loss, duplicate, reorder, corrupt, rate } = settings
   return jitter + loss + duplicate + reorder + corrupt + rate > 0
@@ -256,7 +256,7 @@ export function withUnits(written: Readonly<Record<string, unknown>>): Record<st
   return Object.fromEntries(Object.entries(written).map(([key, value]) => [key, unitOf(key, value)]))
 }
 
-/** What differs from a perfect link, in the words of {@link parseImpairOptions}. */
+/** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
   const changed = Object.entries(settings).filter(
     ([key, value]) => value !== NO_IMPAIRMENT[key as keyof ImpairSettings],

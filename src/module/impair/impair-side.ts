@@ -27,7 +27,7 @@ const US_BITS = 8_000_000
 
 const COUNTERS = [
   'packets',
-  /** Of those that were not dropped. */
+  /** Bytes of the packets that were not dropped. */
   'bytes',
   'delayed',
   'lost',

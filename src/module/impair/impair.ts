@@ -61,7 +61,7 @@ export class Impair {
   readonly out: ImpairSide
   readonly in: ImpairSide
   readonly timer: Timer
-  /** What the link last told of itself, before anything was taken out. */
+  /** The link's last reported properties, before any capability was masked. */
   link: LinkInfo | null = null
   readonly runtime: Runtime
   readonly q: Queue<Impair>
@@ -97,7 +97,7 @@ export class Impair {
     else if (!this.timer.armed || this.timer.at !== at) this.runtime.timers.arm(this.timer, at)
   }
 
-  /** Takes over new options; what a link can do is told again if that changes. */
+  /** Applies new options, and reports the link's capabilities again if they change. */
   change(options: ImpairOptions): void {
     const before = this.masked
     if (options.seed !== null && options.seed !== this.options.seed) {

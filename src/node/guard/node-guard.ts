@@ -34,7 +34,7 @@ interface GuardedNode {
   readonly links: ReadonlyMap<string, NodeLink>
 }
 
-/** What a node has once one of its links is guarded. */
+/** Resources that a node holds once one of its links is guarded. */
 interface Post {
   readonly memory: SharedMemory
   /** The end to send to, and the end to receive from. */

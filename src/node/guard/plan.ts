@@ -1,6 +1,7 @@
 /**
- * What a node leaves for its guard, in memory that both can reach: a plan of its links, addresses and routes, and a table
- * of its TCP connections. The node may be killed between any two stores, so each change becomes visible with its last one.
+ * State that a node keeps for its guard in shared memory: a plan of its links, addresses and routes, and a table of its
+ * TCP connections. The node may be killed between any two stores, so each change becomes visible only with its last
+ * store.
  */
 
 /** An IP address as 128 bits, IPv4 mapped. */
@@ -31,7 +32,7 @@ export interface PlannedAddress {
 
 export interface PlannedRoute {
   readonly prefix: Address
-  /** Of 128 bits. */
+  /** Prefix length, out of 128 bits. */
   readonly length: number
   readonly link: number
   readonly via: Address | null
@@ -52,7 +53,7 @@ export interface Connection {
   readonly remote: Address
   /** `localPort << 16 | remotePort` */
   readonly ports: number
-  /** Of a link-local peer; else 0. */
+  /** Zone of a link-local peer; else 0. */
   readonly zone: number
 }
 

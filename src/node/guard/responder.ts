@@ -66,7 +66,7 @@ export class Responder {
   private readonly hops = new Map<string, Hop>()
   /** Connections that their peers may still have. */
   private readonly open = new Map<string, Peer>()
-  /** Those of them whose peer has not answered a SYN. */
+  /** The open connections whose peer has not answered a SYN. */
   private readonly silent = new Set<Peer>()
   /** Links on which the node was used as a router: its neighbours must find it dead, and choose another. */
   private readonly routing = new Set<number>()

@@ -25,7 +25,7 @@ interface Analysis {
   readonly interface: Interface | null
   /** Errors and warnings, in the order in which they were found. */
   readonly problems: readonly Problem[]
-  /** More than the told ones, if there were too many. */
+  /** Total number of errors; more than are listed, if there were too many. */
   readonly errorCount: number
 }
 

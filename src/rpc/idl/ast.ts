@@ -28,7 +28,7 @@ export type Expression =
       readonly place: Place
     }
 
-/** What is on the wire as one thing. `char` and `short`, signed or not, travel as the int of their sign. */
+/** Types that are a single value on the wire. `char` and `short` are encoded as an int of the same signedness. */
 export type Primitive =
   | 'int'
   | 'unsigned int'
@@ -55,7 +55,7 @@ export interface Declaration {
   /** `null` where a name may be left out. */
   readonly name: Name | null
   readonly shape: Shape
-  /** Of `fixed` always, of `variable` perhaps. */
+  /** Size bound: always present for `fixed`, optional for `variable`. */
   readonly bound: Expression | null
   readonly doc: string | null
 }

@@ -54,7 +54,7 @@ export function imports(list: readonly Import[]): string {
 
 function importLine({ from, names }: Import): string {
   const bare = (name: string) => name.replace(/^type /, '')
-  // What is imported as a value is a type too.
+  // A value import also imports the type.
   const kept = [...names].filter(name => !(name.startsWith('type ') && names.has(bare(name))))
   const sorted = kept.toSorted((a, b) => order(bare(a), bare(b)))
   const onlyTypes = sorted.every(name => name.startsWith('type '))

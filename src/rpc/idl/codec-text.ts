@@ -35,8 +35,8 @@ export class Codecs {
   readonly #useOwn: (name: string) => void
 
   /**
-   * @param useRuntime - told of each name of `putnext/xdr` that is used
-   * @param useOwn - of each codec of the interface
+   * @param useRuntime - called with each name of `putnext/xdr` that is used
+   * @param useOwn - called with each codec of the interface that is used
    */
   constructor(
     names: TypeScriptNames,

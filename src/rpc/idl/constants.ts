@@ -39,7 +39,7 @@ export class Constants {
     }
   }
 
-  /** @returns false if the name is taken, which is told unless one of the two is C's */
+  /** @returns false if the name is taken; that is reported unless one of the two declarations is passed through to C */
   declare(name: Name, expression: Expression, passedThrough: boolean): boolean {
     return this.#add(name, passedThrough, () => this.#evaluate(expression))
   }
@@ -59,8 +59,8 @@ export class Constants {
   }
 
   /**
-   * Computes what was declared since; the members of enums first and in order, since each may stand on the one before. What C knows is computed when
-   * it is needed.
+   * Computes the constants declared since the last call; enum members first and in order, since each may depend on the
+   * one before. Constants passed through to C are computed on demand.
    */
   settle(): void {
     const names = [...this.#members, ...this.#others]
@@ -93,7 +93,7 @@ export class Constants {
     return true
   }
 
-  /** @returns `null` if there is none, or what it is made of is wrong, which was told */
+  /** @returns `null` if there is no such constant, or its expression has an error, which has been reported */
   valueOf(name: string): Value | null {
     const entry = this.#entries.get(name)
     if (entry === undefined) return null
@@ -120,7 +120,7 @@ export class Constants {
     return null
   }
 
-  /** @returns a whole number within the bounds, or `null`, which was told */
+  /** @returns an integer within the bounds, or `null` after reporting an error */
   number(expression: Expression, what: string, min: bigint, max: bigint): number | null {
     const value = this.#evaluate(expression)
     if (value === null) return null

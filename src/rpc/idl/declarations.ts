@@ -20,7 +20,7 @@ export function statements(reader: TokenReader, one: () => void): void {
   }
 }
 
-/** @param purpose - who declares: `a field` */
+/** @param purpose - the thing being declared: `a field` */
 export function parseDeclaration(reader: TokenReader, purpose: string, nesting = 0): Declaration {
   const doc = docBefore(reader.peek())
   const type = parseType(reader, purpose, nesting)

@@ -8,7 +8,7 @@ import type { MacroConstant, Token } from './tokens.ts'
 const MAX_INCLUDE_DEPTH = 16
 const MAX_INCLUDED_FILES = 200
 
-/** What the macro processor of rpcgen has defined when it writes the header, where all types are, on Linux. */
+/** Macros that rpcgen's preprocessor defines on Linux when it writes the header, which has all the types. */
 const PREDEFINED: Readonly<Record<string, string>> = {
   RPC_HDR: '1',
   __linux__: '1',
@@ -52,7 +52,7 @@ export class Directives {
     return new Conditions(this.#problems, this, file)
   }
 
-  /** @returns whether `#if text` holds; `null` if it cannot be told */
+  /** @returns whether `#if text` holds; `null` if it cannot be evaluated */
   holds(text: string): boolean | null {
     const value = evaluateCondition(text, this.#macros)
     return value === null ? null : value !== 0
@@ -121,7 +121,7 @@ export class Directives {
     const place = placeOf(line)
     if (match === null) return problems.error(place, '#include needs a name in quotes')
     const name = match[1] ?? match[2]!
-    // What C needs is not for us: types that rpcgen takes from there are known (netobj) or have to be declared.
+    // C headers are not read: the types that rpcgen takes from them are predeclared (netobj) or have to be declared.
     if (match[2] !== undefined || /\.h$/.test(name))
       return problems.warn(place, `${name} is C's and is not read`, 'declare what is needed of it here')
     if (this.#depth >= MAX_INCLUDE_DEPTH || this.#includedFiles >= MAX_INCLUDED_FILES)

@@ -1,4 +1,7 @@
-/** What the author says in comments for the compiler: `@number`, `@bigint`, `@view`, `@bytes`, `@latin1`, `@utf8`, `@idempotent`. */
+/**
+ * Tags for the compiler in an author's comments: `@number`, `@bigint`, `@view`, `@bytes`, `@latin1`, `@utf8`,
+ * `@idempotent`.
+ */
 import type { ValueStyle } from './model.ts'
 
 const TAG = /@(number|bigint|view|bytes|latin1|utf8|idempotent)\b[ \t]*/g

@@ -131,7 +131,7 @@ class CodecEmitter {
       : `${first}\n    switch (value.${form}) {\n${blocks.join('')}    }\n`
   }
 
-  /** TypeScript cannot tell by a number which arm this is. */
+  /** TypeScript cannot narrow the union to this arm by a number. */
   #cast({ type }: Field, property: string): string {
     const text = typeText(type, this.#names, name => {
       const from = name === 'XdrOpaque' ? this.runtime : this.types

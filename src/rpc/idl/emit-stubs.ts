@@ -32,7 +32,7 @@ function versionsOf({ programs }: Interface, names: TypeScriptNames): Version[] 
 
 const tableOf = ({ form }: Version): string => `${lowerFirst(form)}Procedures`
 
-/** What a call takes and gives, as TypeScript sees it, with imports gathered. */
+/** The TypeScript argument and result types of calls, and the imports they need. */
 class Signatures {
   readonly types = new Set<string>()
   readonly runtime = new Set<string>()

@@ -128,7 +128,7 @@ function longProperty(property: string, indent = '      '): string {
   return `${head}: Exclude<\n${indent}  ${of},\n${rest}\n${indent}>`
 }
 
-/** What the type's comment says, and what the arms' do. */
+/** The doc comment of a type, including those of its arms. */
 function docOf({ doc, body, isListEntry }: NamedType): string | null {
   const lines = doc === null ? [] : [doc]
   if (isListEntry) lines.push('An entry of a linked list, which is an array here.')

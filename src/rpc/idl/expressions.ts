@@ -8,7 +8,7 @@ const MAX_NESTING = 60
 /** More digits than any number of XDR has. */
 const MAX_DIGITS = 40
 
-/** What is behind a size may end with `>`, which is no operator then: there are no comparisons. */
+/** A size may be followed by `>`, which is not an operator: there are no comparisons. */
 export function parseExpression(reader: TokenReader, level = 0, nesting = 0): Expression {
   const operators = LEVELS[level]
   if (operators === undefined) return unary(reader, nesting)

@@ -52,7 +52,7 @@ export function baseName(file: string): string {
   return base === '' ? 'interface' : base
 }
 
-/** What C has from its headers stays out where nobody uses it. */
+/** Drops unused types that were predeclared from C's headers. */
 function withoutUnused(found: Interface): Interface {
   const used = new Set<NamedType>()
   const within = (type: WireType): void => {

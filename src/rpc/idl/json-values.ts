@@ -188,7 +188,7 @@ function bytesOf(form: string, text: string): Uint8Array {
   )
 }
 
-/** What JSON has for a value: see the table above. */
+/** Converts a value to JSON: see the table above. */
 export function valueToJson(type: WireType, value: unknown): unknown {
   const real = behindNames(type)
   const list = listEntryOf(real)
@@ -254,7 +254,7 @@ function record(json: unknown, place: string): DynamicFields {
   return isRecord ? (json as DynamicFields) : bad(place, json, 'an object')
 }
 
-/** What is not of the type may be long. */
+/** Most characters of an invalid value that an error message shows. */
 const SHOWN = 40
 
 function bad(place: string, json: unknown, wanted: string): never {

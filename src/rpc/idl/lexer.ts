@@ -19,7 +19,7 @@ interface Tokens {
   readonly constants: readonly MacroConstant[]
 }
 
-/** What all files of one run share. */
+/** State shared by all files of one run. */
 class Lexing {
   readonly tokens: Token[] = []
   readonly directives: Directives
@@ -44,7 +44,7 @@ class Lexing {
       this.tokens.push(token)
       return
     }
-    // What a macro stands for is placed where its name was written.
+    // The tokens of a macro's expansion get the position of the macro's name.
     const { place, line } = token
     body.forEach((part, at) => {
       this.push({ ...part, place, line, comments: at === 0 ? token.comments : [] }, depth + 1)

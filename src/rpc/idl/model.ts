@@ -2,7 +2,7 @@
 import type { Primitive } from './ast.ts'
 import type { Place } from './source.ts'
 
-/** What a tag in a comment (`@number`, `@view`, ...) or an option asks of a value's shape in TypeScript. */
+/** The TypeScript representation of a value, as chosen by a tag in a comment (`@number`, `@view`, ...) or an option. */
 export interface ValueStyle {
   readonly hyper: 'bigint' | 'number'
   readonly string: 'utf8' | 'latin1'
@@ -60,7 +60,7 @@ export interface NamedType {
   readonly name: string
   readonly doc: string | null
   readonly place: Place
-  /** Of what C programs have from their headers: written only if it is used. */
+  /** Whether C programs get the type from their headers; if so, it is emitted only if used. */
   readonly isPredeclared: boolean
   /** Set once, when all names are known. */
   body: TypeBody

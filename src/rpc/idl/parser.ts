@@ -20,7 +20,7 @@ export function parseInterface(tokens: readonly Token[], problems: Problems): De
       if (found !== null) definitions.push(found)
     })
     if (!reader.is('}')) continue
-    // What failed within braces leaves the closing one; otherwise it is one too many.
+    // An error inside braces leaves the closing brace behind; without an error, this brace is unmatched.
     const { place } = reader.take()
     if (problems.errorCount === before) problems.error(place, 'this closes nothing')
     if (reader.is(';') || reader.is('=')) reader.skipStatement()
@@ -32,7 +32,7 @@ export function parseInterface(tokens: readonly Token[], problems: Problems): De
 export function parseMacro(macro: MacroConstant, problems: Problems): Definition | null {
   const { name, place, passedThrough, doc } = macro
   const end: Token = { kind: 'end', text: '', place, line: -1, comments: [] }
-  // What C gets need not be of our language.
+  // Text passed through to C need not be valid in the interface language.
   const quiet = passedThrough ? ({ error: () => {} } as unknown as Problems) : problems
   const reader = new TokenReader([...macro.body, end], quiet)
   let definition: Definition | null = null

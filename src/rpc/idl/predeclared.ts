@@ -1,4 +1,7 @@
-/** What C programs have from `<rpc/rpc.h>` of libtirpc, so that interface files use it without a declaration. */
+/**
+ * Declarations that C programs get from `<rpc/rpc.h>` of libtirpc, so that interface files use them without declaring
+ * them.
+ */
 export const PREDECLARED = `
 const MAX_NETOBJ_SZ = 1024; const MAXNETNAMELEN = 255; const MAX_AUTH_BYTES = 400;
 const MAX_MACHINE_NAME = 255; const NGRPS = 16; const RPCSMALLMSGSIZE = 400; const UDPMSGSIZE = 8800;

@@ -1,8 +1,8 @@
-/** Types that hold themselves: what would be of infinite size is told, and linked lists are found. */
+/** Recursive types: reports those of infinite size, and detects linked lists. */
 import { behindNames, type NamedType, type Program, partsOf, type TypeBody, type WireType } from './model.ts'
 import type { Problems } from './source.ts'
 
-/** How many types may be made of each other: who follows them does so by recursion. */
+/** Deepest nesting of types: the code that walks them is recursive. */
 const MAX_DEPTH = 1_000
 
 export function checkRecursion(types: readonly NamedType[], problems: Problems): void {
@@ -36,7 +36,7 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
   )
 }
 
-/** What a value always has within it; a pointer and an array of any length may be empty. */
+/** The named types that a value always contains; a pointer and a variable-length array may be empty. */
 function heldDirectly(type: WireType): NamedType[] {
   if (type.kind === 'named') return [type.type]
   return type.kind === 'array' && type.isFixed && type.size !== 0 ? heldDirectly(type.of) : []
@@ -63,7 +63,7 @@ function tellCycles(
     }
     if (done.has(type)) return
     if (path.length >= MAX_DEPTH) {
-      // What stands on it is told with it.
+      // This error also covers the types that depend on this one.
       done.add(type)
       return tooDeep(type)
     }
@@ -77,7 +77,7 @@ function tellCycles(
   for (const type of types) visit(type)
 }
 
-/** A struct is a list's entry if its last field leads to the next one, and nobody holds one by itself. */
+/** A struct is a list entry if its last field points to the next one, and it is never used on its own. */
 export function markLists(types: readonly NamedType[], programs: readonly Program[]): void {
   const heldAlone = new Set<NamedType>()
   const look = (type: WireType): void => {

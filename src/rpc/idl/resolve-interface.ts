@@ -1,4 +1,4 @@
-/** Definitions into an interface: names are looked up, sizes and numbers computed, and what cannot be is told. */
+/** Turns definitions into an interface: looks up names, computes sizes and numbers, and reports errors. */
 
 import type { Definition } from './ast.ts'
 import type { Interface } from './model.ts'

@@ -1,4 +1,4 @@
-/** What the names of an interface file mean: its types, with their sizes, and its constants. */
+/** Resolves the names of an interface file: its types, with their sizes, and its constants. */
 import type { Body, Declaration, Definition, Expression, Name, TypeSyntax } from './ast.ts'
 import { Constants, nearest } from './constants.ts'
 import { readTags, styleBy } from './doc-tags.ts'

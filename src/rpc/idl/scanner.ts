@@ -6,7 +6,7 @@ import { type Comment, commentText, type Token, type TokenKind } from './tokens.
 export interface SpecialLine {
   readonly sign: '#' | '%'
   readonly file: SourceFile
-  /** Of the sign. */
+  /** Offset of the sign. */
   readonly offset: number
   /** Behind the sign; lines that a backslash joins are one, comments are blanks of the same length. */
   readonly text: string

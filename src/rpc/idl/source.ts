@@ -1,6 +1,6 @@
 /**
- * Where things stand in an interface file, and what is said about them. A place is kept as an offset; line, column
- * and the line's text are looked up only when somebody is told.
+ * Positions in an interface file, and the problems reported at them. A position is kept as an offset; line, column and
+ * the line's text are looked up only when a problem is shown.
  */
 
 /** From this offset on the file pretends to be another: `# 12 "other.x"`. */
@@ -20,7 +20,7 @@ export interface SourceFile {
 
 export interface Place {
   readonly file: SourceFile
-  /** Of the first character, in UTF-16 units. */
+  /** Offset of the first character, in UTF-16 units. */
   readonly offset: number
   /** Characters that the caret line underlines; at least 1. */
   readonly length: number
@@ -29,7 +29,7 @@ export interface Place {
 export interface Problem {
   readonly severity: 'error' | 'warning'
   readonly message: string
-  /** What the author can do about it. */
+  /** A suggested fix. */
   readonly hint: string | null
   readonly place: Place
 }
@@ -80,7 +80,7 @@ export function formatProblem({ severity, message, hint, place }: Problem): stri
   return lines.join('\n')
 }
 
-/** More errors than this in one run are not told: they mostly follow from the first ones. */
+/** Most errors reported in one run: later ones mostly follow from the first ones. */
 export const MAX_ERRORS = 50
 
 /** Gathers what is said about one run's files, each place's errors once. */
@@ -99,12 +99,12 @@ export class Problems {
     this.list.push({ severity: 'warning', message, hint, place })
   }
 
-  /** No more errors are told: what only makes a message better is not worth its time. */
+  /** True once no more errors are reported, so that work which only improves a message can be skipped. */
   get isFull(): boolean {
     return this.#errors >= MAX_ERRORS
   }
 
-  /** All errors, told or not. */
+  /** Number of all errors, reported or not. */
   get errorCount(): number {
     return this.#errors
   }

@@ -4,7 +4,7 @@ import { KEYWORDS } from './ast.ts'
 import type { Place, Problems } from './source.ts'
 import type { Token } from './tokens.ts'
 
-/** What cannot be read is told, then thrown away up to where reading can go on. Never leaves the parser. */
+/** Thrown after a syntax error is reported, to skip to where parsing can resume. Never leaves the parser. */
 export class ParseFailure extends Error {}
 
 export class TokenReader {
@@ -31,7 +31,7 @@ export class TokenReader {
     return this.peek().kind === 'end'
   }
 
-  /** Whether the next word is this one; a string is never. */
+  /** Whether the next token is this text; a string literal never matches. */
   is(text: string): boolean {
     const token = this.peek()
     return token.text === text && (token.kind === 'identifier' || token.kind === 'punctuation')
@@ -47,7 +47,7 @@ export class TokenReader {
   /** @param purpose - what the word is for: `behind a definition` */
   expect(text: string, purpose: string): Token {
     if (this.is(text)) return this.take()
-    // What is missing at the end of a line is shown there, not at the beginning of the next one.
+    // Report a token missing at the end of a line there, not at the beginning of the next line.
     const before = this.#tokens[this.#at - 1]
     const next = this.peek()
     const atEnd = before !== undefined && before.line !== next.line && before.place.file === next.place.file

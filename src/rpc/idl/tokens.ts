@@ -1,4 +1,4 @@
-/** What the lexer makes of an interface file. */
+/** The tokens that the lexer produces from an interface file. */
 import type { Place } from './source.ts'
 
 export interface Comment {
@@ -19,7 +19,7 @@ export interface Token {
   readonly text: string
   readonly place: Place
   readonly line: number
-  /** What stands between the token before and this one. */
+  /** The comments between the previous token and this one. */
   readonly comments: readonly Comment[]
 }
 
@@ -30,7 +30,7 @@ export interface MacroConstant {
   /** An expression, or one string. */
   readonly body: readonly Token[]
   readonly doc: string | null
-  /** From a line that is passed through to C (`%#define`): known if somebody asks, never an error. */
+  /** From a line that is passed through to C (`%#define`): evaluated only on use, and never an error. */
   readonly passedThrough: boolean
 }
 

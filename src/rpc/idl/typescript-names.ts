@@ -9,7 +9,7 @@ import {
 } from './model.ts'
 import { formsOf, lowerFirst, pascalCase, procedureForms, propertyCase } from './names.ts'
 
-/** What types, codecs, fields and procedures are called. */
+/** The TypeScript names of types, codecs, fields and procedures. */
 export class TypeScriptNames {
   readonly #types: ReadonlyMap<string, string>
   readonly #codecs: ReadonlyMap<string, string>
@@ -47,7 +47,7 @@ export class TypeScriptNames {
   }
 }
 
-/** What a value of this type is in TypeScript. @param use - told of each type that is named, to be imported */
+/** The TypeScript type for a wire type. @param use - called with each type that is named, so that it can be imported */
 export function typeText(type: WireType, names: TypeScriptNames, use: (name: string) => void): string {
   switch (type.kind) {
     case 'void':

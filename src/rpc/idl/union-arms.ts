@@ -7,7 +7,7 @@ export type UnionBody = Extract<TypeBody, { kind: 'union' }>
 
 interface ArmText {
   readonly field: Field | null
-  /** Of the discriminant, as they stand behind `case`; empty for the rest. */
+  /** Values of the discriminant, as written after `case`; empty for the default arm. */
   readonly cases: readonly string[]
   /** The type of the discriminant in this arm. */
   readonly type: string
@@ -67,7 +67,7 @@ function valueText(value: number, name: string | null, { type }: Field, names: T
 
 const BY_VALUE = new WeakMap<readonly Member[], ReadonlyMap<number, readonly Member[]>>()
 
-/** Of the members with a value the one of that name, else the first. */
+/** Among the members with this value, the one with this name, else the first. */
 function memberOf(members: readonly Member[], value: number, name: string | null): Member {
   let byValue = BY_VALUE.get(members)
   if (byValue === undefined) {

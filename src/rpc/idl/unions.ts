@@ -5,7 +5,7 @@ import { readTags } from './doc-tags.ts'
 import { behindNames, type Field, type ResolvedArm, type TypeBody } from './model.ts'
 import type { Problems } from './source.ts'
 
-/** What a union asks of the interface that it is part of. */
+/** The parts of the enclosing interface that a union needs. */
 interface Surroundings {
   readonly problems: Problems
   readonly constants: Constants
@@ -60,7 +60,7 @@ function resolveArm(arm: Arm, owner: string, resolver: Surroundings, range: Rang
   return { cases, isDefault: arm.isDefault, field, doc: readTags(field?.doc ?? arm.doc).doc }
 }
 
-/** @returns `null` for what cannot be a discriminant; a type that is not known was told already */
+/** @returns `null` for a type that cannot be a discriminant; an unknown type has already been reported */
 function rangeOf({ type }: Field): Range | null {
   const real = behindNames(type)
   if (real.kind === 'void') return INT

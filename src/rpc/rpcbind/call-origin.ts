@@ -9,7 +9,7 @@ import type { RpcContext } from '../stub-types.ts'
 import { isFromHere, type RpcbindCaller } from './caller.ts'
 import { netidOf } from './netid.ts'
 
-/** Of a channel that is neither, as in a test: nobody's. */
+/** The anonymous caller used for any other kind of channel, as in a test. */
 const NOWHERE: RpcbindCaller = {
   netid: netidOf('tcp', 4),
   isLocal: false,

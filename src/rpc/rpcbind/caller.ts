@@ -1,16 +1,19 @@
-/** Who asks rpcbind, and by which way. */
+/** A caller of rpcbind, and the transport it used. */
 import { type IpAddress, isLoopback, sameAddress } from '../../base/address.ts'
 import type { SysCredentials } from '../auth.ts'
 import type { Netid } from './netid.ts'
 
 export interface RpcbindCaller {
-  /** Of the transport that the call came by. */
+  /** The transport that the call arrived on. */
   readonly netid: Netid
-  /** A program of this machine: it called from one of the machine's own addresses, which IP takes from nobody else. */
+  /**
+   * Whether the caller is on this machine: it called from one of the machine's own addresses, which IP does not accept
+   * as a source from outside.
+   */
   readonly isLocal: boolean
   /** Where the call came to; null if that is not known, or no address that answers. */
   readonly local: IpAddress | null
-  /** What the caller says of itself. */
+  /** The identity that the caller claims. */
   readonly credentials: SysCredentials | null
 }
 

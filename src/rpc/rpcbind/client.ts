@@ -20,13 +20,13 @@ const TIMEOUT_MS = 5_000
 
 /** Which rpcbind is asked, and how. */
 export interface RpcbindClientOptions {
-  /** Of the machine that is asked. */
+  /** Address of the machine that is queried. */
   readonly address: string
   /** 111 by default. */
   readonly port?: number
   /** For each question, 5,000 by default. */
   readonly timeoutMs?: number
-  /** Who asks; it matters to who owns an entry. */
+  /** The caller's credentials; they determine the owner of an entry. */
   readonly credentials?: OpaqueAuth
 }
 
@@ -35,7 +35,10 @@ export class RpcbindClient implements RegistrationTarget {
   private readonly host: SocketHost
   private readonly options: RpcbindClientOptions
   private readonly family: 4 | 6
-  /** Where rpcbind is reached. Debian's chooses among the machine's addresses by what it is given here, so it is told this one. */
+  /**
+   * The address at which rpcbind is reached. Sent as a hint, because Debian's rpcbind uses it to choose among the
+   * machine's addresses.
+   */
   private readonly hint: string
   private readonly clients = new Map<Transport, Promise<RpcClient>>()
 
@@ -85,13 +88,16 @@ export class RpcbindClient implements RegistrationTarget {
     return this.fromHere(found.value)
   }
 
-  /** A link-local address is told without its link: it is the one that rpcbind was asked by. */
+  /** rpcbind reports a link-local address without its zone: use the zone through which rpcbind was reached. */
   private fromHere(found: SocketAddress | null): SocketAddress | null {
     if (found === null) return null
     return { address: rezoned(found.address, parseAddress(this.options.address)), port: found.port }
   }
 
-  /** All entries. @returns also which version of the protocol told them; the port mapper (2) has no owners and no IPv6 */
+  /**
+   * All entries.
+   * @returns also the protocol version that supplied them; the port mapper (2) has no owners and no IPv6
+   */
   async dump(): Promise<{ readonly version: number; readonly entries: readonly Registration[] }> {
     const caller = await this.caller('tcp')
     const { version, value } = await newestFirst<readonly Registration[]>([
@@ -102,7 +108,7 @@ export class RpcbindClient implements RegistrationTarget {
     return { version, entries: value }
   }
 
-  /** What the port mapper (version 2) tells. */
+  /** The entries as the port mapper (version 2) reports them. */
   async dumpPorts(): Promise<readonly Registration[]> {
     const list = await (await this.caller('tcp')).call(rpcbindV2Procedures.dump, undefined)
     return list.map(({ map: { prog, vers, protocol, port } }) => ({
@@ -121,7 +127,7 @@ export class RpcbindClient implements RegistrationTarget {
     return list.map(({ entry }) => entry)
   }
 
-  /** What it was asked for, by version 2, 3 and 4 (version 4). */
+  /** rpcbind's request statistics for versions 2, 3 and 4 (a call of version 4). */
   async statistics(): Promise<RpcbStatByvers> {
     return (await this.caller('tcp')).call(rpcbindV4Procedures.getstat, undefined)
   }
@@ -209,8 +215,8 @@ function fromRpcb({ prog, vers, netid, address, owner }: Rpcb): Registration {
 }
 
 /**
- * What `RpcClient` finds ports by: the rpcbind of the server's machine. Nothing is remembered: it is asked whenever a connection is
- * made, so what it said is no older than the connection.
+ * The port lookup for `RpcClient`: queries the rpcbind of the server's machine. Nothing is cached: it is queried for
+ * each new connection, so the answer is no older than the connection.
  */
 export function rpcbindLookup(host: SocketHost, options: RpcbindClientOptions): RpcLookup {
   return async (program, version, transport) => {

@@ -25,7 +25,7 @@ export function netbufOf({ address, port }: SocketAddress): Netbuf {
   return { maxlen: bytes.length, bytes }
 }
 
-/** What stands for "no such address" where a netbuf has to be the answer. */
+/** The netbuf that means "no such address" in a reply. */
 export const NO_NETBUF: Netbuf = { maxlen: 0, bytes: new Uint8Array(0) }
 
 /** @returns null if it is no socket address of IPv4 or IPv6; the family may have either byte order */

@@ -6,7 +6,7 @@ export interface Netid {
   readonly name: 'udp' | 'tcp' | 'udp6' | 'tcp6'
   readonly transport: Transport
   readonly family: 4 | 6
-  /** Of IP, as the port mapper names transports: 6 or 17. */
+  /** IP protocol number, by which the port mapper names transports: 6 or 17. */
   readonly protocol: number
   /** `nc_semantics`: 1 for datagrams, 3 for connections that end in order. */
   readonly semantics: number
@@ -40,7 +40,7 @@ export function netidOf(transport: Transport, family: 4 | 6): Netid {
   return NETIDS.find(one => one.transport === transport && one.family === family)!
 }
 
-/** What the port mapper calls a transport. @returns null for any protocol but TCP and UDP */
+/** The netid for a protocol number of the port mapper. @returns null for any protocol but TCP and UDP */
 export function netidOfProtocol(protocol: number): Netid | null {
   return NETIDS.find(one => one.family === 4 && one.protocol === protocol) ?? null
 }

@@ -23,18 +23,18 @@ export interface RegistrationTarget {
   unset(program: number, version: number, netid: string): Promise<boolean>
 }
 
-/** What of a server is registered: `RpcServer` fits. */
+/** The part of a server that registration needs; `RpcServer` satisfies it. */
 export interface RegisteredServer {
   readonly services: readonly { readonly program: number; readonly version: number }[]
 }
 
-/** Of {@link RpcRegistration.start}. */
+/** Options of {@link RpcRegistration.start}. */
 export interface RegistrationOptions {
   /** How long entries stay without being renewed, 60 seconds by default; they are renewed three times as often. */
   readonly leaseSeconds?: number
   /** Where callers reach the server, if that is not the machine that rpcbind is on. */
   readonly address?: string
-  /** Told when an entry could not be renewed; it is tried again. What it throws is lost. */
+  /** Called when an entry could not be renewed; the renewal is retried. Exceptions from it are ignored. */
   readonly onTrouble?: (error: StackError) => void
 }
 
@@ -73,7 +73,7 @@ export class RpcRegistration {
   private readonly onTrouble: (error: StackError) => void
   private readonly timer = new Timer(() => void this.renew())
   private isClosed = false
-  /** What is under way, one after the other. */
+  /** The chain of pending operations, which run one after the other. */
   private work: Promise<void> = Promise.resolve()
 
   private constructor(
@@ -90,9 +90,10 @@ export class RpcRegistration {
   }
 
   /**
-   * Makes the entries of a server; what an earlier life of it left is replaced.
-   * @param places - what its `listen` told
-   * @throws StackError `ERR_BUSY` if an entry is another one's; why rpcbind cannot be reached. Nothing stays registered then
+   * Registers a server, replacing entries left by an earlier run of it.
+   * @param places - the result of its `listen`
+   * @throws StackError `ERR_BUSY` if an entry has another owner, or the reason why rpcbind cannot be reached. Nothing
+   * stays registered then
    */
   static async start(
     runtime: Runtime,
@@ -113,7 +114,10 @@ export class RpcRegistration {
     return registration
   }
 
-  /** Takes the entries away. An rpcbind that does not answer is told through `onTrouble`. Twice is harmless. */
+  /**
+   * Removes the entries. If rpcbind does not answer, that is reported through `onTrouble`. Calling it twice is
+   * harmless.
+   */
   close(): Promise<void> {
     if (this.isClosed) return this.work
     this.isClosed = true
@@ -127,7 +131,7 @@ export class RpcRegistration {
 
   private async make(entry: RegistrationEntry): Promise<void> {
     if (await this.target.set(entry, this.leaseSeconds)) return
-    // Of an earlier life with another port, as every server of C assumes.
+    // Assume, as C servers do, that the existing entry is from an earlier run with another port.
     await this.target.unset(entry.program, entry.version, entry.netid)
     if (await this.target.set(entry, this.leaseSeconds)) return
     const { program, version, netid } = entry
@@ -162,7 +166,7 @@ export class RpcRegistration {
     try {
       this.onTrouble(told)
     } catch {
-      // Who throws at being told of trouble is not told again; entries are renewed all the same.
+      // Ignore an exception from `onTrouble`; the entries are still renewed.
     }
   }
 }

@@ -1,10 +1,10 @@
 /**
- * What rpcbind knows: which version of which program is reached at which address, by transport. One table for all three versions of
- * the protocol. Pure: the time comes in, and who asks is decided by the caller.
+ * rpcbind's table: the address of each version of each program, by transport. One table serves all three versions of
+ * the protocol. Pure: the caller supplies the time and the requester's identity.
  *
- * An entry belongs to its owner, and nobody else changes it. One with a lease is gone when that is over, so that a server that died
- * is not found for ever; others stay until they are taken away. The table is bounded, and what does not fit is refused: an entry
- * that somebody has made is never pushed out by another.
+ * Only its owner may change an entry. An entry with a lease is removed when the lease expires, so that a dead server is
+ * not found for ever; others stay until they are unset. The table is bounded and refuses entries when it is full: a new
+ * entry never evicts an existing one.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { after, type Duration, earlier, type Instant } from '../../base/time.ts'
@@ -22,9 +22,9 @@ interface Entry extends Registration {
   readonly expiresAt: Instant | null
 }
 
-/** May change what anybody has registered. */
+/** The owner that may change any entry. */
 export const SUPERUSER = 'superuser'
-/** Of a caller that does not say who it is. */
+/** The owner name of an anonymous caller. */
 export const NOBODY = 'unknown'
 
 export const REGISTRATIONS_MAX = 1_024
@@ -45,7 +45,7 @@ export class Registrations {
   private readonly maxEntries: number
   /** By program; never an empty list. */
   private readonly programs = new Map<number, Entry[]>()
-  /** Entries that nobody takes away: rpcbind's own. */
+  /** Entries that cannot be removed: rpcbind's own. */
   private readonly permanent = new Set<Entry>()
   private count = 0
   /** The earliest end of a lease, or earlier than that. */
@@ -83,17 +83,17 @@ export class Registrations {
       return true
     }
     if (there.address !== registration.address) return this.refuse('refused-taken')
-    // Anybody may say once more what is true already, but a lease is changed by nobody but the owner.
+    // Any caller may repeat an existing registration, but only the owner may change its lease.
     if (this.mayChange(there, registration.owner)) this.replace(there, { ...entry, owner: there.owner })
     this.counters.renewed++
     return true
   }
 
   /**
-   * Takes entries away.
-   * @param netid - one transport's; empty for those of all
-   * @param owner - who asks
-   * @returns whether there were some, and all of them are gone
+   * Removes entries.
+   * @param netid - the transport; empty for all transports
+   * @param owner - the requester
+   * @returns whether there were entries, and all of them were removed
    */
   unset(program: number, version: number, netid: string, owner: string, now: Instant): boolean {
     this.expire(now)
@@ -115,7 +115,10 @@ export class Registrations {
     return this.exactly(program, version, netid)
   }
 
-  /** The entry of that version, or of another one: who calls there is told which versions there are (PROG_MISMATCH). */
+  /**
+   * The entry of that version, or else of another one: a call to it gets the list of supported versions
+   * (PROG_MISMATCH).
+   */
   findAnyVersion(program: number, version: number, netid: string, now: Instant): Registration | null {
     const exact = this.find(program, version, netid, now)
     return exact ?? this.programs.get(program)?.find(entry => entry.netid === netid) ?? null

@@ -21,13 +21,13 @@ import { RPCBIND_PORT, RPCBIND_PROGRAM } from './well-known.ts'
 /** Connections at the same time: a call or two each, soon done. */
 const CONNECTIONS_MAX = 256
 
-/** Of {@link RpcbindServer.start}. */
+/** Options of {@link RpcbindServer.start}. */
 export interface RpcbindServerOptions {
   /** 111 by default. */
   readonly port?: number
   /** `::` by default, which takes IPv4 too. */
   readonly address?: string
-  /** Whose SET and UNSET are looked at: this machine's (the default), or anybody's. */
+  /** Callers from which SET and UNSET are accepted: those on this machine (the default), or all. */
   readonly changes?: 'local' | 'anyone'
   /** Sends lists to datagrams from elsewhere, too, whose source may be forged. */
   readonly amplifies?: boolean
@@ -39,13 +39,15 @@ export interface RpcbindServerOptions {
   readonly server?: Pick<RpcServerOptions, 'maxConnections' | 'stallMs' | 'trace' | 'onError' | 'secretWord'>
 }
 
-/** An rpcbind: tells callers where programs are. A node has one by `services: [rpcbind]` of its file. */
+/**
+ * An rpcbind server: gives callers the addresses of programs. A node runs one with `services: [rpcbind]` in its file.
+ */
 export class RpcbindServer {
   /** The entries. */
   readonly table: Registrations
-  /** What it answers: versions 2, 3 and 4. */
+  /** The services for versions 2, 3 and 4. */
   readonly services: RpcbindServices
-  /** What carries it, with its counters. */
+  /** The underlying RPC server, with its counters. */
   readonly server: RpcServer
   /** For servers of this process: what they register belongs to the superuser. */
   readonly here: RegistrationTarget
@@ -94,7 +96,7 @@ export class RpcbindServer {
     return new RpcbindServer(table, services, server, here, places)
   }
 
-  /** What was refused, and what became of entries; of calls, see `server.counters`. */
+  /** Counters of refusals and of changes to entries; for calls, see `server.counters`. */
   get counters(): Readonly<Record<string, number>> {
     return { ...this.services.counters, ...this.table.counters }
   }

@@ -1,9 +1,10 @@
 /**
  * The three versions of the protocol over one table: the port mapper (2) and rpcbind (3, 4), RFC 1833.
  *
- * Entries are made and taken away only by callers of this machine, unless it is told otherwise, and only by their owner. Lists are
- * not sent to datagrams from elsewhere, whose source may be forged: they would be many times as long as the question. Calls are not
- * passed on (CALLIT, BCAST, INDIRECT): that hides who calls, and makes one broadcast many answers. Both are counted.
+ * Entries are set and unset only by callers on this machine, unless configured otherwise, and only by their owner.
+ * Lists are not sent in reply to remote datagrams, whose source may be forged: the reply would be many times as long as
+ * the request. Calls are not forwarded (CALLIT, BCAST, INDIRECT): that would hide the caller, and turn one broadcast
+ * into many replies. Both refusals are counted.
  */
 
 import { isUnspecified, UNSPECIFIED_V4 } from '../../base/address.ts'
@@ -44,12 +45,12 @@ type RpcbindServiceCounters = Counters<(typeof COUNTERS)[number]>
 
 export interface RpcbindServiceOptions {
   readonly table: Registrations
-  /** Who calls, by which transport, and where it came to. */
+  /** Finds a call's caller, its transport, and the local address it arrived at. */
   readonly callerOf: (context: RpcContext) => RpcbindCaller
   readonly now: () => Instant
   /** Seconds since 1970. */
   readonly unixSeconds: () => number
-  /** Whose SET and UNSET are looked at: this machine's (the default), or anybody's. */
+  /** Callers from which SET and UNSET are accepted: those on this machine (the default), or all. */
   readonly changes?: 'local' | 'anyone'
   /** Also answers with lists to datagrams from elsewhere. */
   readonly amplifies?: boolean
@@ -137,7 +138,7 @@ export class RpcbindServices {
     }
   }
 
-  /** What versions 3 and 4 have in common. */
+  /** The procedures that versions 3 and 4 share. */
   private rpcbind(version: 3 | 4): Omit<RpcbindV3Service, 'callit'> {
     const { table, now, unixSeconds } = this.options
     return {
@@ -232,7 +233,7 @@ export class RpcbindServices {
     return found
   }
 
-  /** 27: a small question does not have a long answer sent to whoever it names as its source. */
+  /** 27: prevents amplification, where a small request causes a long reply to a forged source. */
   private mayList(context: RpcContext): void {
     const { netid, isLocal } = this.options.callerOf(context)
     if (netid.transport === 'tcp' || isLocal || this.options.amplifies === true) return
@@ -246,7 +247,7 @@ export class RpcbindServices {
   }
 }
 
-/** AUTH_SYS is what a caller says of itself: who is elsewhere cannot be the superuser of this machine by saying so. */
+/** AUTH_SYS is only the caller's claim, so a remote caller cannot become this machine's superuser with it. */
 function ownerOf({ credentials, isLocal }: RpcbindCaller): string {
   if (credentials === null) return NOBODY
   return credentials.uid === 0 && isLocal ? SUPERUSER : String(credentials.uid)

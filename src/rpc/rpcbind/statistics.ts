@@ -1,4 +1,7 @@
-/** What `rpcinfo -m` prints: what each version of the protocol was asked for (RFC 1833 §2.2.2, GETSTAT). Bounded: what does not fit is not told apart. */
+/**
+ * The data that `rpcinfo -m` prints: requests for each version of the protocol (RFC 1833 §2.2.2, GETSTAT). Bounded:
+ * requests that do not fit are not counted separately.
+ */
 import { RPCB_STAT_PROCEDURES, type RpcbStat, type RpcbStatByvers } from './rpcbind-types.ts'
 
 export type ProtocolVersion = 2 | 3 | 4

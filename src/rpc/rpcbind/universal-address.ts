@@ -14,7 +14,7 @@ export const UNIVERSAL_CHARACTERS_MAX = 53
 
 const FORM = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
 
-/** @returns null for anything else, a port of 0 too: nobody is reached there */
+/** @returns null for anything else, including port 0, which cannot be reached */
 export function parseUniversal(text: string): SocketAddress | null {
   if (text.length > UNIVERSAL_CHARACTERS_MAX) return null
   const match = FORM.exec(text)
@@ -31,9 +31,9 @@ export function formatUniversal({ address, port }: SocketAddress): string {
 }
 
 /**
- * What a caller is told of a service that listens on all addresses: the address that the caller has reached this machine by, since
- * that one works from where it is.
- * @param local - where the request came to; null if that is no address that answers (a broadcast)
+ * The address to report for a service that listens on all addresses: the one at which the caller reached this machine,
+ * since that one is known to work for the caller.
+ * @param local - the address the request arrived at; null if it cannot be a source of replies (a broadcast)
  */
 export function mergedAddress(service: SocketAddress, local: IpAddress | null): SocketAddress {
   const isKnown = local !== null && local.family === service.address.family && !isUnspecified(local)

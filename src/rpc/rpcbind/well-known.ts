@@ -1,4 +1,4 @@
-/** Numbers that everybody knows: rpcbind's own, and programs that people call by name (rpc(5), assigned by IANA). */
+/** Well-known numbers: rpcbind's own, and programs that can be given by name (rpc(5), assigned by IANA). */
 
 export const RPCBIND_PORT = 111
 export const RPCBIND_PROGRAM = 100_000
@@ -20,7 +20,7 @@ const PROGRAMS: readonly (readonly [number: number, ...names: string[]])[] = [
   [100_227, 'nfs_acl'],
 ]
 
-/** @returns null if nobody knows it */
+/** @returns null for an unknown program */
 export function programName(program: number): string | null {
   return PROGRAMS.find(([number]) => number === program)?.[1] ?? null
 }

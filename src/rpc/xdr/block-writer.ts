@@ -141,7 +141,7 @@ export abstract class BlockWriter {
     this.begin = this.at
   }
 
-  /** The first block is a small one; who needs a second gets more. */
+  /** The first block is small; later ones are larger. */
   private nextBlock(size: number, headroom: number): void {
     const { head, arena } = this
     if (head !== null)

@@ -12,7 +12,7 @@ import { decodeMessage, encodeMessage } from './message.ts'
 /** Untouched memory costs nothing. */
 const ARENA_BYTES = 32 * 1024 * 1024
 
-/** Of all: nothing stays in it between two calls. */
+/** Shared by all instances: nothing stays in it between two calls. */
 let arena: Arena | null = null
 
 export class XdrBytes {

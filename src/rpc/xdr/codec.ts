@@ -94,7 +94,7 @@ export function xdrOpaqueFixed(size: number): XdrCodec<Uint8Array> {
   }
 }
 
-/** Variable-length opaque without a copy; see {@link XdrOpaque} for who owns what. */
+/** Variable-length opaque without a copy; see {@link XdrOpaque} for ownership. */
 export function xdrOpaqueView(max?: number): XdrCodec<XdrOpaque> {
   return {
     encode: (xdr, value: OpaqueSource) => xdr.putOpaque('', value, max),

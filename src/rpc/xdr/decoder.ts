@@ -1,9 +1,9 @@
 /**
- * XDR (RFC 4506) into values, from the blocks of a message as they lie.
+ * Decodes XDR (RFC 4506) into values, directly from the blocks of a message.
  *
- * What a peer sent is checked before anything is made of it: lengths against the declared maximum and against the bytes
- * that are left, nesting and the number of elements against the decoder's limits. Padding has to be zero, as RFC 4506 §3
- * says it is, unless the decoder was made with `padding: 'any'`.
+ * A peer's input is checked before any value is built from it: lengths against the declared maximum and against the
+ * bytes that are left, nesting and the number of elements against the decoder's limits. Padding has to be zero, as RFC
+ * 4506 §3 requires, unless the decoder was created with `padding: 'any'`.
  */
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { BlockReader } from './block-reader.ts'
@@ -84,14 +84,14 @@ export class XdrDecoder extends BlockReader {
     return left
   }
 
-  /** Frees the views made so far: for who gives up for a reason of its own. */
+  /** Frees the views made so far: for a caller that abandons decoding for its own reasons. */
   abort(): void {
     for (const view of this.views) view.free()
     this.views = []
     this.block = null
   }
 
-  /** Views that were made of this message, for who frees them in one go (a server, when the reply is out). */
+  /** The views made of this message, for a caller that frees them all at once (a server, after sending the reply). */
   get madeViews(): readonly XdrOpaque[] {
     return this.views
   }

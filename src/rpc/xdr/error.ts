@@ -1,7 +1,7 @@
-/** What goes wrong between values and XDR, with the place in the value where it did. */
+/** Errors in encoding and decoding XDR, with the location in the value. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 
-/** What a decoder refuses; names of counters. See RFC 4506 for each. */
+/** Faults that a decoder refuses; also the names of counters. See RFC 4506 for each. */
 export const XDR_FAULTS = [
   /** The message ends within a value. */
   'xdr-truncated',
@@ -52,7 +52,7 @@ export class XdrError extends StackError {
   }
 }
 
-/** Node with frozen intrinsics lets nobody change it. */
+/** With Node's frozen intrinsics, `stackTraceLimit` is read-only. */
 const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?.writable === true
 
 /**

@@ -1,4 +1,4 @@
-/** A whole message from a value and back, for who has nothing in front or behind. */
+/** Encodes and decodes a message that consists of one value, with nothing before or after it. */
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import type { XdrCodec } from './codec.ts'
 import type { XdrDecoder } from './decoder.ts'

@@ -5,16 +5,18 @@ import type { Arena } from '../../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 
-/** What an `opaque` is encoded from: a `Uint8Array` is copied and yours again at once, an {@link XdrOpaque} is lent. */
+/**
+ * The input for encoding an `opaque`: a `Uint8Array` is copied and can be reused at once, an {@link XdrOpaque} is lent.
+ */
 export type OpaqueSource = Uint8Array | XdrOpaque
 
 /**
  * Bytes that are not copied.
  *
- * Made by {@link XdrOpaque.of} it is the program's memory: encoding links it into the message, and nobody may change it
- * until `onReleased` was called. Made by a decoder it is a view of the received message: it holds the message's blocks
- * until {@link free}, which its owner calls exactly when it is done (more than once is harmless; `using` does it too).
- * A decoder that fails frees the views it had made.
+ * When created by {@link XdrOpaque.of}, it is the program's memory: encoding links it into the message, and it must not
+ * be changed until `onReleased` is called. When created by a decoder, it is a view of the received message: it holds
+ * the message's blocks until {@link free}, which its owner calls as soon as it is done (more than once is harmless;
+ * `using` does it too). A decoder that fails frees the views it had made.
  */
 export class XdrOpaque {
   /** Bytes, without padding. */
@@ -108,7 +110,7 @@ export class XdrOpaque {
   }
 
   /**
-   * The bytes as a message, for who sends them on by itself. A view hands over its blocks and counts as freed.
+   * The bytes as a message, for a caller that forwards them itself. A view hands over its blocks and counts as freed.
    * @returns an owned chain, or null if there are no bytes
    * @throws StackError `ERR_NO_BUFFERS` if too many foreign blocks are alive
    */

@@ -30,7 +30,7 @@ export class XdrPath {
     return true
   }
 
-  /** Of the array that was entered last: which element is next. */
+  /** Sets the index of the next element in the array that was entered last. */
   element(index: number): void {
     this.indices[this.depth - 1] = index
   }

@@ -1,4 +1,6 @@
-/** One balanced service of a node: asks its backends whether they are well, and tells the packets' side who serves. */
+/**
+ * One balanced service of a node: checks the health of its backends, and passes the serving ones to the packet side.
+ */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -27,7 +29,7 @@ export interface FarmConfig {
   readonly ports: readonly number[]
   readonly protocol: BalancedProtocol
   readonly mode: BalancedMode
-  /** Those that the configuration names; null if naming knows them. */
+  /** The backends from the configuration; null if they come from naming. */
   readonly backends: readonly BackendConfig[] | null
   /** The name under which they register. */
   readonly service: string | null
@@ -49,7 +51,7 @@ export interface BackendView {
   /** `silent`: it was well, and did not answer since. */
   readonly state: 'checking' | 'well' | 'silent' | 'ill' | 'leaving'
   readonly weight: number
-  /** Of new connections, from 0 to 1. */
+  /** Share of new connections, from 0 to 1. */
   readonly share: number
   /** Or requests that it has in hand. */
   readonly connections: number
@@ -57,7 +59,7 @@ export interface BackendView {
   readonly requests: number | null
   /** Connections that it did not answer, and that another one got. */
   readonly unanswered: number
-  /** It has not answered any: if it is well, its answers do not reach clients. */
+  /** It has answered no connection: if it is healthy, its answers are not reaching clients. */
   readonly isMute: boolean
 }
 
@@ -81,12 +83,15 @@ export class BalancedFarm {
   private readonly host: SocketHost
   private readonly packets: PacketService
   private backends: readonly Backend[] = []
-  /** Those that somebody drained by hand, which naming does not know. */
+  /** Backends drained by hand; naming has no record of that. */
   private readonly drained = new Set<string>()
-  /** Those that are registered no longer: they finish what they have. Perhaps only the store was away, and they come back. */
+  /**
+   * Backends that are no longer registered: they finish their current work. They may come back, if only the store was
+   * unavailable.
+   */
   private readonly gone = new Set<string>()
   private readonly asked = new Set<string>()
-  /** Those that are asked since they seem to be silent. */
+  /** Backends being checked because they seem unresponsive. */
   private readonly suspected = new Set<string>()
   private readonly nextCheck = new Timer(() => this.checkAll())
   private readonly nextStep = new Timer(() => this.apply())
@@ -122,7 +127,7 @@ export class BalancedFarm {
     const { address, mode, ports, protocol } = this.config
     const isV6 = address.includes(':')
     const found = instances.flatMap((instance): BackendConfig[] => {
-      // Who passes on requests may ask for them in another way than it was asked.
+      // When requests are forwarded, the backend may use another address family than the client.
       const same = instance.addresses.find(each => each.includes(':') === isV6)
       const own = same ?? (mode === 'requests' ? instance.addresses[0] : undefined)
       // Without translation a backend has to have the very port.
@@ -149,7 +154,10 @@ export class BalancedFarm {
     }
   }
 
-  /** Whether it has connections. Those of a dead one end, which nobody would notice without checks. */
+  /**
+   * Whether a backend has connections. False without health checks: the end of a dead backend's connections would go
+   * unnoticed.
+   */
   private isBusy(backend: Backend): boolean {
     const view = this.packets.describe().find(each => sameBackend(each, backend))
     return this.config.check.kind !== 'none' && (view?.connections ?? 0) > 0

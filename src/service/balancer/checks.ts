@@ -1,4 +1,4 @@
-/** Asking a backend whether it is well: by a connection, a page, or a null call. */
+/** Health checks of a backend: by a connection, an HTTP request, or a null call. */
 
 import type { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -25,10 +25,10 @@ export interface CheckedPlace {
   readonly port: number
 }
 
-/** Of an answer, enough for its first line. */
+/** Bytes of a response to read: enough for its first line. */
 const LINE_BYTES = 64
 
-/** What a check finds: `unwell` if the backend answers, but not as it should, or refuses; `silent` if no answer came in time. */
+/** The result of a check: `unwell` if the backend answers wrongly or refuses; `silent` if no answer came in time. */
 export type Finding = 'well' | 'unwell' | 'silent'
 
 export function examine(

@@ -209,7 +209,7 @@ function farmConfig(given: FarmInput): FarmConfig {
   }
 }
 
-/** Nobody can know whether an unknown service of UDP is well. */
+/** There is no generic health check for a UDP service, so its default is none. */
 function checkOf({ check, protocol }: FarmInput): Check {
   if (check === undefined) return { kind: protocol === 'udp' ? 'none' : 'tcp' }
   if (typeof check === 'string') return { kind: check }

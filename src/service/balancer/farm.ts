@@ -1,4 +1,4 @@
-/** Who of a farm gets how much, from what is known of each backend. A core without I/O; times are milliseconds. */
+/** Computes each backend's share of a farm from its known state. A core without I/O; times are milliseconds. */
 import type { Finding } from './checks.ts'
 import type { PacketMember } from './packets.ts'
 
@@ -9,9 +9,9 @@ export interface BackendConfig {
   readonly address: string
   /** 0 for the port that the client asked for. */
   readonly port: number
-  /** 0 for a spare one, which serves when no other is well. */
+  /** 0 for a spare, which serves when no other backend is healthy. */
   readonly weight: number
-  /** Those with a lower number serve, as long as one of them is well. */
+  /** Backends with a lower number serve as long as one of them is healthy. */
   readonly priority: number
   /** Finishes what it has, and gets nothing new. */
   readonly isLeaving: boolean
@@ -21,24 +21,24 @@ export interface Backend extends BackendConfig {
   readonly condition: Condition
   /** Since when it gets more and more; -1 if it has all that is its own. */
   readonly startedAt: number
-  /** Since when it is well after it was ill; less than all times if it was not. */
+  /** Time at which it recovered from being unhealthy; -Infinity if it did not. */
   readonly backSince: number
   /** Checks in a row that went against {@link condition}. */
   readonly against: number
-  /** It is well as far as checks know, and did not answer since. */
+  /** It is healthy according to the checks, but has failed to answer since. */
   readonly isDoubted: boolean
-  /** Since it was last well, a check had no answer: if it is ill, it has lost its connections. */
+  /** A check got no answer since it was last healthy: if it is unhealthy, it has lost its connections. */
   readonly wasSilent: boolean
 }
 
 export interface HealthLimits {
-  /** Checks in a row after which a backend is ill. */
+  /** Consecutive failed checks after which a backend is unhealthy. */
   readonly fall: number
-  /** Checks in a row after which it is well again. */
+  /** Consecutive passed checks after which it is healthy again. */
   readonly rise: number
 }
 
-/** What a backend gets at first, when others serve already. */
+/** Fraction of its share that a backend starts with when others are already serving. */
 const SHARE_FIRST = 0.1
 const SHARE_STEPS = 10
 
@@ -68,7 +68,7 @@ export function withConfigs(
   })
 }
 
-/** What a check found. @param beginsSlowly - if it is well again */
+/** Applies the result of a health check. @param beginsSlowly - whether to use slow start if it is healthy again */
 export function checked(
   backend: Backend,
   finding: Finding,
@@ -98,8 +98,8 @@ export function checked(
 const mayServe = ({ condition, isLeaving }: Backend): boolean => condition === 'well' && !isLeaving
 
 /**
- * Whether there are enough others to carry the load while one begins. When a whole farm comes back, the first would get nearly all, and it has
- * just begun itself.
+ * Whether enough other backends can carry the load while one starts slowly. When a whole farm comes back, the first
+ * backend would get nearly all of it, although it has only just started itself.
  */
 export const othersCarry = (
   backends: readonly Backend[],
@@ -114,7 +114,10 @@ export const othersCarry = (
   return others.length > 0 && 2 * carrying.length >= others.length
 }
 
-/** What one gets of its share as it begins. It changes in steps, since each one is a new table. */
+/**
+ * Fraction of its share that a backend gets during slow start. It changes in steps, since each change needs a new
+ * table.
+ */
 function shareOf(backend: Backend, now: number, slowStartMs: number): number {
   if (!mayServe(backend)) return 0
   const { startedAt } = backend
@@ -123,13 +126,15 @@ function shareOf(backend: Backend, now: number, slowStartMs: number): number {
   return Math.max(SHARE_FIRST, step)
 }
 
-/** Whether somebody gets more as time passes. */
+/** Whether any backend is in slow start. */
 export const isStarting = (backends: readonly Backend[], now: number, slowStartMs: number): boolean =>
   backends.some(
     backend => mayServe(backend) && backend.startedAt >= 0 && now - backend.startedAt < slowStartMs,
   )
 
-/** Those that serve now: of the lowest priority that has one that is well, and spare ones last. */
+/**
+ * The backends that serve now: those of the lowest priority number that has a healthy one, and spares as a last resort.
+ */
 export function membersOf(backends: readonly Backend[], now: number, slowStartMs: number): PacketMember[] {
   const serving = backends.filter(mayServe)
   const regular = serving.filter(({ weight }) => weight > 0)
@@ -137,7 +142,7 @@ export function membersOf(backends: readonly Backend[], now: number, slowStartMs
   const isSpareTime = regular.length === 0
   const isIn = (backend: Backend): boolean =>
     isSpareTime ? backend.weight === 0 : backend.weight > 0 && backend.priority === priority
-  // If all are silent, it is rather we who hear nothing.
+  // If all backends are unresponsive, the fault is more likely ours.
   const someAreSure = serving.some(each => isIn(each) && !each.isDoubted)
   return backends.map(backend => {
     const isDoubted = backend.isDoubted && someAreSure

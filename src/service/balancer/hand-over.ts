@@ -1,6 +1,7 @@
 /**
- * Two balancers or more with the same farms: whoever has the lease answers for the virtual addresses. What the next one needs beside its own
- * table is in the store, under the lease's number, so that what an old holder still writes harms nobody.
+ * Two or more balancers with the same farms: the holder of the lease answers for the virtual addresses. The state that
+ * its successor needs beyond its own table is in the store, under the lease's number, so that late writes of a former
+ * holder are harmless.
  */
 
 import { pause } from '../../cluster/again.ts'
@@ -12,7 +13,7 @@ import { flowPageXdr } from './farm-codecs.ts'
 import type { SharedFlow } from './farm-types.ts'
 import type { PacketBalancer } from './packets.ts'
 
-/** Of pages: their first four bytes. */
+/** Format number of pages: their first four bytes. */
 const FORMAT = 2
 /** Between two looks for connections that others have to know. */
 const SHARE_MS = 100
@@ -160,7 +161,7 @@ export class HandOver {
         await Promise.all(left.slice(0, PAGES_AT_ONCE).map(key => store.remove(key)))
         left = left.slice(PAGES_AT_ONCE)
       } catch {
-        // The lease tells whether the store is away for too long; what was not written is written later.
+        // The lease detects a store that is unavailable for too long; unwritten pages are written later.
       }
       await pause(this.time, SHARE_MS)
     }
@@ -175,7 +176,7 @@ export class HandOver {
 
 /** Pages of connections, as the store has them. */
 class Pages {
-  /** Those that may have to be written anew. */
+  /** Pages that may have to be rewritten. */
   readonly changed = new Set<number>()
   private readonly written = new Set<number>()
   private readonly store: StoreClient

@@ -5,7 +5,7 @@ import type { BackendConfig } from './farm.ts'
 export interface FarmOptions extends Partial<Omit<FarmConfig, 'address' | 'ports' | 'backends'>> {
   readonly address: string
   readonly ports: readonly number[]
-  /** Addresses, or with more to say. Without them, {@link FarmConfig.service} says who serves. */
+  /** Addresses, or objects with more settings. Without them, the backends come from {@link FarmConfig.service}. */
   readonly backends?: readonly (string | (Partial<BackendConfig> & { readonly address: string }))[]
 }
 

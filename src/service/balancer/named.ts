@@ -1,4 +1,4 @@
-/** What a balancer needs of naming: `putnext/naming` has it. */
+/** The interface that a balancer needs from naming; `putnext/naming` implements it. */
 
 /** A program that registered under the name of its service. */
 export interface NamedInstance {

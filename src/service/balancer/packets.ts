@@ -1,4 +1,4 @@
-/** What this folder asks of the part of a stack that takes the packets: `inet/balancer/balancer.ts` has it. */
+/** The interface that this folder needs from the packet side of a stack; `inet/balancer/balancer.ts` implements it. */
 import type { SharedFlow } from './farm-types.ts'
 
 /** A backend, as packets have to know it. */
@@ -10,22 +10,24 @@ export interface PacketMember {
   readonly weight: number
   /** How much of what its weight gives it, from 0 to 1. */
   readonly share: number
-  /** Whether the connections that it has are lost. */
+  /** Whether its connections are lost. */
   readonly isDead: boolean
-  /** It did not answer lately, and others do: it gets nothing new, and who waits for it may go elsewhere. */
+  /**
+   * It has not answered lately while others have: it gets no new connections, and clients waiting for it may be moved.
+   */
   readonly isDoubted: boolean
 }
 
 export interface PacketMemberView {
   readonly address: string
   readonly port: number
-  /** Of all new connections. */
+  /** Share of all new connections. */
   readonly share: number
   readonly connections: number
   readonly unanswered: number
   /** Connections went there, and it has answered none. */
   readonly isMute?: boolean
-  /** Those that it has answered, where requests are balanced. */
+  /** Number of requests it has answered, where requests are balanced. */
   readonly requests?: number
 }
 
@@ -33,7 +35,7 @@ export interface PacketService {
   /** @throws StackError; nothing has changed then */
   set(members: readonly PacketMember[]): void
   describe(): readonly PacketMemberView[]
-  /** Told of a backend that does not answer: somebody should ask it. */
+  /** Called with a backend that does not answer, so that it gets a health check. */
   onSilent: (address: string, port: number) => void
 }
 
@@ -59,7 +61,7 @@ export interface PacketBalancer {
   tend(): void
   /** Pages of its connections that changed since it was last asked. */
   takeChangedPages(): number[]
-  /** Those of a page that another balancer with the same farm could not place. */
+  /** The flows of a page that another balancer with the same farm could not place. */
   sharedFlows(page: number): readonly SharedFlow[]
   /** Open ones of a page that it could place, but does not know of. */
   placedFlows(page: number): readonly SharedFlow[]

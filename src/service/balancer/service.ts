@@ -37,7 +37,7 @@ export class BalancerService {
   private readonly packets: PacketBalancer
   private readonly host: SocketHost
   private readonly farms: BalancedFarm[] = []
-  /** Those of farms whose requests are balanced, by their virtual addresses. */
+  /** The fronts of the farms whose requests are balanced, by their virtual addresses. */
   private readonly fronts: { readonly address: string; readonly front: RequestFront }[] = []
   private readonly store: StoreClient | null = null
   private readonly turn: HandOver | null = null

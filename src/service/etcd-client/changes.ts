@@ -35,7 +35,7 @@ export class EtcdChanges {
     this.session = session
   }
 
-  /** @param signal - nobody waits any more @throws StoreRefusal `compacted`, `too-many-wait` */
+  /** @param signal - aborted when the caller no longer waits @throws StoreRefusal `compacted`, `too-many-wait` */
   async answer(
     { key, end, since, skip, waitMs }: ChangesRequest,
     signal: AbortSignal | null = null,

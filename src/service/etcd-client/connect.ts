@@ -32,7 +32,7 @@ export interface EtcdConnectOptions {
 }
 
 const TIMEOUT_MS = 30_000
-/** Of milliseconds between attempts of a transaction: 256 at the most. */
+/** Longest pause between attempts of a transaction, as a power of two: 256 ms. */
 const PAUSE_BITS_MAX = 8
 
 /**
@@ -59,7 +59,7 @@ export async function connectEtcd(
 const COMPACTED = 'compacted' satisfies Refusal
 const STORES = 'etcd-stores' satisfies Refusal
 
-/** What a store answers, from a cluster of etcd. It connects when it is first asked. */
+/** The store API on top of an etcd cluster. It connects on first use. */
 export class EtcdApi implements StoreApi {
   readonly link: EtcdLink
   readonly client: StoreClient

@@ -11,7 +11,7 @@ export interface Endpoint {
 const SCHEME = 'etcd://'
 const CLIENT_PORT = 2_379
 const PORT_MAX = 65_535
-/** Of one cluster. */
+/** Most endpoints of one cluster. */
 const ENDPOINTS_MAX = 64
 
 /** @param text - `etcd://10.0.0.5:2379,10.0.0.6:2379` @throws StackError `ERR_BAD_ARGUMENT` */

@@ -1,6 +1,6 @@
 /**
- * A change that is sent again is done once: with it goes a key that says that it was done, and whoever finds that key does nothing. It is there as long as
- * the client's session, or until the client has its answer.
+ * Makes a resent change take effect only once: the change also writes a marker key, and a copy that finds this key does
+ * nothing. The key lasts as long as the client's session, or until the client has its answer.
  */
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
@@ -31,7 +31,7 @@ import { given } from './results.ts'
 const SWEPT_EVERY = 64
 const VALUE = 3
 const CREATE = 1
-/** What a mark says: which of its two lists a transaction did. */
+/** The values of a marker: which of its two branches a transaction ran. */
 const MARKS = { success: Buffer.from('success'), failure: Buffer.from('failure') } as const
 
 const changes = (operations: readonly Operation[]): boolean =>
@@ -77,7 +77,10 @@ export function guarded({ txn, holder }: Change, request: Request | null, isUnsu
   }
 }
 
-/** Says first which marks nobody needs, and removes them with that: a copy that comes late finds one or the other. */
+/**
+ * Removes the markers that are no longer needed and records that in the same step: a late copy finds either its marker
+ * or that record.
+ */
 function sweep({ session, number, settled }: Request): readonly RequestOp[] {
   if (number % SWEPT_EVERY !== 0) return []
   return [
@@ -93,7 +96,7 @@ export interface DoneBefore {
   readonly succeeded: boolean
 }
 
-/** What became of it: the answer of the transaction, or the mark of an earlier copy. */
+/** The outcome: the response of the transaction, or the marker of an earlier copy. */
 export type Guarded =
   | { readonly kind: 'answer'; readonly response: TxnResponse }
   | ({ readonly kind: 'before' } & DoneBefore)

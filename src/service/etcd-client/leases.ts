@@ -35,14 +35,14 @@ export class EtcdLeases {
   private readonly transactions: Transactions
   private readonly random: Random
 
-  /** @param random - nobody may guess what it gives */
+  /** @param random - must be unpredictable */
   constructor(link: EtcdLink, transactions: Transactions, random: Random) {
     this.link = link
     this.transactions = transactions
     this.random = random
   }
 
-  /** One that was granted and not heard of ends by itself. @throws StoreRefusal */
+  /** If the response to a grant is lost, that lease expires by itself. @throws StoreRefusal */
   async grant({ ttlMs, savepoint }: GrantRequest): Promise<Grant> {
     refuseIf(savepoint, 'etcd-savepoint')
     refuseIf(!(ttlMs >= 1 && ttlMs <= TTL_MS_MAX), 'ttl-range')
@@ -82,7 +82,7 @@ export class EtcdLeases {
     return (await this.link.call(leaseMethods.leases, {})).leases.length
   }
 
-  /** Those that have keys, for people. */
+  /** The leases that have keys, for display. */
   async told(): Promise<LeasesTold> {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
     const leases: LeaseTold[] = []

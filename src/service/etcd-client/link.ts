@@ -1,6 +1,6 @@
 /**
- * The way to whichever member of a cluster of etcd answers. A member that is silent, or says that it cannot answer, is left for the next one. Whoever
- * sends a change again has to see to it that it is done once.
+ * The connection to whichever member of an etcd cluster answers. If a member does not answer, or reports that it
+ * cannot, the next one is tried. A caller that resends a change has to ensure that it takes effect only once.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, type Duration, milliseconds } from '../../base/time.ts'
@@ -22,10 +22,13 @@ const PATIENCE_MS = 3_000
 const CONNECT_MS = 1_000
 /** Between two attempts. */
 const RETRY_MS = 50
-/** While somebody waits for changes, its member is asked so often whether it still belongs to the others. */
+/**
+ * Interval in ms at which, while a caller waits for changes, the member is asked whether it is still part of the
+ * cluster.
+ */
 const LOOK_MS = 2_000
 
-/** What etcd said in the end. */
+/** The final response from etcd. */
 export type Heard<A> =
   | { readonly isDone: true; readonly answer: A }
   /** @property isUnsure - an earlier attempt may have had its effect */
@@ -57,8 +60,8 @@ export class EtcdLink {
   }
 
   /**
-   * @param requestFor - told whether it was sent before, and may have been done
-   * @throws RpcError no member answered in time; `unknown` if one may have done it
+   * @param requestFor - called with whether the request was sent before, and may have taken effect
+   * @throws RpcError no member answered in time; `unknown` if one may have executed it
    */
   async ask<Q, A extends object>(
     method: Described<Q, A>,
@@ -212,7 +215,7 @@ export class EtcdLink {
     })
   }
 
-  /** Goes on with the next member, if nobody has yet. */
+  /** Switches to the next member, unless another caller already has. */
   leave(client: GrpcClient): void {
     if (this.connected !== client) return
     this.connected = this.current = null

@@ -1,4 +1,4 @@
-/** A change was done, and its answer was lost on the way: the past tells what it was. */
+/** Reconstructs from the history the lost response to a change that took effect. */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
@@ -10,7 +10,7 @@ import {
 } from '../../store/protocol/store-types.ts'
 import type { DoneBefore } from './guard.ts'
 
-/** What has to be read for it, an operation for each of the transaction. @throws StoreRefusal `answer-lost` */
+/** The reads needed for that: one for each operation of the transaction. @throws StoreRefusal `answer-lost` */
 export function questionsAbout({ txn, revision, succeeded }: DoneBefore): readonly Operation[] {
   const done = succeeded ? txn.success : txn.failure
   const isChange = ({ kind }: Operation): boolean => kind !== OperationKind.RANGE

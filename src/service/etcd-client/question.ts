@@ -18,13 +18,13 @@ import type { EtcdLink } from './link.ts'
 import type { EtcdRange } from './reserved.ts'
 import { Told } from './told.ts'
 
-/** Of the watch that the question is about. Those after it only show how far it is. */
+/** Id of the watch that the question is about. Later watches only show its progress. */
 const MAIN = 1n
 
-/** What changed in a range from a place on. */
+/** A query for the changes in a range from a given position on. */
 export interface Asked extends EtcdRange {
   readonly since: bigint
-  /** Changes of that revision that were told before. */
+  /** Number of changes of that revision that were already reported. */
   readonly skip: number
 }
 
@@ -74,7 +74,7 @@ export class Question {
     }
   }
 
-  /** Resolves when all is heard that had happened when it was called. @param landmark - a key that exists */
+  /** Resolves when all events from before this call have been received. @param landmark - a key that exists */
   pass({ key, modRevision }: KeyValueMessage): Promise<void> {
     return new Promise((resolve, reject) => {
       this.passed = resolve

@@ -1,4 +1,4 @@
-/** What etcd refuses, in the words of our store. */
+/** Translates etcd's errors into our store's refusals. */
 import { StackError } from '../../base/errors.ts'
 import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { GrpcError, GrpcStatus } from '../grpc/status.ts'
@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<string, Refusal>> = {
 }
 
 const NO_ACCESS: readonly GrpcStatus[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED']
-/** The answer is too long for us, or etcd has too much to do: its text tells them apart. */
+/** Error text of an overloaded etcd. Only the text distinguishes it from a response that is too long for us. */
 const TOO_BUSY = 'etcdserver: too many requests'
 
 /** Another attempt may do better, with this member or another one. */

@@ -94,7 +94,7 @@ export function rangeRequestOf(range: Range): RangeRequest {
   })
 }
 
-/** Whether an answer may end early. With filters it may not: nobody would know how many keys it has gone through. */
+/** Whether a response may end early. With filters it may not: the number of keys scanned would be unknown. */
 export const isPaged = (range: Range): boolean =>
   range.bytes > 0 &&
   !range.countOnly &&

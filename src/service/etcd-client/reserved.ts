@@ -1,5 +1,6 @@
 /**
- * Keys that Putnext needs for itself in a cluster of etcd: they lie behind all others, and no range shows them. Those of a lease end with it.
+ * Putnext's internal keys in an etcd cluster: they sort after all others, and no range shows them. Those that belong to
+ * a lease end with it.
  */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 
@@ -7,7 +8,7 @@ import { refuseIf } from '../../store/protocol/refusal.ts'
 const RESERVED = '\xff\xff'
 const OURS = `${RESERVED}putnext/`
 const ID_DIGITS = 16
-/** Of a whole number in JavaScript. */
+/** Hexadecimal digits of a safe integer in JavaScript. */
 const NUMBER_DIGITS = 14
 const EVERYTHING_BEHIND = '\0'
 

@@ -1,4 +1,4 @@
-/** What etcd answers, as our store would. */
+/** Converts etcd's responses to our store's results. */
 
 import { unreachable } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'

@@ -1,4 +1,4 @@
-/** Serves a cluster of etcd as the store of a node: whoever asks that store needs to know nothing of etcd. */
+/** Serves an etcd cluster as the store of a node: clients of that store need no knowledge of etcd. */
 import { StackError } from '../../base/errors.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -25,16 +25,16 @@ import { isReadOnly } from '../../store/state/execute.ts'
 import { responseHeader } from '../etcd/messages/kv.ts'
 import { EtcdApi } from './connect.ts'
 
-/** Until a client hears that etcd is away; it goes on asking as long as it wants to. */
+/** Time in ms after which a client is informed that etcd is unavailable; it may keep retrying as long as it likes. */
 const TIMEOUT_MS = 5_000
-/** That run at the same time, of all clients and of one. Those that wait for changes are not counted. */
+/** Most concurrent calls, of all clients and of one. Calls that wait for changes are not counted. */
 const CALLS_MAX = 4_096
 const CLIENT_CALLS_MAX = 1_024
 
-/** Of what is read: a message of RPC has 4 MiB. */
+/** Most bytes in the answer to a read: an RPC message holds 4 MiB. */
 const ANSWER_BYTES_MAX = 3 * 1024 * 1024
 
-/** What such a store says as its name: no member of ours bears it. */
+/** The name that such a store reports: none of our own members has it. */
 export const ETCD_CLUSTER = 'a cluster of etcd'
 
 const TOO_LONG = 'answer-too-long' satisfies Refusal
@@ -148,7 +148,7 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   async members(): Promise<MembersTold> {
-    // That nobody has this store with the node is so while etcd is away, too.
+    // The node has no fellow members, so this can be answered even while etcd is unavailable.
     const { clusterId } = await unlessAway(this.api.link.header(), responseHeader.none)
     const cluster = BigInt.asIntN(64, clusterId)
     return {
@@ -182,7 +182,7 @@ class EtcdStoreService implements StoreV1Service {
   openTxns = () => []
 }
 
-/** Whoever is told that etcd is away sends a change again, with its number: it is done once. */
+/** A client that learns that etcd is unavailable resends its change with the same number, so it takes effect once. */
 async function unlessAway<T>(answer: Promise<T>, away: T): Promise<T> {
   try {
     return await answer

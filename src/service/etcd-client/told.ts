@@ -4,7 +4,7 @@ import { weightOf } from '../../store/protocol/weight.ts'
 import type { EventMessage } from '../etcd/messages/kv.ts'
 import { given, keyValueOf } from './results.ts'
 
-/** Of one answer, and then one change more. */
+/** Size limit of one answer in bytes; it may be exceeded by one change. */
 const ANSWER_BYTES = 256 * 1024
 
 export class Told {
@@ -15,7 +15,7 @@ export class Told {
   /** The rest of the last revision may follow. */
   private isCut = false
 
-  /** @param skip - changes of the revision `since` that were told before */
+  /** @param skip - number of changes of the revision `since` that were already reported */
   constructor(since: bigint, skip: number) {
     this.since = since
     this.skip = skip
@@ -38,7 +38,7 @@ export class Told {
     return this.revisions.length === 0
   }
 
-  /** Whether there is enough for an answer. A revision that is not whole is none. */
+  /** Whether there is enough for an answer. An incomplete revision does not count. */
   get isEnough(): boolean {
     return !this.isEmpty && (!this.isCut || (this.bytes >= ANSWER_BYTES && this.revisions.length > 1))
   }

@@ -96,7 +96,7 @@ export class Transactions {
     return (await this.link.call(kvMethods.range, request)).count > 0n
   }
 
-  /** Whether somebody has this lease. */
+  /** Whether this holder has the lease. */
   async holds({ lease, cookie }: Holder): Promise<boolean> {
     const { kvs } = await this.link.call(kvMethods.range, make(rangeRequest, { key: holderKey(lease) }))
     return kvs.length > 0 && Buffer.compare(kvs[0]!.value, cookie) === 0

@@ -16,7 +16,7 @@ import {
 
 export const isAboutPast = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
 
-/** What was there, for each such comparison. @throws StoreRefusal `etcd-compare` */
+/** Reads of the keys that existed then, one for each such comparison. @throws StoreRefusal `etcd-compare` */
 export const questionsAbout = (compares: readonly Compare[]): readonly Operation[] =>
   compares.map(({ key, end, result, number }) => {
     refuseIf(result !== Comparison.LESS || number < 2n, 'etcd-compare')
@@ -33,7 +33,7 @@ export const comparesFrom = (compares: readonly Compare[], found: TxnResult): re
     return [...others, ...values.map(value => ({ ...compare, ...isSame(value) }))]
   })
 
-/** Of no key too: it counts as 0. One that was not there, and is, is newer. */
+/** Also holds for a missing key, which counts as 0. A key created since then is newer. */
 const isNoNewer = ({ number }: Compare) => ({
   ...{ target: CompareTarget.COMPARE_MOD, result: Comparison.LESS, number },
 })

@@ -1,4 +1,4 @@
-/** What the store answers, as messages. */
+/** Converts the store's results to messages. */
 
 import {
   type KeyValue,

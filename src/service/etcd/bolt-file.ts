@@ -28,7 +28,7 @@ export const BRANCH = 0x01
 export const LEAF = 0x02
 const META = 0x04
 const FREELIST = 0x10
-/** Of an element, beside its key and value. */
+/** Bytes of an element, not counting its key and value. */
 export const ELEMENT_BYTES = 16
 const IS_BUCKET = 1
 export const MAGIC = 0xed0cdaed
@@ -89,7 +89,7 @@ class Layout {
   private readonly budget = new Budget()
   next = FIRST_PAGES
 
-  /** Of all pages so far. */
+  /** Bytes of all pages so far. */
   get size(): number {
     return this.next * PAGE_BYTES
   }

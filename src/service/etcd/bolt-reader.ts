@@ -18,7 +18,7 @@ export interface ReadableFile {
 
 export class BoltFault extends Error {}
 
-/** Of a meta page, up to the end of its checksum. */
+/** Bytes of a meta page, up to the end of its checksum. */
 const META_BYTES = PAGE_HEAD_BYTES + 64
 /** Pages have the size of the memory pages of the machine that wrote them. */
 const PAGE_SIZES = [4_096, 8_192, 16_384, 32_768, 65_536]
@@ -38,7 +38,7 @@ export class BoltReader {
   /** @throws BoltFault */
   constructor(file: ReadableFile) {
     this.file = file
-    // Of the two meta pages, the later one counts, unless it is damaged.
+    // The later of the two meta pages counts, unless it is damaged.
     const metas = [0, ...PAGE_SIZES].flatMap(position => this.metaAt(position) ?? [])
     const [latest] = metas.sort((a, b) => Number(b.readBigUInt64LE(48) - a.readBigUInt64LE(48)))
     need(latest !== undefined, 'it does not begin as one')

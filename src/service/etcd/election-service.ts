@@ -1,4 +1,4 @@
-/** Elections that the server keeps for its clients: whoever stands first in a row of keys is elected. */
+/** Elections that the server runs for its clients: the owner of the first key in a queue of keys is the leader. */
 import { prefixEnd } from '../../store/protocol/bytes.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
@@ -51,7 +51,7 @@ function needed(leader: LeaderKey | null): LeaderKey {
   throw new GrpcError('UNKNOWN', '"leader" field must be provided')
 }
 
-/** Tells who is elected, and what they proclaim. */
+/** Reports the leader and the value it proclaims. */
 function observe(
   store: EtcdStore,
   prefix: string,
@@ -71,7 +71,7 @@ function observe(
   }
   let isWaiting = false
   const lookSoon = (): void => {
-    // One look tells all that happened before it; a client that is behind hears of the latest alone.
+    // One read covers all earlier changes; a client that is behind gets only the latest state.
     if (isWaiting || exchange.isBehind) return
     isWaiting = true
     last = last.then(() => {

@@ -48,7 +48,7 @@ export function refuseIf(condition: boolean, name: EtcdErrorName): void {
   if (condition) throw etcdError(name)
 }
 
-/** What the store refuses, in etcd's words. */
+/** Maps the store's refusals to etcd's errors. */
 const REFUSED: Readonly<Record<string, EtcdErrorName>> = {
   'key-empty': 'empty-key',
   'key-twice': 'duplicate-key',
@@ -67,7 +67,7 @@ const REFUSED: Readonly<Record<string, EtcdErrorName>> = {
   'leader-lost': 'leader-changed',
 }
 
-/** Whatever the store threw, as clients are told. */
+/** Converts any exception from the store to the error that clients get. */
 export function asEtcdError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error
   if (error instanceof StoreRefusal) {

@@ -1,4 +1,6 @@
-/** What etcd's interface asks of a store: one of a single node, or a member's of one that several nodes have. */
+/**
+ * The operations that etcd's interface needs from a store: either a single node's, or a member's of a replicated one.
+ */
 
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { gathering } from '../../store/client/gathered.ts'
@@ -34,12 +36,14 @@ export interface Removal {
   onRemoved: () => void
 }
 
-/** All may throw `StoreRefusal`. What resolves later is as all members see it; the rest is as this one does. */
+/**
+ * All may throw `StoreRefusal`. Asynchronous results reflect the view of all members; the others, this member's view.
+ */
 export interface EtcdStore {
   readonly cluster: bigint
-  /** Who answers. */
+  /** Id of the member that answers. */
   readonly member: bigint
-  /** Null if nobody leads. */
+  /** Null if there is no leader. */
   readonly leader: bigint | null
   readonly members: readonly EtcdMember[]
   /** Null if one node has the store alone. */
@@ -70,7 +74,7 @@ export interface EtcdStore {
   close(): void
 }
 
-/** Makes the number of a cluster that of its one member: clients tell the two apart. */
+/** XORed with a cluster's id to give the id of its only member: clients distinguish the two. */
 const ONLY_MEMBER = 1n
 
 /** A store of one node as etcd's interface sees it. */

@@ -1,4 +1,4 @@
-/** Clients of HTTP/2 and of HTTP/1.1 come to one port: their first bytes tell them apart. */
+/** HTTP/2 and HTTP/1.1 clients share one port, and are distinguished by their first bytes. */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
@@ -11,7 +11,7 @@ import { PREFACE } from '../http2/protocol.ts'
 
 /** `PRI`: no method of HTTP/1.1 begins so. */
 const WORD_BYTES = 3
-/** Who says nothing for so long is sent away. */
+/** A client that sends nothing for this long, in ms, is disconnected. */
 const SILENCE_MS = 10_000
 
 export type Speech = 'http1' | 'http2'

@@ -12,7 +12,7 @@ import { fromJson, JsonFault, toJson } from '../protobuf/json.ts'
 import { jsonPage, type StatusPage, textPage } from './status-pages.ts'
 
 export interface GatewayOptions {
-  /** Of a request. */
+  /** Largest request, in bytes. */
   readonly maxBytes: number
   readonly pacer: Pacer
   /** Answers requests that are not calls. */
@@ -74,7 +74,7 @@ const errorPage = ({ status, message }: GrpcError): StatusPage =>
 
 const JSON_TYPE = { 'content-type': 'application/json' }
 
-/** Of a call with many answers, each is a line. */
+/** A call over JSON; if it has many responses, each is one line. */
 class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}

@@ -1,6 +1,7 @@
 /**
- * A store that several nodes have, as etcd's interface of one of them sees it. Each member reads and watches what it has itself. What only the one that leads may
- * answer goes there by RPC, and what was answered is here, too, when the client hears of it.
+ * A replicated store, as etcd's interface on one of its members sees it. Each member reads and watches its own copy.
+ * Requests that only the leader may answer go to it by RPC, and their effect is visible here, too, by the time the
+ * client gets the response.
  */
 
 import type { SocketHost } from '../../rpc/index.ts'
@@ -23,7 +24,7 @@ export interface GroupStoreOptions {
   readonly name: string
   /** Where clients reach this node. */
   readonly clientUrls: readonly string[]
-  /** Of this interface: the other nodes have it on the same one. */
+  /** Port of this interface; the other nodes use the same one. */
   readonly port: number
 }
 
@@ -128,7 +129,7 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  /** One question serves all who wait for it to be sent. */
+  /** One request serves all callers that arrive before it is sent. */
   private latest(): Promise<bigint> {
     const ask = async (): Promise<bigint> => {
       await this.asked?.catch(() => {})

@@ -16,9 +16,9 @@ import { kvMethods, type ResponseHeader } from './messages/kv.ts'
 import { putOperation, rangeOperation, single, txnOf } from './requests.ts'
 
 export interface KvLimits {
-  /** Of each list in a transaction. */
+  /** Most operations in each list of a transaction. */
   readonly maxTxnOperations: number
-  /** Of a change. */
+  /** Largest request that makes a change, in bytes. */
   readonly maxRequestBytes: number
   readonly pacer: Pacer
 }
@@ -34,7 +34,7 @@ export function kvService(
   })
   /** Does a transaction of one operation. */
   const one = async (txn: Txn): Promise<ReturnType<typeof first>> => first(await done(store, txn))
-  /** Reads what this member has, though the others may have more, or nobody leads. */
+  /** Reads this member's own copy, even if it is behind the others or there is no leader. */
   const oneHere = (txn: Txn): ReturnType<typeof first> => {
     try {
       return first(store.read(txn))

@@ -34,7 +34,7 @@ export class LeaderWanted {
     this.everyTimeout = everyTimeout
   }
 
-  /** What answers calls, for those who want no leader and while there is one. */
+  /** Wraps a handler so that calls that require a leader are served only while there is one. */
   guard(served: Served): Served {
     if (served.kind === 'one')
       return {

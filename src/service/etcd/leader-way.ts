@@ -1,6 +1,6 @@
 /**
- * The way from a member to the one that leads, for what this member cannot answer itself. While nobody leads, whoever asks waits for the next leader. A change
- * whose leader died is sent to the next one, and done once.
+ * Forwards requests that this member cannot answer itself to the leader. While there is no leader, callers wait for the
+ * next one. A change whose leader died is sent to the next one, and takes effect once.
  */
 import { after, milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
@@ -34,7 +34,7 @@ export class LeaderWay {
     this.places = places
   }
 
-  /** @throws StoreRefusal what the leader refused; GrpcError nobody led in time */
+  /** @throws StoreRefusal the leader's refusal; GrpcError there was no leader in time */
   async ask<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
     refuseIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
     if (this.underWay < AT_ONCE) this.underWay++

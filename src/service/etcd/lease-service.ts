@@ -46,7 +46,7 @@ export function leaseService(store: EtcdStore): Served[] {
         if (hasAll && underWay === 0) exchange.end(null)
       }
       exchange.onRequest = ({ id }) => {
-        // Of one that has ended, nothing is left.
+        // A lease that has ended has a TTL of 0.
         const answer = (leftMs: number | null): void =>
           exchange.send({ header: headerOf(store), id, ttl: inSeconds(leftMs ?? 0) })
         const fail = (error: unknown): void => exchange.end(asEtcdError(error))

@@ -1,4 +1,4 @@
-/** Locks that the server keeps for its clients: whoever stands first in a row of keys has it. */
+/** Locks that the server manages for its clients: the owner of the first key in a queue of keys holds the lock. */
 import { OperationKind } from '../../store/protocol/store-types.ts'
 import { answers, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'

@@ -1,4 +1,4 @@
-/** What an operator asks of a member. */
+/** Maintenance requests from an operator to a member. */
 import { createHash } from 'node:crypto'
 import { Budget, type Pacer, type Steps } from '../../base/steps.ts'
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
@@ -12,7 +12,7 @@ import { ETCD_VERSION } from './settings.ts'
 import { snapshotOf } from './snapshot.ts'
 import { hashOf } from './stored-revisions.ts'
 
-/** Of a snapshot, in one message, as etcd sends it. */
+/** Bytes of a snapshot in one message, as in etcd. */
 const BLOB_BYTES = 32 * 1024
 
 export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {

@@ -11,7 +11,7 @@ const CHECK_MS = 200
 const ASK_MS = 1_000
 
 export class RemovalCheck {
-  /** False again once the member hears of a leader: the entry that removed it may never have been committed. */
+  /** False again once the member learns of a leader: the entry that removed it may never have been committed. */
   isRemoved = false
   onRemoved: () => void = () => {}
   private readonly host: SocketHost

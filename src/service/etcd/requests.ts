@@ -52,7 +52,7 @@ export function rangeOperation(request: RangeRequest): Operation {
   return { kind: OperationKind.RANGE, range }
 }
 
-/** Of an enumeration; a newer client may know more. */
+/** Maps an unknown enum value to 0: a newer client may know more values. */
 const clamp = <T extends number>(value: number, most: T): T => (value >= 0 && value <= most ? value : 0) as T
 
 export function putOperation(request: PutRequest): Operation {
@@ -87,7 +87,7 @@ function toTxn({ compare, success, failure }: TxnRequest, most: number): Txn {
   const count = Math.max(compare.length, success.length, failure.length)
   refuseIf(count > most, 'too-many-operations')
   for (const { key } of compare) checkKey(key)
-  // What stands within has the room that is left.
+  // Nested operations share the remainder of the limit.
   const toOperation = (one: RequestOp): Operation => operationOf(one, most - count)
   return {
     compares: compare.map(compareOf),

@@ -31,17 +31,17 @@ export interface EtcdServerOptions {
   readonly port: number
   /** One of the node's addresses; all by default. */
   readonly address?: string | undefined
-  /** Of a request; 1.5 MiB by default, as in etcd. */
+  /** Largest request; 1.5 MiB by default, as in etcd. */
   readonly maxRequestBytes?: number | undefined
-  /** Of a transaction; 128 by default, as in etcd. */
+  /** Most operations in a transaction; 128 by default, as in etcd. */
   readonly maxTxnOps?: number | undefined
-  /** Of a store that several nodes have: so long members miss a leader before they elect another one. */
+  /** For a replicated store: time without a leader after which the members elect a new one. */
   readonly electionMs?: number | undefined
   /** Told when it is full. */
   readonly tellLimit: TellLimit
 }
 
-/** What a message may have beyond that: etcd refuses such requests itself, and in its own words. */
+/** Bytes by which a message may exceed the request limit: etcd refuses such requests itself, with its own error. */
 const OVERHEAD_BYTES = 512 * 1024
 const CONNECTIONS_MAX = 10_000
 

@@ -1,7 +1,7 @@
-/** What etcd's interface has if nobody says otherwise: the same as etcd. */
+/** Defaults of etcd's interface: the same as etcd's. */
 export const ETCD_PORT = 2_379
 export const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024
-/** Of each list in a transaction. */
+/** Most operations in each list of a transaction. */
 export const TXN_OPERATIONS_MAX = 128
 /** The version of etcd whose behaviour clients find here. Kubernetes chooses features by it. */
 export const ETCD_VERSION = '3.5.24'

@@ -8,11 +8,11 @@ import { type KeyValueMessage, keyValue } from './messages/kv.ts'
 const HASH_BYTES = 32
 const SECTOR_BYTES = 512
 const READ_BYTES = 1024 * 1024
-/** Of the key of an entry: see `revisionKey`. That of a deletion has one more. */
+/** Bytes of an entry's key: see `revisionKey`. The key of a deletion has one more. */
 const REVISION_KEY_BYTES = 17
 
 export class SnapshotReader {
-  /** Of its last change. */
+  /** Revision of its last change. */
   readonly revision: bigint = 0n
   private readonly bolt: BoltReader
   /** For each key that exists, the number of its last entry. */

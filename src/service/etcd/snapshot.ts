@@ -10,7 +10,7 @@ import { revisionKey, storedRevisions } from './stored-revisions.ts'
 const storedLease = messageType('leasepb.Lease', { id: int64(1, 'ID'), ttl: int64(2, 'TTL') })
 const encoder = new Encoder()
 
-/** What etcd looks for, though there is nothing in it. */
+/** Buckets that etcd expects, even though they are empty. */
 const EMPTY = ['alarm', 'auth', 'authRoles', 'authUsers', 'cluster', 'members', 'members_removed']
 
 /** As of the first step. */

@@ -21,7 +21,7 @@ interface EtcdPlace {
   /** Where clients reach the node, if its configuration does not say. */
   readonly address: string
   readonly config: EtcdConfig
-  /** Of the store, if several nodes have it. */
+  /** Election timeout of the store, if it is replicated. */
   readonly electionMs?: number | undefined
 }
 

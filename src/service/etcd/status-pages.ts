@@ -1,4 +1,4 @@
-/** What etcd answers beside its calls: its version, health checks and metrics. */
+/** etcd's HTTP pages other than calls: its version, health checks and metrics. */
 import type { Txn } from '../../store/protocol/store-types.ts'
 import { asEtcdError, refuseIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'

@@ -17,7 +17,7 @@ import { GrpcError } from '../grpc/status.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { done } from './kv-service.ts'
 
-/** Of a lease that is made for a client that brings none. */
+/** TTL of the lease created for a client that brings none, in ms. */
 const TTL_MS = 60_000
 const NOTHING = new Uint8Array(0)
 
@@ -26,7 +26,7 @@ export interface Place {
   /** Since which revision it stands there. */
   readonly revision: bigint
   readonly lease: bigint
-  /** Of the store when it was there. */
+  /** Revision of the store when the key got this place. */
   readonly header: bigint
 }
 
@@ -144,7 +144,7 @@ function gone(store: EtcdStore, { key, modRevision }: KeyValue, signal: AbortSig
       onChanges: (_, changes) => {
         if (changes.some(({ now }) => now.changes === 0n)) settle(resolve)
       },
-      // Its store is opened anew: who is first has to be asked again.
+      // The store is being reopened, so check again which key is first.
       onEnd: () => settle(resolve),
     })
     signal.addEventListener('abort', leave)

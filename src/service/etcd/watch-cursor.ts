@@ -94,8 +94,8 @@ export class WatchCursor {
   }
 
   /**
-   * Whether its client may hear that it has all changes up to the store's revision. Not if the watch begins further in the future: a client that
-   * reconnects goes on behind the revision that it heard.
+   * Whether the client may be notified that it has all changes up to the store's revision. Not if the watch begins
+   * further in the future: a client that reconnects resumes after the last revision it received.
    */
   get isCurrent(): boolean {
     return this.isLive && this.next <= this.store.revision + 1n

@@ -13,7 +13,7 @@ import {
 import { WatchCursor } from './watch-cursor.ts'
 
 export interface WatchLimits {
-  /** Of an answer, where a client takes them in pieces. */
+  /** Largest fragment of a response in bytes, for clients that accept fragments. */
   readonly fragmentBytes: number
   readonly pacer: Pacer
   /** Calls a function every so often, until what it returns is called. */
@@ -22,11 +22,11 @@ export interface WatchLimits {
 
 /** In one call. */
 const WATCHES_MAX = 100_000
-/** How often a quiet watch that wants to know hears how far it is. */
+/** Interval of progress notifications for an idle watch that requested them, in ms. */
 const PROGRESS_MS = 10 * 60 * 1_000
 /** That wait in one call; more share their answers. */
 const PROGRESS_REQUESTS_MAX = 100
-/** Of an answer that is for no watch in particular. */
+/** Watch id of a response that is for no particular watch. */
 const NO_WATCH = -1n
 
 export const watchService = (store: EtcdStore, limits: WatchLimits): Served[] => [
@@ -40,7 +40,7 @@ class WatchCall {
   private readonly exchange: Exchange<WatchRequest, WatchResponse>
   private readonly limits: WatchLimits
   private readonly watches = new Map<bigint, WatchCursor>()
-  /** Those that wait for the client to take what it was sent, in this order. */
+  /** Watches that wait, in this order, for the client to read the data already sent. */
   private readonly late = new Set<WatchCursor>()
   private readonly budget = new Budget()
   private isCatchingUp = false
@@ -54,7 +54,7 @@ class WatchCall {
     this.exchange = exchange
     this.limits = limits
     exchange.onRequest = request => this.request(request)
-    // As in etcd, a client that asks for nothing more still hears what it asked for.
+    // As in etcd, a client that has ended its requests still receives the events of its watches.
     exchange.onRequestsEnd = () => {}
     exchange.onGone = () => this.stop()
     exchange.onDrain = () => this.catchUpLater()

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { readHttpDate } from './http-date.ts'
 
-/** What a request's conditions are held against. */
+/** The values that a request's conditions are compared with. */
 export interface Validators {
   /** A strong entity tag, with its quotes. */
   readonly etag: string

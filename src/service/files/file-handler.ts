@@ -22,7 +22,7 @@ interface FileHandlerOptions {
 const METHODS = 'GET, HEAD, OPTIONS'
 const INDEX = 'index.html'
 const READ_BYTES = 256 * 1024
-/** Of a part's separator; the rest is random, see RFC 2046 §5.1.1. */
+/** Prefix of the boundary between parts; the rest is random, see RFC 2046 §5.1.1. */
 const BOUNDARY = 'putnext-'
 
 const REASONS: Readonly<Record<number, string>> = {
@@ -57,7 +57,7 @@ export class FileHandler {
 
   private async route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.setHeader('x-content-type-options', 'nosniff')
-    // A body that nobody reads would block the next request of the connection.
+    // An unread body would block the next request on the connection.
     request.resume()
     // RFC 9112 §3.2: a request of HTTP/1.1 says which host it is for.
     if (request.httpVersion === '1.1' && request.headers.host === undefined)

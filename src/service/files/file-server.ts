@@ -21,7 +21,7 @@ export interface RequestEntry {
   readonly method: string
   readonly target: string
   readonly status: number
-  /** Of the body; of a response that broke off, what had gone out. */
+  /** Bytes of the body; if the response was cut off, the bytes sent until then. */
   readonly bytes: number
   readonly milliseconds: number
   /** False if the peer went away before the end. */
@@ -34,7 +34,7 @@ const KEEP_ALIVE_MS = 15_000
 /** Nor one that takes nothing of its answer. */
 const STALLED_MS = 300_000
 const TARGET_SHOWN_MAX = 500
-/** What is answered to what is no request; everything else gets 400. */
+/** Status for each kind of invalid request; all others get 400. */
 const CLIENT_FAULTS: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
@@ -56,7 +56,7 @@ export function createFileServer(options: FileServerOptions): Server {
     requireHostHeader: false,
   })
   server.timeout = STALLED_MS
-  // RFC 9112 §9.6: who has ended its own direction still wants the answer.
+  // RFC 9112 §9.6: a client that has ended its own direction still wants the response.
   Object.assign(server, { httpAllowHalfOpen: true })
   takeTurns(
     server,

@@ -6,9 +6,9 @@ import { createFileServer, type FileServerOptions } from './file-server.ts'
 import { endWithStatus } from './request-turns.ts'
 import { realDirectory } from './served-directory.ts'
 
-/** Connections at once. What comes beyond is told "503 Service Unavailable". */
+/** Most connections at once. Further ones get "503 Service Unavailable". */
 const CONNECTIONS_MAX = 1_024
-/** Connections that are being told so; what comes beyond these is reset. */
+/** Most connections that are being sent that refusal; further ones are reset. */
 const REFUSALS_MAX = 64
 
 export interface FileService {
@@ -41,7 +41,7 @@ export async function startFileService(
   const server = createFileServer(served)
   const place: ListenOptions = { port, ...(address === undefined ? {} : { address }) }
   const listener = await network.listenStreams(place)
-  // What node:http does when it listens itself: from now on it looks for connections that say nothing.
+  // As node:http does when it listens itself: this starts its checks for connections that send nothing.
   server.emit('listening')
   const open = new Set<StreamSocket>()
   const refusals = new Set<StreamSocket>()

@@ -14,7 +14,7 @@ interface ListingEntry {
 /** A directory with more entries than this is shown in part, and says so. */
 const LISTING_ENTRIES_MAX = 5_000
 
-/** What a directory has, directories first, by name. */
+/** Lists the entries of a directory: directories first, then by name. */
 export async function readListing(
   directory: Dir,
   path: string,
@@ -28,7 +28,7 @@ export async function readListing(
       cut = true
       break
     }
-    // What vanished meanwhile, or is neither file nor directory, has no line: it could not be fetched.
+    // Omit entries that have vanished, or are neither file nor directory: they could not be fetched.
     const found = await stat(join(path, name)).catch(() => null)
     if (found === null || !(found.isFile() || found.isDirectory())) continue
     const directory = found.isDirectory()

@@ -6,7 +6,7 @@ export interface ByteRange {
   readonly last: number
 }
 
-/** What to answer with: all of it (no range, or one that is to be ignored), parts, or 416. */
+/** The kind of response: the whole file (no range, or one that is to be ignored), parts, or 416. */
 type RangeAnswer =
   | { readonly kind: 'whole' }
   | { readonly kind: 'parts'; readonly ranges: readonly ByteRange[] }

@@ -1,4 +1,7 @@
-/** What a request's target names below the served directory. RFC 3986 §3.3, §2.1; RFC 9110 §17.3 (attacks by path names). */
+/**
+ * Maps a request's target to a path below the served directory. RFC 3986 §3.3, §2.1; RFC 9110 §17.3 (attacks by path
+ * names).
+ */
 
 /** A path as its decoded names, or why it is none. */
 type RequestPath =

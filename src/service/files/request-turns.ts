@@ -26,7 +26,7 @@ export function takeTurns(server: Server, answer: Answer, statusOf: (error: Erro
   const take = (request: IncomingMessage, response: ServerResponse): void =>
     turns.get(request.socket)!.add(request, response)
   server.on('request', take)
-  // RFC 9110 §10.1.1: an expectation that nobody knows may be passed over. Answered by Node it would not take its turn.
+  // RFC 9110 §10.1.1: an unknown expectation may be ignored. If Node answered it, the response would be out of turn.
   server.on('checkExpectation', take)
   server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
     turns.get(socket as Socket)!.refuse(statusOf(error), error.code === 'ERR_HTTP_REQUEST_TIMEOUT'),
@@ -34,7 +34,7 @@ export function takeTurns(server: Server, answer: Answer, statusOf: (error: Erro
 }
 
 /**
- * Ends a connection with a refusal. What the peer still sends is thrown away for a while, so that it gets to read why.
+ * Ends a connection with a refusal. Further input is discarded for a while, so that the peer can read the reason.
  * @param status - such as `503 Service Unavailable`
  */
 export function endWithStatus(socket: Duplex, status: string): void {
@@ -50,7 +50,7 @@ class Turns {
   private readonly answer: Answer
   /** The first is being answered. */
   private readonly waiting: [IncomingMessage, ServerResponse][] = []
-  /** Whether we have stopped reading, and not node:http, which goes on by itself. */
+  /** Whether we paused reading, as opposed to node:http, which resumes by itself. */
   private held = false
   /** The status for what came behind the last request and is none. */
   private refusal: string | null = null
@@ -85,7 +85,7 @@ class Turns {
 
   /** @param isLate - the next request has begun and does not go on */
   refuse(status: string, isLate: boolean): void {
-    // It may be we who do not read on.
+    // The delay may be ours, because we have stopped reading.
     if (isLate && this.waiting.length > 0) return
     this.refusal = status
     if (this.waiting.length === 0) endWithStatus(this.socket, status)

@@ -1,6 +1,6 @@
 /**
- * Opens what a path names below one directory and nowhere else. What was opened is asked where it is, so that neither a
- * symbolic link nor a name that changes between two looks leads out.
+ * Opens paths below one directory and nowhere else. The real location is checked after opening, so that neither a
+ * symbolic link nor a name that changes between two checks can escape.
  */
 import { constants, type Dir, realpathSync, type Stats, statSync } from 'node:fs'
 import { type FileHandle, open, opendir, readlink, realpath, stat } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { isHidden } from './request-path.ts'
 /** `inside`: a link is followed as long as it stays below the directory. */
 export type SymlinkPolicy = 'none' | 'inside' | 'all'
 
-/** What a name led to. `refused`: it is there and may not be read, or is neither a file nor a directory. */
+/** The result of opening a name. `refused`: it exists but may not be read, or is neither a file nor a directory. */
 export type Opened =
   | { readonly kind: 'file'; readonly handle: FileHandle; readonly stats: Stats }
   | { readonly kind: 'directory'; readonly directory: Dir; readonly path: string }

@@ -40,7 +40,7 @@ export class ClientCall<Q, A extends object> {
     this.stream.sendData(Buffer.alloc(0), true)
   }
 
-  /** Gives the call up; nothing more is told of it. */
+  /** Cancels the call; no more callbacks follow. */
   cancel(): void {
     this.isOver = true
     this.stream.reset('CANCEL')

@@ -12,7 +12,7 @@ export interface GrpcClientOptions {
   /** An IP address. */
   readonly address: string
   readonly port: number
-  /** Of an answer; 64 MiB by default. */
+  /** Largest response; 64 MiB by default. */
   readonly maxBytes?: number
 }
 
@@ -31,7 +31,7 @@ export class GrpcClient {
   private readonly headers = new Map<string, Buffer>()
   /** Why it is over; null while it is not. */
   ended: string | null = null
-  /** Called once when it is over; calls that were open have heard it. */
+  /** Called once when it has ended, after the open calls have been notified. */
   onEnd: ((reason: string) => void) | null = null
 
   private constructor(

@@ -2,7 +2,7 @@
 import type { MessageType } from '../protobuf/fields.ts'
 import type { GrpcError } from './status.ts'
 
-/** What a client says of a call, beside its requests. */
+/** The metadata that a client sends with a call. */
 export interface CallHeaders {
   /** @param name - in small letters @returns the first one of that name; empty if there is none */
   header(name: string): string
@@ -27,9 +27,9 @@ export interface Exchange<Q, A> extends CallHeaders {
   end(error: GrpcError | null): void
 }
 
-/** Of a call with one request and one answer. */
+/** Context of a call with one request and one response. */
 export interface CallContext extends CallHeaders {
-  /** Of the request, as it came. */
+  /** Size of the request as received, in bytes. */
   readonly requestBytes: number
   /** Its client is gone. */
   readonly isGone: boolean
@@ -46,7 +46,7 @@ export interface Described<Q, A> {
   readonly httpPaths?: readonly string[]
 }
 
-/** What answers calls of one method. */
+/** The handler for calls of one method. */
 export type Served =
   | {
       readonly kind: 'one'

@@ -14,7 +14,7 @@ export function framed<T>(type: MessageType<T>, message: Partial<T>): Buffer {
   return bytes
 }
 
-/** What stands in front of a message that is sent in pieces. */
+/** The prefix of a message that is sent in pieces. */
 export function frameHead(size: number): Buffer {
   const head = Buffer.alloc(MESSAGE_HEAD_BYTES)
   head.writeUInt32BE(size, 1)
@@ -33,7 +33,7 @@ export class MessageReader {
     this.maxBytes = maxBytes
   }
 
-  /** Whether all that came was whole. */
+  /** Whether the input so far ends at a message boundary. */
   get isWhole(): boolean {
     return this.headBytes === 0
   }

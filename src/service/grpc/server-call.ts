@@ -17,7 +17,7 @@ const ANSWER: readonly HeaderField[] = [
 ]
 const ANSWER_HEADERS = encodeHeaders(ANSWER)
 const DONE = encodeHeaders([['grpc-status', '0']])
-/** More wait: a call that sends many answers is told to pause. */
+/** With more bytes than this queued, a call that sends many responses is asked to pause. */
 const BEHIND_BYTES = 64 * 1024
 
 export class ServerCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
@@ -154,7 +154,7 @@ export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders
   if (stream.ended && !stream.peerEnded) stream.reset('NO_ERROR')
 }
 
-/** What a handler threw, as the client is told. */
+/** Converts a handler's exception to the error that the client gets. */
 export function asGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error
   return new GrpcError('UNKNOWN', error instanceof Error ? error.message : String(error))

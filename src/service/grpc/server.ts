@@ -11,7 +11,7 @@ import { endCall, ServerCall } from './server-call.ts'
 import { GrpcError } from './status.ts'
 
 export interface GrpcServerOptions {
-  /** Of a request. */
+  /** Largest request, in bytes. */
   readonly maxBytes: number
 }
 

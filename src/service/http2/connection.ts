@@ -1,6 +1,7 @@
 /**
- * One connection of HTTP/2 (RFC 9113), of a server or a client, without I/O: bytes come by {@link Http2Connection.receive}, and what is to be sent waits in
- * `output`. What a peer may ask of us for nothing is bounded (§10.5).
+ * One HTTP/2 connection (RFC 9113), of a server or a client, without I/O: bytes come in through
+ * {@link Http2Connection.receive}, and bytes to send wait in `output`. The work that a peer can cause at no cost to
+ * itself is bounded (§10.5).
  */
 import { ClosedStreams } from './closed-streams.ts'
 import { FloodLimit } from './flood-limit.ts'
@@ -21,21 +22,21 @@ export interface Http2Program {
   readonly onStream?: (stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean) => void
   /** Something waits in `output`. */
   readonly onOutput: () => void
-  /** It is over. What waits in `output` is still to be sent, and then the connection closed. */
+  /** The connection has ended. Send the rest of `output`, then close it. */
   readonly onEnd: (reason: string) => void
 }
 
 /** Streams of a peer at the same time. */
 const STREAMS_MAX = 20_000
-/** What we take of a stream, and of all together, before we say that we take more. */
+/** Our receive windows in bytes: for each stream, and for the whole connection. */
 const STREAM_WINDOW_BYTES = 1024 * 1024
 const CONNECTION_WINDOW_BYTES = 8 * 1024 * 1024
-/** Of a list of headers. */
+/** Largest header list, in bytes. */
 const HEADER_BYTES_MAX = 16_384
 /** Stream ids cannot be used twice (§5.1.1). A client moves to a new connection at the first id, a server asks for that at the second. */
 const CLIENT_RENEWAL_ID = 0x7000_0000
 const SERVER_RENEWAL_ID = 0x7f00_0000
-/** Of a stream whose answers wait we take no more. */
+/** A stream with more bytes of output queued than this gets no more receive window. */
 const WAITING_BYTES = 256 * 1024
 
 export class Http2Connection implements StreamCarrier {
@@ -54,7 +55,7 @@ export class Http2Connection implements StreamCarrier {
   private prefaceBytes: number
   private hasSettings = false
   private receiveWindow = CONNECTION_WINDOW_BYTES
-  /** Of the peer's settings. */
+  /** Initial window of a stream, from the peer's settings. */
   private streamWindow = h2.FIRST_WINDOW_BYTES
   private peerStreamsMax = STREAMS_MAX
   private lastPeerId = 0
@@ -130,7 +131,7 @@ export class Http2Connection implements StreamCarrier {
     return bytes.subarray(size)
   }
 
-  /** So many bytes of `output` were sent. */
+  /** Notes that this many bytes of `output` were sent. */
   sent(bytes: number): void {
     this.output.sent(bytes)
     this.flood.outputWasRead()

@@ -10,7 +10,7 @@ export class HeaderBlock {
   readonly endsStream: boolean
   readonly dependsOnItself: boolean
   isComplete: boolean
-  /** Of a block in one frame, this is the frame's own memory: decode it at once. */
+  /** For a block in a single frame, this is the frame's own memory: decode it at once. */
   bytes: Buffer
   private frames = 1
 

@@ -3,7 +3,7 @@ import { type HeaderField, HeaderTable, sizeOf, TABLE_BYTES } from './header-tab
 import { readHuffman } from './huffman.ts'
 import { faultIf } from './protocol.ts'
 
-/** Of a number, after its first byte: none that means anything has more. */
+/** Most bytes of an integer after its first one: no meaningful value needs more. */
 const NUMBER_BYTES = 4
 
 export class HeaderDecoder {
@@ -27,7 +27,7 @@ export class HeaderDecoder {
       const field = this.next(bytes > 0)
       if (field === null) continue
       bytes += sizeOf(field)
-      // What is too long is read to its end all the same: the table is to be as the peer's.
+      // Decode an overlong list to its end anyway, to keep the table in sync with the peer's.
       if (bytes <= this.maxBytes) fields.push(field)
     }
     return bytes <= this.maxBytes ? fields : null

@@ -16,14 +16,14 @@ export const STATIC_FIELDS: readonly HeaderField[] = STATIC_TEXT.split('|').map(
   return colon < 0 ? [text, ''] : [text.slice(0, colon), text.slice(colon + 1)]
 })
 
-/** What a field counts beside its characters (§4.1). */
+/** Overhead of a field beyond its characters, in bytes (§4.1). */
 const ENTRY_BYTES = 32
-/** What a peer may use; we never ask for another size. */
+/** Table size that a peer may use, in bytes; we never ask for another size. */
 export const TABLE_BYTES = 4_096
 
 export const sizeOf = ([name, value]: HeaderField): number => ENTRY_BYTES + name.length + value.length
 
-/** What a peer's headers had before. */
+/** The dynamic table: fields from a peer's earlier headers. */
 export class HeaderTable {
   /** The oldest first. */
   private readonly fields: HeaderField[] = []

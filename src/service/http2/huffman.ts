@@ -3,7 +3,9 @@
  * alone say everything. We write plain text, which every peer takes.
  */
 
-/** Bits of the code of each byte, from 0 to 255, as a digit of base 36. What is left is the end of a text: 30 ones. */
+/**
+ * Code length in bits of each byte from 0 to 255, as a base-36 digit. The remaining code is the end of string: 30 ones.
+ */
 const LENGTHS = [
   'dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6ca',
   'd67777777777777777777777878djde6f56565666577666567655677777fbeds',

@@ -1,4 +1,4 @@
-/** What a connection has to send: frames one after the other, in one piece of memory. */
+/** A connection's pending output: consecutive frames in one buffer. */
 import { FRAME_HEAD_BYTES } from './protocol.ts'
 
 const FIRST_BYTES = 16 * 1024
@@ -14,12 +14,12 @@ export class Output {
     return this.end - this.start
   }
 
-  /** What waits. Its memory has other bytes after the next call. */
+  /** The pending bytes. Valid only until the next call. */
   peek(): Buffer {
     return this.buffer.subarray(this.start, this.end)
   }
 
-  /** So many bytes were sent. */
+  /** Notes that this many bytes were sent. */
   sent(bytes: number): void {
     this.start += bytes
     if (this.start < this.end) return

@@ -5,7 +5,7 @@ import { Http2Connection, type Http2Program } from './connection.ts'
 /** With more that waits for the peer, nothing more is read of it. */
 const BACKLOG_BYTES = 1024 * 1024
 
-/** What came last, of any connection: it is looked at before the next comes. */
+/** Receive buffer shared by all connections: its content is processed before the next read. */
 const came = Buffer.allocUnsafeSlow(64 * 1024)
 
 export class Http2OverTcp {

@@ -1,10 +1,10 @@
 /** Numbers of HTTP/2 (RFC 9113). */
 
-/** What a client says first (§3.4). */
+/** The client's connection preface (§3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
 export const FRAME_HEAD_BYTES = 9
-/** What everybody takes (§4.2); we ask for no more. */
+/** Frame size that every peer accepts, in bytes (§4.2); we ask for no more. */
 export const FRAME_BYTES = 16_384
 
 export const DATA = 0
@@ -32,7 +32,7 @@ export const SETTINGS_INITIAL_WINDOW_SIZE = 4
 export const SETTINGS_MAX_FRAME_SIZE = 5
 export const SETTINGS_MAX_HEADER_LIST_SIZE = 6
 
-/** Of a connection, and of each stream until settings say otherwise (§6.9.2). */
+/** Initial window of a connection, and of each stream until settings change it (§6.9.2). */
 export const FIRST_WINDOW_BYTES = 65_535
 export const WINDOW_BYTES_MAX = 0x7fff_ffff
 export const STREAM_ID_MAX = 0x7fff_ffff

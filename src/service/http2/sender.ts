@@ -1,4 +1,4 @@
-/** What a connection sends, as far as its peer takes it: a frame of each stream in turn (RFC 9113 §5.2). */
+/** Sends a connection's data as far as the peer's windows allow: one frame of each stream in turn (RFC 9113 §5.2). */
 import { EMPTY_TABLE } from './header-encoder.ts'
 import { TABLE_BYTES } from './header-table.ts'
 import { Output } from './output.ts'
@@ -20,11 +20,11 @@ const OUTPUT_BYTES = 256 * 1024
 
 export class Sender {
   readonly output = new Output()
-  /** Of the peer's settings. */
+  /** Largest frame, from the peer's settings. */
   frameBytes = FRAME_BYTES
-  /** What the peer takes of all streams together. */
+  /** The connection's send window: bytes that the peer accepts across all streams. */
   private window = FIRST_WINDOW_BYTES
-  /** Those with data that something else than their own window keeps from being sent. */
+  /** Streams with data that is blocked by something other than their own window. */
   private readonly ready = new Set<Http2Stream>()
   /** Our dynamic table at the peer. `shrinking`: the next block of headers must announce its new size. */
   private table: 'default' | 'shrinking' | 'empty' = 'default'
@@ -79,7 +79,7 @@ export class Sender {
   }
 
   pump(): void {
-    // A stream that hears that it may go on sends at once.
+    // Not reentrant: a stream that is notified that it may continue sends at once.
     if (this.isPumping) return
     this.isPumping = true
     for (let goesOn = true; goesOn; ) {

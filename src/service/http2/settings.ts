@@ -1,4 +1,4 @@
-/** What both sides say of themselves (RFC 9113 §6.5). */
+/** The settings that both sides announce (RFC 9113 §6.5). */
 import {
   FRAME_BYTES,
   faultIf,

@@ -2,7 +2,7 @@
 import type { HeaderField } from './header-table.ts'
 import type { Http2ErrorName } from './protocol.ts'
 
-/** What a stream needs of its connection. */
+/** The interface that a stream needs from its connection. */
 export interface StreamCarrier {
   /** Sends headers at once. */
   putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void
@@ -21,9 +21,9 @@ export class Http2Stream {
   onReset: ((reason: string) => void) | null = null
   /** Called when all that waited is sent. */
   onDrain: (() => void) | null = null
-  /** What the peer takes until it says that it takes more; settings may make it negative. */
+  /** Bytes that the peer accepts until its next window update; settings may make it negative. */
   sendWindow: number
-  /** What we take. */
+  /** Bytes that we still accept. */
   receiveWindow: number
   /** The peer's request or final response has arrived: further headers are trailers. */
   hasHead = false
@@ -72,7 +72,7 @@ export class Http2Stream {
     this.carrier.pump(this)
   }
 
-  /** Gives it up; nothing more is told of it. */
+  /** Resets the stream; no more callbacks follow. */
   reset(reason: Http2ErrorName): void {
     if (!this.isOver) this.carrier.reset(this, reason)
   }

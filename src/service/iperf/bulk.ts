@@ -1,4 +1,4 @@
-/** What a throughput test needs of a connection: bulk without copies, and a few bytes of control. */
+/** The interface that a throughput test needs from a connection: bulk data without copies, and a few control bytes. */
 import type { Clock, Duration } from '../../base/time.ts'
 import type { ProcessorUsage } from '../../streams/runtime.ts'
 import type { DatagramFigures } from './datagram-header.ts'
@@ -39,13 +39,13 @@ export interface BulkConnection {
    * @returns false if there is no room: wait for {@link onWritable}
    */
   sendShared(size: number): boolean
-  /** null where nobody knows. */
+  /** null if unknown. */
   figures(): SenderFigures | null
-  /** Data of a full segment on this path; null where nobody knows. */
+  /** Payload bytes of a full segment on this path; null if unknown. */
   segmentBytes?(): number | null
   /** How the datagrams fared, of a stream that has any. */
   readonly datagrams?: DatagramFigures
-  /** What came and went until now is not counted. */
+  /** Starts counting anew: traffic until now is ignored. */
   beginCounting?(): void
   close(): void
   abort(): void
@@ -68,12 +68,15 @@ export interface DatagramFlow {
 }
 
 export interface DatagramListener {
-  /** Somebody sent who did not before. @returns whether this is wanted; that datagram is then told by `onDatagram` */
+  /**
+   * Called for a datagram from a new sender.
+   * @returns whether the flow is accepted; if so, that datagram is delivered by `onDatagram`
+   */
   onFlow: ((flow: DatagramFlow) => boolean) | null
   close(): void
 }
 
-/** What connections are told to be like. */
+/** Settings for connections. */
 export interface BulkSettings {
   readonly noDelay: boolean
   readonly maxSegment: number

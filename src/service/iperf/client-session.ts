@@ -20,7 +20,7 @@ import {
 import { readResults, type SideResults, wireResults } from './results.ts'
 import type { SessionHost } from './server-session.ts'
 
-/** What the client asks for besides. */
+/** The additional operations that the client needs from its host. */
 export interface ClientHost extends SessionHost {
   /** Connect all connections of the test; each begins with the cookie. Then {@link ClientSession.connected}. */
   openStreams(): void
@@ -46,8 +46,8 @@ export class ClientSession {
   }
 
   /**
-   * The control connection is there.
-   * @param segmentBytes - data of its segments; null where nobody knows
+   * The control connection is established.
+   * @param segmentBytes - payload size of its segments; null if unknown
    */
   begin(segmentBytes: number | null = null): void {
     this.parameters = fitToPath(this.parameters, segmentBytes)

@@ -27,8 +27,8 @@ export interface ClientOptions {
 
 /**
  * Runs one test to its end.
- * @param signal - ends it early; what was measured so far is told as the last interval
- * @throws StackError what connecting failed with; `ERR_PROTOCOL` what the server refused or did wrong
+ * @param signal - ends it early; the measurements so far are reported as the last interval
+ * @throws StackError the error from connecting; `ERR_PROTOCOL` if the server refused or misbehaved
  */
 export function runClient(options: ClientOptions, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -54,7 +54,7 @@ class ClientRun implements ClientHost {
   private link: ControlLink | null = null
   private readonly streams: TrafficStream[] = []
   private traffic: Traffic | null = null
-  /** Calls off the end of the patience; null where nobody waits. */
+  /** Cancels the current timeout; null if none is running. */
   private patience: (() => void) | null = null
   private stopped = false
   private connectError: Error | null = null

@@ -61,7 +61,7 @@ export class ControlLink {
       }
       if (this.closing) this.connection.close()
     } catch {
-      // It is over: `onClosed` tells.
+      // The connection has ended: `onClosed` reports that.
       this.waiting = []
     }
   }

@@ -51,7 +51,7 @@ export class DatagramConnection implements BulkConnection {
     this.flow.onWritable = callback
   }
 
-  /** The client's side: says hello until there is an answer, which is told by `onConnect`. */
+  /** The client's side: repeats the hello until there is an answer, which `onConnect` reports. */
   greet(): void {
     if (this.isClosed) return
     this.isClient = true

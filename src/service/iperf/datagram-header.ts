@@ -1,11 +1,13 @@
-/** What iperf3 puts in front of each datagram of a UDP test, and what a receiver learns from it. Pure. */
+/**
+ * The header that iperf3 puts on each datagram of a UDP test, and the statistics that a receiver derives from it. Pure.
+ */
 
 /** Seconds, microseconds and a counter, each of 32 bits in network order; the counter of 64 bits if that was agreed on. */
 const SECONDS = 0
 const MICROSECONDS = 4
 const COUNT = 8
 export const DATAGRAM_HEADER_BYTES = 16
-/** What a header at least has. */
+/** Smallest header, in bytes. */
 const NARROW_BYTES = 12
 const WORD = 2 ** 32
 
@@ -19,7 +21,10 @@ export const HELLO_BYTES = 4
 
 export const helloBytes = (): Uint8Array => Uint8Array.from(HELLO)
 
-/** A server's answer to a hello, in the byte order of who asked; null for what is none. Any number says hello: no other datagram is that short. */
+/**
+ * A server's answer to a hello, in the client's byte order; null if the datagram is not a hello. Any number counts as a
+ * hello: no other datagram is that short.
+ */
 export function answerTo(bytes: Uint8Array, size: number): Uint8Array | null {
   if (size !== HELLO_BYTES) return null
   return Uint8Array.from(ANSWER.every((byte, i) => bytes[i] === byte) ? HELLO : ANSWER)
@@ -75,7 +80,7 @@ export class DatagramMeter {
     return true
   }
 
-  /** What came until now is not counted. */
+  /** Starts counting anew: datagrams received until now are ignored. */
   beginCounting(): void {
     this.packetsBefore = this.packets
     this.lost = 0

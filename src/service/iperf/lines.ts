@@ -1,4 +1,4 @@
-/** What a test tells while it goes: lines of JSON on the control port. */
+/** The progress reports of a test: lines of JSON on the control port. */
 import type { EndName, SenderFigures } from './bulk.ts'
 import type { DatagramFigures } from './datagram-header.ts'
 import type { TestParameters } from './parameters.ts'
@@ -6,13 +6,13 @@ import type { TestParameters } from './parameters.ts'
 export interface LineStream {
   /** As both sides number it: 1, 3, 4, … */
   readonly number: number
-  /** Whether the node that tells it sends. */
+  /** Whether the reporting node is the sender. */
   readonly sending: boolean
 }
 
 export interface IntervalStream extends LineStream {
   readonly bytes: number
-  /** Of the interval; null for a receiver. */
+  /** Retransmissions in the interval; null for a receiver. */
   readonly retransmits: number | null
   readonly figures: SenderFigures | null
   /** UDP: of the interval; jitter as it is now. */
@@ -33,7 +33,7 @@ export interface EndStream extends LineStream {
   readonly sentSeconds: number
   readonly received: number
   readonly receivedSeconds: number
-  /** null where the sender cannot tell. */
+  /** null if the sender does not know. */
   readonly retransmits: number | null
   /** UDP, as the receiver saw it. */
   readonly datagrams: DatagramFigures | null

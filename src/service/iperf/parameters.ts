@@ -1,4 +1,4 @@
-/** What client and server agree on before a test, and its form on the wire. */
+/** The parameters that client and server agree on before a test, and their wire format. */
 import * as v from 'valibot'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
 
@@ -12,19 +12,19 @@ export interface TestParameters {
   /** Connections, of each direction. */
   readonly parallel: number
   readonly seconds: number
-  /** Of all connections together. */
+  /** Bytes to transfer over all connections together. */
   readonly bytes: number
   readonly blocks: number
   /** At the beginning, not counted. */
   readonly omitSeconds: number
-  /** Of one write, or of a datagram. A client of UDP may say 0: then the path decides ({@link fitToPath}). */
+  /** Size of one write or datagram, in bytes. A UDP client may give 0: then the path decides ({@link fitToPath}). */
   readonly blockBytes: number
-  /** Of each connection; 0 for no limit. */
+  /** Rate limit per connection; 0 for none. */
   readonly bitsPerSecond: number
   readonly noDelay: boolean
   /** Upper bound of a segment; 0 for the path's. */
   readonly maxSegment: number
-  /** Of the buffers on both sides; 0 to let them grow. */
+  /** Size of the buffers on both sides, in bytes; 0 to let them grow. */
   readonly windowBytes: number
   /** UDP: packet counters of 64 bits. */
   readonly wideCounters: boolean
@@ -38,15 +38,15 @@ export const OMIT_SECONDS_MAX = 600
 const WINDOW_BYTES_MAX = 512 * 1024 * 1024
 export const TCP_BLOCK_BYTES = 128 * 1024
 export const TEST_SECONDS = 10
-/** Of a UDP test where nobody knows the path: what fits a packet of 1,500 bytes by IPv6 too. */
+/** Datagram size of a UDP test if the path is unknown: it fits a packet of 1,500 bytes over IPv6 too. */
 const UDP_BLOCK_BYTES = 1_448
-/** Of a UDP test, by default, as iperf3's. */
+/** Default rate of a UDP test, as in iperf3. */
 export const UDP_BITS_PER_SECOND = 1024 * 1024
 export const DATAGRAM_BYTES_MAX = 65_507
 
 /**
  * Gives datagrams the size of the control connection's segments, as iperf3 does, unless the user has chosen one.
- * @param segmentBytes - null where nobody knows
+ * @param segmentBytes - null if unknown
  */
 export function fitToPath(parameters: TestParameters, segmentBytes: number | null): TestParameters {
   if (parameters.protocol !== 'udp' || parameters.blockBytes !== 0) return parameters
@@ -64,7 +64,7 @@ const flag = v.optional(
   false,
 )
 
-/** What other keys say (`client_version`, `pacing_timer`, `congestion`, `TOS`, …) is of no consequence here. */
+/** Other keys (`client_version`, `pacing_timer`, `congestion`, `TOS`, …) are ignored. */
 const wireSchema = v.looseObject({
   tcp: flag,
   udp: flag,
@@ -127,7 +127,9 @@ export function readParameters(value: unknown): ReadParameters {
   }
 }
 
-/** What a client sends: the keys of iperf3 3.12 in their order; what is at its default is left out, as there. */
+/**
+ * The parameters as a client sends them: the keys of iperf3 3.12 in its order; as there, default values are omitted.
+ */
 export function wireParameters(parameters: TestParameters): Record<string, unknown> {
   const { protocol, direction, bitsPerSecond, noDelay, maxSegment, windowBytes, wideCounters } = parameters
   return {

@@ -54,7 +54,7 @@ export function jsonBytes(value: unknown): Uint8Array {
   return bytes
 }
 
-/** What a server that cannot go on says: see {@link SERVER_ERROR}. */
+/** The message of a server that cannot continue: see {@link SERVER_ERROR}. */
 export function serverErrorBytes(iperfError: number): Uint8Array {
   const bytes = new Uint8Array(1 + SERVER_ERROR_BYTES)
   bytes[0] = SERVER_ERROR

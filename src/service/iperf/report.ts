@@ -1,9 +1,9 @@
-/** What a test comes to: from both sides' results, as the last line and as iperf3's JSON document. */
+/** The summary of a test, from both sides' results: as the last line, and as iperf3's JSON document. */
 import type { DatagramFigures } from './datagram-header.ts'
 import type { EndLine, EndStream, IntervalLine, IntervalStream, LineStream, StartLine } from './lines.ts'
 import type { SideResults, StreamResult } from './results.ts'
 
-/** Puts both sides' results together. @param own - of the side that tells */
+/** Combines both sides' results. @param own - the results of the reporting side */
 export function endLine(streams: readonly LineStream[], own: SideResults, remote: SideResults): EndLine {
   return {
     kind: 'end',
@@ -30,7 +30,7 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
 /** @returns null for a stream without any */
 function datagramsOf(sender: StreamResult, receiver: StreamResult): DatagramFigures | null {
   if (sender.packets === 0 && receiver.packets === 0) return null
-  // What nobody after it arrived for is missing in the receiver's count.
+  // The receiver's count misses packets that were lost after the last one that arrived.
   return { packets: sender.packets, lost: receiver.errors, outOfOrder: 0, jitterMs: receiver.jitter * 1_000 }
 }
 
@@ -87,8 +87,8 @@ export function rate(bytes: number, seconds: number): number {
 }
 
 /**
- * The document that `iperf3 --json` writes, as far as its keys mean something here.
- * @param version - of what tells it
+ * The document that `iperf3 --json` writes, as far as its keys apply here.
+ * @param version - version of the reporting program
  */
 export function iperfDocument(
   version: string,
@@ -173,7 +173,7 @@ function datagramDocument({ packets, lost, outOfOrder, jitterMs }: DatagramFigur
   return { packets, lost_packets: lost, lost_percent, out_of_order: outOfOrder, jitter_ms: jitterMs }
 }
 
-/** Of all streams of one direction; jitter is their mean. @returns null without datagrams */
+/** Totals of all streams in one direction; jitter is their mean. @returns null without datagrams */
 export function datagramSum(
   streams: readonly (LineStream & { readonly datagrams: DatagramFigures | null })[],
   sending: boolean,

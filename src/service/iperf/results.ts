@@ -1,11 +1,11 @@
-/** What both sides measured, as they tell each other at the end of a test. */
+/** The measurements that both sides exchange at the end of a test. */
 import * as v from 'valibot'
 
 export interface StreamResult {
   /** The stream's number, see `streamNumber`. */
   readonly number: number
   readonly bytes: number
-  /** -1: this side cannot tell. */
+  /** -1 if this side does not know. */
   readonly retransmits: number
   readonly seconds: number
   /** UDP: seconds, lost packets, all packets. */

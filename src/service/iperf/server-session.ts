@@ -23,11 +23,14 @@ import {
 } from './protocol.ts'
 import { readResults, type SideResults, wireResults } from './results.ts'
 
-/** What a session asks of whoever has the connections. None of it may call back into the session. */
+/** The interface that a session needs from the owner of the connections. No method may call back into the session. */
 export interface SessionHost {
   /** Bytes for the control connection. */
   send(bytes: Uint8Array): void
-  /** What is to be ready before the client opens connections. @returns null for nothing; later why it cannot be, or null */
+  /**
+   * Prepares for the test before the client opens connections.
+   * @returns null if there is nothing to prepare; else a promise of the reason for failure, or of null on success
+   */
   prepare?(parameters: TestParameters): Promise<string | null> | null
   /** All connections are there: data flows from now on. */
   begin(parameters: TestParameters): void
@@ -83,12 +86,12 @@ export class ServerSession {
       return null
     const index = this.streamsJoined++
     const { direction, parallel } = parameters
-    // Of both directions, those in which the client sends connect first.
+    // In a bidirectional test, the streams on which the client sends connect first.
     const sending = direction === 'reverse' || (direction === 'both' && index >= parallel)
     return { number: streamNumber(index), sending }
   }
 
-  /** What {@link join} let in is ready; the last one starts the test. */
+  /** A stream that {@link join} admitted is ready; the last one starts the test. */
   joined(): void {
     const { parameters } = this
     if (parameters === null || this.state !== 'streams' || this.streamsJoined < this.streamsWanted) return
@@ -162,7 +165,7 @@ export class ServerSession {
     }
     this.state = 'streams'
     this.host.send(Uint8Array.of(CREATE_STREAMS))
-    // What came meanwhile.
+    // Process the input that arrived in the meantime.
     this.controlIn(new Uint8Array(0))
   }
 

@@ -1,4 +1,4 @@
-/** Serves tests, one at a time, to whoever connects. */
+/** Serves tests to any client, one at a time. */
 
 import { after, type Instant, milliseconds, seconds } from '../../base/time.ts'
 import { ServiceLimit, type TellLimit } from '../service-limit.ts'
@@ -78,7 +78,9 @@ export class IperfServer {
     return new IperfServer(options, await options.network.listen(options.port, options.address))
   }
 
-  /** Tests that began, clients that were told that another test runs, connections that found it full. */
+  /**
+   * Counts of tests started, clients refused because another test was running, and connections refused at the limit.
+   */
   get counters(): Readonly<Record<'iperf-tests' | 'iperf-refused-busy' | 'iperf-refused-full', number>> {
     return {
       'iperf-tests': this.tests,
@@ -201,7 +203,7 @@ class ServedTest implements SessionHost {
     this.link.send(bytes)
   }
 
-  /** A UDP test needs its port before the client is told to go on. */
+  /** A UDP test needs its port before the client is asked to continue. */
   prepare(parameters: TestParameters): Promise<string | null> | null {
     if (parameters.protocol === 'tcp') return null
     const { network, port, address } = this.options

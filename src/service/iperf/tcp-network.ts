@@ -178,7 +178,7 @@ export class TcpNetwork implements BulkNetwork {
   }
 }
 
-/** What a peer asks for is brought to what a connection can have; 0 stays 0, the stack's own. */
+/** Clamps a peer's requested settings to the range that a connection supports; 0 stays 0, the stack's default. */
 function settingsOf({ noDelay, maxSegment, windowBytes }: BulkSettings) {
   const buffer = clamp(windowBytes, WINDOW_BYTES_MIN, WINDOW_BYTES_MAX)
   return {

@@ -1,4 +1,4 @@
-/** The data of a test: sends and takes, counts, tells of intervals, knows when time or bytes are used up. */
+/** The data of a test: sends, receives and counts it, reports intervals, and detects when time or bytes are used up. */
 import {
   after,
   between,
@@ -22,7 +22,7 @@ const PACE = milliseconds(1)
  * all connections of a side together have this one, unless the test has its own.
  */
 export const TIMELESS_BITS_PER_SECOND = 100_000_000
-/** A last interval shorter than this part of a whole one is not told. */
+/** A last interval shorter than this fraction of a whole one is not reported. */
 const LAST_INTERVAL_PART = 0.1
 
 export interface TrafficStream extends StreamPlan {
@@ -36,10 +36,10 @@ interface Flow extends TrafficStream {
   /** Since the first byte, for pacing. */
   allBytes: number
   retransmits: number
-  /** What the connection had sent again when counting began. */
+  /** The connection's retransmission count when counting began. */
   retransmitsBefore: number
   intervalRetransmits: number
-  /** What had been told before this interval. */
+  /** The figures reported before this interval. */
   datagramsBefore: DatagramFigures
 }
 
@@ -67,7 +67,7 @@ interface TrafficOptions {
   readonly network: BulkNetwork
   readonly intervalSeconds: number
   readonly tell: TellLine
-  /** Of the client, which ends the test: called when time, bytes or blocks are used up. Null at the server. */
+  /** At the client, which ends the test: called when time, bytes or blocks are used up. Null at the server. */
   readonly onUsedUp: (() => void) | null
   readonly onFailed: (reason: string) => void
 }
@@ -79,7 +79,7 @@ export class Traffic {
   private readonly time: BulkTime
   private readonly flows: Flow[]
   private readonly limitBytes: number
-  /** Of each connection; 0 for no limit. */
+  /** Rate limit per connection; 0 for none. */
   private readonly bitsPerSecond: number
   /** Both call off what is due. */
   private timer: (() => void) | null = null
@@ -149,7 +149,7 @@ export class Traffic {
 
   private take(flow: Flow): void {
     const bytes = flow.connection.drain()
-    // What comes after the end is taken so that nothing waits for it, and not counted.
+    // Data that arrives after the end is drained so that nothing blocks, but not counted.
     if (!this.running || flow.sending || bytes === 0) return
     flow.bytes += bytes
     flow.intervalBytes += bytes
@@ -216,7 +216,7 @@ export class Traffic {
     if (this.running) this.schedule()
   }
 
-  /** What was to be omitted is over. */
+  /** Called when the omitted warm-up period is over. */
   private beginCounting(now: Instant): void {
     if (now > this.intervalAt) this.tellLastInterval(now)
     this.omitting = false
@@ -335,7 +335,7 @@ export class Traffic {
     this.stop()
     for (const { connection, sending } of this.flows) {
       connection.onClosed = null
-      // What a sender has queued is of use to nobody any more.
+      // A sender's queued data is no longer of use.
       if (sending) connection.abort()
       else connection.close()
     }

@@ -87,7 +87,7 @@ class UdpFlow implements DatagramFlow {
   }
 }
 
-/** A router has told the MTU of the path: that datagram is lost, and IP cuts the next ones. */
+/** A router has reported the path MTU: that datagram is lost, and IP fragments the next ones. */
 const isNarrowPath = ({ error, refusedHere }: UdpError): boolean =>
   error.code === 'ERR_FRAGMENT_NEEDED' && !refusedHere
 

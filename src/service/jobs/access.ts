@@ -1,9 +1,9 @@
-/** Who may have a node run programs. */
+/** Decides which submitters may run programs on a node. */
 import { isLoopback, parseAddress, parsePrefix, prefixContains } from '../../base/address.ts'
 
 /**
- * @param submitters - addresses and prefixes; none: those of the cluster
- * @param submitter - an address; empty for somebody of the cluster
+ * @param submitters - allowed addresses and prefixes; if empty, only the cluster's members
+ * @param submitter - an address; empty for a member of the cluster
  */
 export function mayRun(submitters: readonly string[], submitter: string): boolean {
   if (submitter === '') return true

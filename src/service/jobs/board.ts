@@ -14,12 +14,12 @@ export class Board {
   readonly keys: { readonly prefix: string; readonly last: string }
   revision = 0n
   readonly jobs = new Map<number, Job>()
-  /** Of each job: its last change. */
+  /** Revision of each job's last change. */
   readonly revisions = new Map<number, bigint>()
-  /** Of each job, as the store has it. */
+  /** Size of each job in the store, in bytes. */
   readonly bytes = new Map<number, number>()
   readonly offers = new Map<string, Offer>()
-  /** Of each job that was submitted with one: the key of its submitter. */
+  /** The submitter's key, for each job that was submitted with one. */
   readonly requests = new Map<number, string>()
   private readonly xdr: XdrBytes
 
@@ -42,7 +42,7 @@ export class Board {
     return `${this.keys.prefix}request/${keyOf(request)}`
   }
 
-  /** Those that wait or run. */
+  /** Number of jobs that are waiting or running. */
   get openCount(): number {
     let count = 0
     for (const job of this.jobs.values()) if (!isOver(job)) count++

@@ -1,4 +1,4 @@
-/** What may be ordered. */
+/** Validates the order for a job. */
 import { StackError } from '../../base/errors.ts'
 import { type Order, TASKS } from './jobs-types.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from './limits.ts'

@@ -44,7 +44,10 @@ export interface JobOptions {
   readonly onStack?: boolean
   /** You will read its output from the beginning, with {@link Jobs.output} and `follow`: its program waits for you before any of that is lost. */
   readonly isFollowed?: boolean
-  /** Of your choice: who submits the same job with the same key again gets the number that it has. A new one by default. */
+  /**
+   * A key of your choice: submitting the same job with the same key again returns its existing number. A new key by
+   * default.
+   */
   readonly key?: string
   /** Told how far a file is, again and again: a large one takes its time. */
   readonly onSending?: (sending: Sending) => void
@@ -68,7 +71,7 @@ const OPTIONS = [
 /** Something that a program of a job printed. */
 export interface Printed {
   readonly task: number
-  /** Of the start that printed it: larger for a later one. */
+  /** Number of the start that printed it: larger for a later one. */
   readonly number: bigint
   readonly stream: 'stdout' | 'stderr'
   readonly bytes: Uint8Array
@@ -85,7 +88,7 @@ export interface OutputOptions {
 }
 
 export interface JobsConnectOptions {
-  /** Of any node of the cluster that takes jobs. */
+  /** Address of any node of the cluster that accepts jobs. */
   readonly address: string
   readonly port?: number
 }
@@ -102,7 +105,7 @@ const SENT_NOTHING: ReadonlySet<ErrorCode> = new Set([
 const SUBMIT_MS = 600_000
 const ANSWER_MS = 10_000
 
-/** @throws StackError nobody takes jobs there */
+/** @throws StackError if no node accepts jobs at that address */
 export async function connectJobs(host: SocketHost, options: JobsConnectOptions): Promise<Jobs> {
   checkOptions('connectJobs()', options, ['address', 'port'])
   const { address, port = JOBS_PORT } = options
@@ -222,8 +225,8 @@ export class Jobs {
   }
 
   /**
-   * What its programs print.
-   * @param told - called with each part, in the order of its stream; the next one waits until it has returned
+   * Reads the output of a job's programs.
+   * @param told - called with each part, in the order of its stream; the next part waits until it has returned
    */
   async output(id: number, told: (printed: Printed) => unknown, options: OutputOptions = {}): Promise<void> {
     checkOptions('output()', options, ['task', 'follow', 'signal'])
@@ -239,7 +242,7 @@ export class Jobs {
   }
 
   /**
-   * What one of them printed.
+   * Reads the output of one start.
    * @param told - as for {@link output}
    */
   async outputOf(id: number, start: Start, told: (printed: Printed) => unknown): Promise<void> {
@@ -291,7 +294,7 @@ export class Jobs {
       else if (isAnew) offset = 0
       const isLast = piece.isEnd || (!follow && bytes.length === 0)
       if (!isLast) ask()
-      // A program waits for whoever follows it, as long as that goes on asking.
+      // A program waits for a follower only as long as the follower keeps polling.
       const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
       try {
         if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, told)

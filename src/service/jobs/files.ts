@@ -9,7 +9,7 @@ import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
 const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
 const PART = '.part'
-/** Of a file on this machine, in one call, and at once. */
+/** Most bytes taken from a file on this machine in one call, and in one read. */
 const FOUND_BYTES = 64 * 1024 * 1024
 const FOUND_PIECE_BYTES = 2 * 1024 * 1024
 
@@ -24,9 +24,11 @@ export function checkSize(size: number): void {
 export class JobFiles {
   private readonly directory: string
   private readonly mostBytes: number
-  /** Of each file: what is written waits for what came before. */
+  /** The last pending write of each file: a write waits for the ones before it. */
   private readonly turns = new Map<string, Promise<unknown>>()
-  /** Of each file that comes: the hash of so many bytes, so that the end need not read all of it again. */
+  /**
+   * For each incoming file, the hash of its first `bytes` bytes, so that the file need not be read again at the end.
+   */
   private readonly digests = new Map<string, { readonly digest: Digest; readonly bytes: number }>()
   private bytes = 0
 
@@ -69,7 +71,7 @@ export class JobFiles {
     const path = join(this.directory, name)
     const known = this.digests.get(name)
     if (known === undefined && (await sizeOf(path)) !== null) {
-      // Whoever asks will need it soon.
+      // Touch the file: the caller will need it soon.
       const now = new Date()
       await utimes(path, now, now).catch(() => {})
       return size
@@ -88,7 +90,7 @@ export class JobFiles {
       )
     if (offset !== have || (bytes.length === 0 && size > 0)) return have
     if (have + bytes.length > size) throw new StackError('ERR_BAD_ARGUMENT', 'more came than the file has')
-    // What came before this process began is there, and was not hashed by it.
+    // Data received before this process started is on disk, but this process has not hashed it.
     const digest = known?.digest ?? (await digestOf(have === 0 ? null : part))
     // If the disk is full, a part of them may be there.
     this.digests.delete(name)
@@ -137,7 +139,7 @@ export class JobFiles {
     return readPiece(path, offset)
   }
 
-  /** Removes files that no job needs, if nobody has asked for them lately. @param needed - hashes, as hex */
+  /** Removes files that no job needs and that have not been requested lately. @param needed - hashes, as hex */
   async clean(needed: ReadonlySet<string>, nowMs: number): Promise<void> {
     let bytes = 0
     for (const name of await readdir(this.directory)) {
@@ -183,7 +185,11 @@ export const readPiece = (
     return room.subarray(0, bytesRead)
   })
 
-/** @param path - null: of nothing yet @param told - hears how much has been read @returns SHA-256 of a file, to go on with */
+/**
+ * @param path - null for an empty digest
+ * @param told - called with the number of bytes read so far
+ * @returns the SHA-256 of a file, open for further updates
+ */
 export async function digestOf(path: string | null, told?: (bytes: number) => void): Promise<Digest> {
   const digest = createHash('sha256')
   if (path === null) return digest

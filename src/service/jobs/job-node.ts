@@ -1,6 +1,7 @@
 /**
- * One node's part in the jobs of its cluster: it runs what it was given, and reports how that ended. One of the nodes also decides who runs what. All
- * of them work on what the store has, and each change holds only if nobody was faster.
+ * One node's part in the jobs of its cluster: it runs the tasks assigned to it, and reports how they ended. One of the
+ * nodes also assigns the tasks. All of them work on the state in the store, and a change succeeds only if no other node
+ * made one first.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -23,16 +24,16 @@ import { type Job, type Offer, type Order, TaskState } from './jobs-types.ts'
 import { OPEN_JOBS_MAX, ORDER_BYTES_MAX } from './limits.ts'
 import { type JobChange, plan } from './plan.ts'
 
-/** What a program is told of its job. */
+/** The information that a program gets about its job. */
 export interface Launch {
   readonly id: number
   readonly task: number
   /** Larger for each start. */
   readonly number: bigint
   readonly order: Order
-  /** Somebody reads its output from the beginning. */
+  /** A client reads its output from the beginning. */
   readonly isFollowed: boolean
-  /** Of all tasks, in their order, as this one started. */
+  /** The nodes of all tasks, in task order, at the time this one started. */
   readonly nodes: readonly string[]
   readonly addresses: readonly string[]
 }
@@ -42,7 +43,9 @@ export interface Leash {
   readonly stop: AbortSignal
   /** Aborted: it ends at once. */
   readonly kill: AbortSignal
-  /** How long it may go on if nobody tells more. Nothing of it runs beyond that, even if this process stands still or dies. */
+  /**
+   * Time it may still run unless extended, in ms. No part of it runs beyond that, even if this process stalls or dies.
+   */
   readonly remainingMs: () => number
 }
 
@@ -74,7 +77,7 @@ interface Run {
 const TICK_MS = 500
 /** Between two attempts to reach the store. */
 const RETRY_MS = 500
-/** If the store does not hear that it ends. */
+/** Longest wait for the store to withdraw this node's offer at close, in ms. */
 const CLOSE_MS = 1_000
 /** Jobs that change in one transaction. */
 const CHANGES_MAX = 64
@@ -88,9 +91,9 @@ export class JobNode {
   private readonly tick = new Timer(() => this.onTick())
   private readonly offering: Again
   private readonly deciding: Again
-  /** Of the offer that the store has. */
+  /** The incarnation whose offer is in the store. */
   private offered: bigint | null = null
-  /** Of the last decision. */
+  /** Store revision of the last decision. */
   private decidedAt = 0n
   private isClosing = false
 
@@ -116,7 +119,7 @@ export class JobNode {
     return this.mirror.isKnown
   }
 
-  /** A view may have changed, which the jobs do not tell. */
+  /** The view may have changed, which does not show up as a change of the jobs. */
   private onTick(): void {
     const { clock, timers } = this.options.time
     timers.arm(this.tick, after(clock.now(), milliseconds(TICK_MS)))
@@ -156,7 +159,7 @@ export class JobNode {
     const addresses = nodes.map(node => this.board.offers.get(node)?.address ?? '')
     const launch = { id, task, number, order: job.order, isFollowed: job.isFollowed, nodes, addresses }
     const { member, runner } = this.options
-    // Who is out by now has nothing to tell: others have the task.
+    // A node that is no longer a member has nothing to report: others have the task now.
     void member
       .act(`job ${key}`, async act => {
         const kill = AbortSignal.any([act.signal, run.kill.signal])
@@ -203,7 +206,7 @@ export class JobNode {
     this.options.onEvent?.(level, name, text)
   }
 
-  // ---- what it tells and decides
+  // ---- offers and decisions
 
   private async offer(): Promise<void> {
     const { member, offer } = this.options
@@ -221,7 +224,7 @@ export class JobNode {
   private async decide(): Promise<void> {
     const { member } = this.options
     const { view } = member
-    // What it decided last has to be seen first.
+    // Wait until the board shows the previous decision.
     if (view === null || this.board.revision < this.decidedAt || this.isClosing) return
     const { jobs, offers, revision } = this.board
     const changes = plan({ jobs, offers, members: view.members, revision }, this.nowMs).slice(0, CHANGES_MAX)
@@ -235,7 +238,7 @@ export class JobNode {
     }
   }
 
-  /** Done if nobody has changed the job since, and its former nodes are gone. */
+  /** Succeeds only if the job has not changed since, and its former nodes are gone. */
   private operationOf({ id, job, gone }: JobChange): Operation {
     const key = this.board.jobKey(id)
     const { here } = keysOf(this.options.cluster)
@@ -257,9 +260,9 @@ export class JobNode {
   // ---- what people ask
 
   /**
-   * @param submitter - address; empty for somebody of the cluster
-   * @param request - a key of the submitter: the same one means the same job
-   * @param isFollowed - somebody reads its output from the beginning
+   * @param submitter - address; empty for a member of the cluster
+   * @param request - the submitter's key: the same key means the same job
+   * @param isFollowed - a client reads its output from the beginning
    * @returns the job's number
    * @throws StackError `ERR_BUSY`, `ERR_MSG_TOO_LONG`, `ERR_CONFLICT` another order had this key
    */
@@ -311,7 +314,7 @@ export class JobNode {
     this.isClosing = true
     const { member, time } = this.options
     time.timers.cancel(this.tick)
-    // Nobody gives it more from then on.
+    // Withdraw the offer, so that this node gets no more tasks.
     const withdrawn = member.act('offer', act =>
       act.store.remove(Buffer.from(this.board.offerKey(member.name), 'latin1')),
     )
@@ -324,7 +327,7 @@ export class JobNode {
         const job = this.board.jobs.get(id)
         return job !== undefined && holds(job, task, number)
       })
-    // Without the store nothing can be told, and the member's time ends.
+    // Without the store nothing can be reported, and the membership expires.
     while (member.incarnation !== null && isBusy()) await pause(time, TICK_MS / 10)
     this.mirror.end()
   }

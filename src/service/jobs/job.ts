@@ -1,4 +1,7 @@
-/** What becomes of a job, step by step. Each function gives the job as it is then; whoever writes it has to make sure that nobody else did. */
+/**
+ * The state transitions of a job. Each function returns the new state; the caller that writes it has to guard against
+ * concurrent writes.
+ */
 
 import { type Job, type Order, type Task, TaskState } from './jobs-types.ts'
 import { STARTS_LOST_MAX } from './limits.ts'
@@ -28,7 +31,7 @@ export interface TaskEnd {
   readonly isFinal?: boolean
 }
 
-/** Whoever it is has the task by this number. */
+/** Whether the task is running under this start number, on any node. */
 export const holds = (job: Job, index: number, number: bigint): boolean => {
   const task = job.tasks[index]
   return task?.state === TaskState.RUNNING && task.number === number
@@ -65,7 +68,7 @@ export function taskLost(job: Job, index: number, nowMs: number): Job {
   return withTask(job, index, { ...task, state: TaskState.ENDED, exitCode: -1, trouble }, nowMs)
 }
 
-/** Nobody wants it any more: what waits ends now, what runs when its node has ended it. */
+/** Cancels a job: waiting tasks end now, running ones when their node has ended them. */
 export function cancelled(job: Job, why: string, nowMs: number): Job {
   let now: Job = { ...job, cancelled: job.cancelled || why }
   for (const [index, task] of job.tasks.entries())
@@ -96,7 +99,10 @@ function withTask(job: Job, index: number, task: Task, nowMs: number): Job {
   return { ...job, tasks, endedMs: isEnd ? nowMs : 0 }
 }
 
-/** What a shell would say of the whole job: that of the first task that failed. -1 if that did not end by itself. */
+/**
+ * The exit code of the whole job, as a shell would give it: that of the first task that failed. -1 if that task did not
+ * end by itself.
+ */
 export function exitCodeOf({ tasks }: Job): number {
   return tasks.find(({ exitCode }) => exitCode !== 0)?.exitCode ?? 0
 }

@@ -11,19 +11,22 @@ export const ORDER_BYTES_MAX = 65_536
 /** A task whose node died so often is not started again: it may be what kills them. */
 export const STARTS_LOST_MAX = 5
 
-/** Of a job's retries. */
+/** Most retries of a job. */
 export const RETRIES_MAX = 1_000
 /** 30 days. */
 export const TIMEOUT_MS_MAX = 30 * 24 * 3_600_000
 /** A program is asked to end, and ended when it has not after this time. */
 export const GRACE_MS = 5_000
 
-/** Of each output, the latest is kept: so many files of this size. */
+/** The latest part of each output is kept, in at most `SEGMENTS_MAX` files of this size in bytes. */
 export const SEGMENT_BYTES = 1024 * 1024
 export const SEGMENTS_MAX = 8
-/** A program waits for somebody who follows its output, and has not read yet what would go next. Who was not heard for so long has gone. */
+/**
+ * Time in ms after which a follower that has made no request counts as gone. Until then, a program pauses rather than
+ * discard output that the follower has not read.
+ */
 export const READER_MS = 10_000
-/** Somebody who is slow with what it read shows in time that it is still there. */
+/** Interval in ms at which a follower that is slow to process its output shows that it is still there. */
 export const SLOW_READER_MS = 3_000
 /** Starts of a task before its last one, of which a node keeps the output. */
 export const EARLIER_MAX = 4

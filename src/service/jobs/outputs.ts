@@ -1,4 +1,4 @@
-/** What the programs of jobs printed on this node, and where they run. */
+/** The output of jobs' programs on this node, and their working directories. */
 import { mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -25,7 +25,7 @@ const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
 const ENDED = 'ended'
 
 export class Outputs {
-  /** Told how far somebody is who follows an output. */
+  /** Called with the position of a reader that follows an output. */
   onFollowed: (path: string, reader: number, from: number) => void = () => {}
   private readonly directory: string
 
@@ -37,7 +37,10 @@ export class Outputs {
     return join(this.directory, `${id}.${task}.${number}`)
   }
 
-  /** Makes a folder for the output, and one in which the program runs. Of what earlier starts on this node printed, the oldest goes. */
+  /**
+   * Creates a folder for the output, and one in which the program runs. Removes the oldest output of earlier starts on
+   * this node.
+   */
   async begin(start: Start): Promise<{ output: string; work: string }> {
     const output = this.place(start)
     await mkdir(this.directory, { recursive: true, mode: 0o700 })
@@ -58,7 +61,7 @@ export class Outputs {
     await writeFile(join(place, ENDED), '')
   }
 
-  /** Those of a job whose output this node has, in their order. */
+  /** The starts of a job whose output this node has, in order. */
   async starts(id: number): Promise<Start[]> {
     const names = await readdir(this.directory).catch(() => [])
     return names
@@ -96,7 +99,7 @@ export class Outputs {
     return { offset, bytes, isEnd: isEnded && isLast && bytes.length < PIECE_BYTES }
   }
 
-  /** Removes what jobs printed that nobody knows any more. */
+  /** Removes the output of jobs that are no longer known. */
   async clean(known: (id: number) => boolean): Promise<void> {
     for (const name of await readdir(this.directory).catch(() => []))
       if (!known(Number.parseInt(name, 10)))

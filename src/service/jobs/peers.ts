@@ -29,9 +29,9 @@ export class JobPeers {
   }
 
   /**
-   * Gets a file from the first that has it.
-   * @param put - takes each piece, and says how much is there
-   * @throws StackError `ERR_NOT_FOUND` nobody has it
+   * Fetches a file from the first node that has it.
+   * @param put - stores each piece, and returns how many bytes are stored
+   * @throws StackError `ERR_NOT_FOUND` no node has it
    */
   async fetch(
     offers: readonly Offer[],
@@ -49,12 +49,12 @@ export class JobPeers {
             const end = have + bytes.length
             coming = piecesOf(peer, hash, end, size)
             have = await put(have, bytes)
-            // Somebody else brings it, too.
+            // Another transfer is writing the same file.
             if (have !== end) coming = piecesOf(peer, hash, have, size)
           }
         })
       } catch (error) {
-        // The same here, whoever has it.
+        // A full disk here fails with any other source, too.
         if (error instanceof StackError && error.code === 'ERR_DISK_FULL') throw error
       }
     throw new StackError('ERR_NOT_FOUND', `no node that is there has the file ${name}`, {

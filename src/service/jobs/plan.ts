@@ -1,4 +1,7 @@
-/** What the master of a cluster decides about its jobs, from what the store has: who runs what, and what becomes of the tasks of nodes that are gone. */
+/**
+ * The decisions of a cluster's master about its jobs, from the state in the store: which node runs which task, and what
+ * happens to the tasks of nodes that are gone.
+ */
 import { counted } from '../../base/counted.ts'
 import { mayRun } from './access.ts'
 import { isOver, taskLost, taskPlaced } from './job.ts'
@@ -17,7 +20,7 @@ export interface Situation {
   /** By member. */
   readonly offers: ReadonlyMap<string, Offer>
   readonly members: readonly Here[]
-  /** Of what is known: larger than all numbers of starts. */
+  /** Store revision of this state: larger than all start numbers. */
   readonly revision: bigint
 }
 
@@ -58,7 +61,7 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
     const placed = place(job, [...rooms.values()], revision, nowMs)
     if (placed !== null) changes.set(id, { id, job: placed, gone: changes.get(id)?.gone ?? [] })
-    // Whoever came later waits, or a large job would never have its turn. One that no cluster like this can run holds up nobody.
+    // Later jobs wait, or a large job would starve. A job that this cluster can never run blocks no others.
     else if (lacking(job.order, job.submitter, rooms.values()) === null) break
   }
   const ended = [...jobs].filter(([, job]) => isOver(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)

@@ -8,7 +8,7 @@ interface Refused {
   readonly refusal: Refusal
 }
 
-/** What a procedure answers for an error. */
+/** Converts an error to a procedure's reply. */
 export function refused(error: unknown): Refused {
   if (!(error instanceof StackError)) {
     const message = shortened(`${(error as Error)?.message ?? error}`)

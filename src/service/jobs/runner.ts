@@ -15,11 +15,11 @@ export interface JobPlace {
   /** Programs end so long before their node's time is over. */
   readonly earlyMs: number
   readonly node: string
-  /** What gives a program the sockets of the node. */
+  /** Environment variables that give a program the node's sockets. */
   readonly stackEnvironment: () => Promise<Readonly<Record<string, string>>>
 }
 
-/** What programs get of the node's own environment: it may have secrets. */
+/** The only variables that programs inherit from the node's environment, which may hold secrets. */
 const HANDED_ON = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LAB'] as const
 /** As shells and timeout(1) have them. */
 const NOT_FOUND = 127

@@ -17,9 +17,10 @@ export interface Sending {
 }
 
 /**
- * What is there already is not sent again.
- * @param isHere - the node is on this machine, and mostly finds the file itself
- * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_BAD_ARGUMENT`, `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`, `ERR_CONFLICT` it changes
+ * Data that the node already has is not sent again.
+ * @param isHere - the node is on this machine, and can usually read the file itself
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_BAD_ARGUMENT`, `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`,
+ * `ERR_CONFLICT` if the file changes
  */
 export async function sendFile(
   path: string,
@@ -83,7 +84,7 @@ async function sendPieces(
         if (bytes.length === 0)
           throw new StackError('ERR_CONFLICT', `${path} became shorter while it was sent`)
         const kept = api.put({ hash, size, offset, bytes })
-        // The first one that fails is told.
+        // Only the first failure is reported.
         kept.catch(() => {})
         offset += bytes.length
         underWay.push({ end: offset, kept })
@@ -92,7 +93,7 @@ async function sendPieces(
       const { end, kept } = underWay.shift()!
       const next = Number(accepted(await kept).next)
       told(next)
-      // Somebody else sends it, too, or the node has begun anew.
+      // Another client is sending the same file, or the node has started over.
       if (next !== end || next === size) return next
     }
   } finally {

@@ -1,4 +1,4 @@
-/** A node that takes jobs: answers whoever may ask, and runs its part of them. */
+/** A node that accepts jobs: answers authorized clients, and runs its share of the jobs. */
 import { StackError } from '../../base/errors.ts'
 import { pause } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
@@ -47,7 +47,7 @@ export interface JobServerOptions {
   readonly filesBytes: number
   readonly cpus: number
   readonly memory: number
-  /** Addresses and prefixes of those who may have programs run here, beside the members of the cluster. */
+  /** Addresses and prefixes of clients that may run programs here, in addition to the members of the cluster. */
   readonly submitters: readonly string[]
   /** Runs programs, with their files and a place for their output. */
   readonly runner: (files: (file: File) => Promise<string>, outputs: Outputs) => TaskRunner
@@ -57,7 +57,7 @@ const LOOK_MS = 50
 const CLEAN_MS = 60_000
 /** Nodes that start together join their cluster within this time. */
 const SETTLE_MS = 4_000
-/** Of jobs in one answer, or one job. */
+/** Most bytes of jobs in one answer; a single job may exceed it. */
 const LIST_BYTES = 1024 * 1024
 const NOTHING = new Uint8Array(0)
 
@@ -137,7 +137,7 @@ export class JobServer {
         earlierOutput: (question, context) =>
           answer(context, async () => ({ piece: await this.earlierOutput(question) })),
         put: (piece, context) => answer(context, async () => ({ next: BigInt(await this.files.put(piece)) })),
-        // Whoever may have programs run here may read what the node reads.
+        // A client that may run programs here may also read any file that the node can read.
         find: (place, context) =>
           answer(context, async () => ({ next: BigInt(await this.files.takeFrom(place)) })),
         get: ({ hash, offset }, context) =>
@@ -153,7 +153,7 @@ export class JobServer {
     void this.clean()
   }
 
-  /** @returns who asks: an address, or nothing for the cluster itself @throws StackError `ERR_PERMISSION` */
+  /** @returns the submitter: an address, or '' for the cluster itself @throws StackError `ERR_PERMISSION` */
   private async admit(context: RpcContext): Promise<string> {
     const address = addressOf(context.peer)
     for (;;) {
@@ -219,7 +219,7 @@ export class JobServer {
     for (const file of order.files) {
       if ((await this.files.find(file.hash)) === null)
         throw new StackError('ERR_NOT_FOUND', `the file ${file.name} was not sent`, { hint: 'send it first' })
-      // If this node dies before anybody runs the job, another one has its files.
+      // Copy the file, so that another node has it if this one dies before the job runs.
       for (const offer of others) if (await this.isCopied(offer, file)) break
     }
     return this.jobs.submit(order, submitter, request?.key, request?.isFollowed)
@@ -263,7 +263,7 @@ export class JobServer {
 
   private async show({ id, waitMs }: WaitQuestion, context: RpcContext): Promise<KnownJob> {
     if (waitMs > 0) context.stepAside()
-    // One that was submitted at another node may not be heard of yet.
+    // A job submitted at another node may not be known here yet.
     for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
       const job = await this.find(id)
       if (isOver(job) || left <= 0) return this.told(id, job)
@@ -326,7 +326,7 @@ export class JobServer {
       .filter(({ task, number }) => tasks[task]?.number !== number)
       .map(({ task, number }) => ({ task, node, number }))
     if (isOwn) return found
-    // Whoever does not answer has died, or knows nothing of this.
+    // A node that does not answer has died, or does not know this request.
     const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
       accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
     const others = await Promise.all(this.others.map(offer => ask(offer).catch(() => [])))

@@ -7,7 +7,7 @@ import { ADDRESSES } from './jobs-types.ts'
 import { JobRunner } from './runner.ts'
 import { JobServer } from './server.ts'
 
-/** What a node gives to jobs of its cluster. */
+/** The resources that a node offers to the jobs of its cluster. */
 export interface JobsConfig {
   readonly directory: string
   readonly cpus: number

@@ -17,7 +17,7 @@ export class PartSource implements Source {
   private readonly start: number
   private readonly onRead: (bytes: number) => void
 
-  /** @param onRead - told of bytes that were read */
+  /** @param onRead - called with the number of bytes read */
   constructor(whole: Source, start: number, size: number, onRead: (bytes: number) => void = () => {}) {
     this.whole = whole
     this.start = start

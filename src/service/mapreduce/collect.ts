@@ -40,7 +40,7 @@ interface Cell {
 export class FoldCollector implements Collector {
   readonly emit: Emit
   private readonly table: Table
-  /** Of keys that came as strings, or with a value that the table would round. */
+  /** Cells for keys that came as strings, or with a value that the table would round. */
   private readonly cells = new Map<string, Cell>()
   private readonly fold: Fold
   private readonly partitions: number

@@ -50,5 +50,5 @@ export class CurrentRecord {
   }
 }
 
-/** Of this thread, which does one task at a time. */
+/** The current record of this thread, which runs one task at a time. */
 export const currentRecord = new CurrentRecord()

@@ -8,7 +8,7 @@ import { decode } from './text.ts'
 class SomeKeys extends Merge {
   private readonly to: number
   private readonly key = new Key()
-  /** Of the key whose records come now. */
+  /** Index of the key whose records are being read. */
   private index = -1
 
   constructor(sources: readonly Source[], from: number, to: number) {

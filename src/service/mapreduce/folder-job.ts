@@ -45,8 +45,9 @@ export class FolderJob {
   }
 
   /**
-   * Does a map task. What it writes gets its name when it is whole, so a second one that runs by mistake harms nobody.
-   * @param attempt - of nobody else
+   * Runs a map task. Its output gets its final name only when complete, so a duplicate that runs by mistake is
+   * harmless.
+   * @param attempt - a name unique to this attempt
    * @param isLast - whether to search for the line at which a program fails
    */
   async map(task: number, attempt: string, isLast: boolean): Promise<void> {

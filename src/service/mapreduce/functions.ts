@@ -1,4 +1,4 @@
-/** What users give: functions of a module, programs, and reducers that are built in. */
+/** The steps that users supply: functions of a module, programs, and built-in reducers. */
 import { StackError } from '../../base/errors.ts'
 import type { Fold } from './numbers.ts'
 import type { Value } from './writer.ts'
@@ -25,7 +25,7 @@ export interface Functions {
   readonly mapBytes?: (bytes: Uint8Array, from: number, to: number, emit: Emit, origin: Origin) => unknown
   /** Gets each key once, with all its values. */
   readonly reduce?: ReduceFunction | Fold
-  /** What `reduce` does, for the records of one map task; `reduce` itself by default. */
+  /** Like `reduce`, for the records of one map task; `reduce` itself by default. */
   readonly combine?: ReduceFunction
 }
 
@@ -55,7 +55,7 @@ export const foldOf = (text: unknown): Fold | null => FOLDS.find(fold => fold ==
 
 export const isFold = (text: unknown): text is Fold => foldOf(text) !== null
 
-/** What a text of the command line means. */
+/** Parses a step given on the command line. */
 export function stepOf(text: string): Step {
   if (isFold(text)) return { kind: 'fold', fold: text }
   // A program may have a module as its argument: "node map.mjs".
@@ -69,7 +69,7 @@ const ARGUMENT = /'([^']*)'|"([^"]*)"|([^\s'"]+)/g
 export const argumentsOf = (command: string): string[] =>
   [...command.matchAll(ARGUMENT)].map(([, single, double, plain]) => single ?? double ?? plain!)
 
-/** What only a shell understands, if a command has such a word outside of quotes. */
+/** The first unquoted shell operator in a command; null if there is none. */
 export function shellWordIn(command: string): string | null {
   const words = [...command.matchAll(ARGUMENT)].map(([, , , plain]) => plain)
   return words.find(word => word !== undefined && /^(\|\|?|&&?|;|[0-2&]?>{1,2}.*|<.*)$/.test(word)) ?? null

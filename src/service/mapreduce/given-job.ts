@@ -18,7 +18,7 @@ export interface GivenJob extends InputOptions {
   readonly map: string
   /** The same; or `sum`, `min`, `max`. Without it the output is all records, sorted by key. */
   readonly reduce?: string | undefined
-  /** What is done to the records of each map task before they are sent: mostly the same as `reduce`. */
+  /** The step applied to the records of each map task before they are sent: usually the same as `reduce`. */
   readonly combine?: string | undefined
   /** Files, and directories whose files are read. All workers see them by these paths. */
   readonly inputs: readonly string[]

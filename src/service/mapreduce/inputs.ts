@@ -1,4 +1,4 @@
-/** The files that the inputs of a job name, and what their user should hear about them. */
+/** The files that the inputs of a job name, and notices about them for the user. */
 import { isUtf8 } from 'node:buffer'
 import { readdirSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -59,7 +59,9 @@ function filesIn(directory: string, options: InputOptions, above: readonly Stats
     })
 }
 
-/** What the start of a file looks like. Files that cannot be read here count as text: their task will say more. */
+/**
+ * Classifies a file by its first bytes. Files that cannot be read here count as text: their task will report the error.
+ */
 export function kindOf(file: InputFile): 'text' | 'not-utf-8' | 'binary' {
   if (isPacked(file)) return 'text'
   const sample = Buffer.alloc(SAMPLE_BYTES)

@@ -2,11 +2,11 @@
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 
-/** Of work in the cluster: each job is a piece of it, and whoever has that is the job's master. */
+/** The cluster's work group for jobs: each job is one piece of it, and the holder of that piece is the job's master. */
 export const GROUP = 'mapreduce'
 
 export const jobsOf = (cluster: string): string => keyOf(`mapreduce/${cluster}/`)
-/** What all keys of a job begin with. */
+/** The prefix of all keys of a job. */
 export const jobKey = (cluster: string, job: string): string => `${jobsOf(cluster)}${keyOf(job)}/`
 export const specKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}spec`
 export const stateKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}state`
@@ -14,5 +14,5 @@ export const stateKey = (cluster: string, job: string): string => `${jobKey(clus
 /** Beside the output, so that one rename makes it appear. */
 export const draftOf = ({ output }: JobSpec, job: string): string => `${output}.${job}.part`
 export const partName = (task: number): string => `part-${String(task).padStart(5, '0')}`
-/** Each attempt has a file of its own: one that comes late harms nobody. */
+/** Each attempt has its own file, so a late attempt is harmless. */
 export const draftPart = (task: number, attempt: string): string => `${partName(task)}.${attempt}`

@@ -1,6 +1,6 @@
 /** Keys as bytes: their order, and which output they belong to. Both are Hadoop's. */
 
-/** Of a `Text` of Hadoop, so that each key comes into the same output there. */
+/** Uses the hash of Hadoop's `Text`, so that each key goes to the same output as in Hadoop. */
 export function partitionOf(bytes: Uint8Array, from: number, to: number, partitions: number): number {
   let hash = 1
   for (let at = from; at < to; at++) hash = (Math.imul(31, hash) + ((bytes[at]! << 24) >> 24)) | 0

@@ -1,4 +1,4 @@
-/** What the store knows of a cluster's jobs: those that wait or run, and those that ended in the last ten minutes. */
+/** A cluster's jobs as recorded in the store: those that wait or run, and those that ended in the last ten minutes. */
 import { textOfKey } from '../../cluster/names.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -10,7 +10,7 @@ import type { JobSpec, JobState } from './mapreduce-types.ts'
 export interface KnownJob {
   readonly job: string
   readonly spec: JobSpec
-  /** Null until somebody leads it. */
+  /** Null until the job has a master. */
   readonly state: JobState | null
 }
 

@@ -16,7 +16,7 @@ export interface Lines {
   readonly bytes: Buffer
   readonly from: number
   readonly to: number
-  /** Of the first byte of `bytes`, in the file. */
+  /** File offset of the first byte of `bytes`. */
   readonly position: number
 }
 
@@ -131,7 +131,7 @@ function lastEnd(bytes: Buffer, size: number): number {
   return size < 2 ? 0 : bytes.lastIndexOf(CR, size - 2) + 1
 }
 
-/** Calls `told` with each line, without its end. */
+/** Calls back with each line, without its line ending. */
 export function eachLine(
   { bytes, from, to }: Lines,
   told: (from: number, to: number, next: number) => void,

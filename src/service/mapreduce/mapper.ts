@@ -39,7 +39,7 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
       try {
         if (from < batch.to) mapPart(bytes, from, batch.to, emit, origin)
       } catch (error) {
-        // What it emits again harms nobody: the task has failed.
+        // Emitting records again is harmless: the task has already failed.
         throw failingLine(batch, from, line => mapPart(bytes, line.from, line.to, emit, origin)) ?? error
       }
     }

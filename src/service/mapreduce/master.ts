@@ -1,4 +1,6 @@
-/** Leads a job from its input to its output. Whoever takes over after its death goes on from what the store has. */
+/**
+ * Leads a job from its input to its output. If the master dies, its successor continues from the state in the store.
+ */
 import { pause } from '../../cluster/again.ts'
 import type { Piece } from '../../cluster/piece.ts'
 import { doIf, put, unchanged } from '../../cluster/steps.ts'
@@ -22,9 +24,9 @@ import type { MasterPlace } from './worker.ts'
 import { Workers } from './workers.ts'
 
 const LOOK_MS = 200
-/** Between two reports to those who watch. */
+/** Interval between two progress reports to watchers, in ms. */
 const TELL_MS = 300
-/** How long the store has a job that has ended, for whoever gave it. */
+/** How long the store keeps a finished job for its submitter, in ms. */
 const KEPT_MS = 600_000
 
 export async function leadJob(piece: Piece, given: MasterPlace): Promise<void> {
@@ -35,7 +37,7 @@ export async function leadJob(piece: Piece, given: MasterPlace): Promise<void> {
       piece.store.get(Buffer.from(key, 'latin1')),
     ),
   )
-  // Whoever gave the job has removed it.
+  // The submitter has removed the job.
   if (spec == null) return piece.finish()
   const known = state == null ? null : xdr.decode(jobStateXdr, state.value)
   if (known?.phase !== JobPhase.DONE && known?.phase !== JobPhase.FAILED)
@@ -57,7 +59,7 @@ class JobMaster {
   private readonly workers: Workers
   private readonly isEnding: boolean
   private readonly stored: KeyValue
-  /** Of each running attempt, the latest report: it names the record at which the attempt is stuck. */
+  /** The latest report of each running attempt: it names the record at which the attempt is stuck. */
   private readonly reports = new WeakMap<Attempt, Report>()
   private wake: () => void = () => {}
   private toldMs = Number.NEGATIVE_INFINITY
@@ -120,7 +122,7 @@ class JobMaster {
       }
       await this.forget()
     } catch (error) {
-      // A member stops work that is over, and so may end this before the store refuses what it tells.
+      // A member stops work that is over, so cancellation may end this before the store refuses a report.
       if (!(error instanceof Cancelled || (await this.isGone()))) throw error
       await this.forget()
       await place.discard(draft)
@@ -130,7 +132,7 @@ class JobMaster {
     }
   }
 
-  /** What cannot be written now could not be written later either. */
+  /** Fails early: an output that cannot be written now could not be written later either. */
   private async beginOutput(draft: string): Promise<void> {
     try {
       await this.given.place.beginOutput(draft)
@@ -145,7 +147,7 @@ class JobMaster {
     return code === 'ERR_ALREADY' ? message : `${this.spec.output} cannot be written: ${message}`
   }
 
-  /** Whether its user has removed it. */
+  /** Whether the user has removed the job. */
   private async isGone(): Promise<boolean> {
     const key = Buffer.from(specKey(this.given.cluster, this.piece.name), 'latin1')
     return (await this.piece.store.get(key).catch(() => undefined)) === null
@@ -164,7 +166,7 @@ class JobMaster {
       })
       for (const name of workers.look(() => this.wake())) plan.gone(name)
       const seats = workers.seats
-      // Those of a former master.
+      // Also check the workers whose outputs a former master recorded.
       for (const { made } of plan.maps)
         if (made !== null && workers.isKnown && !workers.has(made.worker)) plan.gone(made.worker)
       for (const attempt of plan.hung(this.nowMs)) {

@@ -13,7 +13,7 @@ export class Run {
   bytes = Buffer.allocUnsafe(WINDOW_BYTES)
   from = 0
   keyTo = 0
-  /** Of its LF. */
+  /** Index of the record's LF. */
   to = -1
   /** The first bytes of the key as a number, which decides most comparisons. */
   first = 0
@@ -32,7 +32,7 @@ export class Run {
     const from = this.to + 1
     let end = this.bytes.indexOf(LF, from)
     this.from = from
-    // What lies behind is from before.
+    // Bytes beyond `filled` are stale.
     while (end < 0 || end >= this.filled) {
       if (!this.fill()) return false
       end = this.bytes.indexOf(LF, this.from)

@@ -25,7 +25,7 @@ export class Output {
         lines.value(value)
       }
       try {
-        // Who reads this output again gets each record as one line.
+        // A later reader of this output must get each record as one line.
         checkLine(lines.bytes, from, from, lines.size)
       } catch (error) {
         lines.size = from
@@ -36,7 +36,7 @@ export class Output {
     })
   }
 
-  /** Of a program. Hadoop writes a tab behind a key without a value, too. */
+  /** Writes a line from a program. As in Hadoop, a key without a value is also followed by a tab. */
   line(bytes: Buffer, from: number, to: number): void {
     const { lines } = this
     lines.copy(bytes, from, to)

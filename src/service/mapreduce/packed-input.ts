@@ -9,8 +9,8 @@ import { FileSource } from './host-files.ts'
 const TELL_MS = 1_000
 
 /**
- * @param place - where there is room: the file there has no name, and goes with the source
- * @param onProgress - told of bytes that are there
+ * @param place - a directory with enough space; the file there has no name, and is removed with the source
+ * @param onProgress - called with the number of bytes unpacked
  * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND` there is no gzip
  */
 export async function unpacked(

@@ -28,7 +28,7 @@ export interface Task {
   failures: number
   /** Workers at which it failed: it waits for others, if there are any. */
   readonly failedAt: Set<string>
-  /** Who did it for a former master, and may still. */
+  /** The worker that ran it for a former master, and may still be running it. */
   before: string
 }
 
@@ -158,7 +158,10 @@ export class Plan {
     attempt.progressMs = nowMs
   }
 
-  /** @param name - by which its worker has what it made @returns attempts that nobody needs any more; null: another one was faster */
+  /**
+   * @param name - the name under which its worker keeps the output
+   * @returns the attempts that are no longer needed; null if another attempt finished first
+   */
   done(attempt: Attempt, name: string, nowMs: number): Attempt[] | null {
     const { task, worker } = attempt
     task.running.delete(attempt)
@@ -197,7 +200,7 @@ export class Plan {
       if (task.made?.worker === worker) this.missing(task.index, task.made.attempt)
   }
 
-  /** What a map task made cannot be read: it is made again. */
+  /** The output of a map task cannot be read: the task runs again. */
   missing(index: number, attempt: string): void {
     const task = this.maps[index]
     if (task === undefined || task.made?.attempt !== attempt) return

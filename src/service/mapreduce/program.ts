@@ -9,7 +9,7 @@ import { argumentsOf } from './functions.ts'
 import { afterEnd, endOfLine } from './lines.ts'
 
 const CR = 13
-/** Of what a program writes on its standard error: the end is kept. */
+/** Bytes kept from the end of a program's standard error. */
 const ERROR_BYTES = 2_000
 
 export interface ProgramPlace {
@@ -114,7 +114,7 @@ export async function runProgram(
 }
 
 class LineReader {
-  /** Of a line that has not ended. */
+  /** Pieces of an incomplete line. */
   private parts: Buffer[] = []
   private readonly told: ProgramPlace['line']
 

@@ -3,7 +3,7 @@ import { printable } from './text.ts'
 /** A record at which a step fails. */
 export class RecordFailure extends Error {
   override readonly name = 'RecordFailure'
-  /** Of its line in the input; -1 if it is a key. */
+  /** Position of its line in the input; -1 if it is a key. */
   readonly position: number
   readonly text: string
 

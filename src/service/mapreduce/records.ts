@@ -10,7 +10,7 @@ const TAB = 9
 /** Words of a record: where it begins, where its key ends, where it ends with its LF, and which output it belongs to. */
 const WORDS = 4
 const FIRST_RECORDS = 16_384
-/** Of the hottest key, which may have megabytes. */
+/** Most bytes shown of the hottest key, which may be megabytes long. */
 const SHOWN_BYTES = 400
 
 /** Sorted lines for one output, in what a task has written. */
@@ -25,7 +25,7 @@ export class Records {
   count = 0
   readonly lines = new LineWriter()
   private words = new Int32Array(FIRST_RECORDS * WORDS)
-  /** Null until somebody asks, and after another record. */
+  /** The sort order, computed on demand; null again after a record is added. */
   private order: Uint32Array | null = null
   private readonly partitions: number
 
@@ -80,7 +80,7 @@ export class Records {
     this.words[word + 3] = partitionOf(this.lines.bytes, from, keyTo, this.partitions)
   }
 
-  /** Calls `told` with each record: by output, then by key, and those of one key in the order in which they came. */
+  /** Calls back with each record: by output, then by key, and those of one key in the order in which they came. */
   each(told: (partition: number, from: number, keyTo: number, to: number) => void): void {
     const { words } = this
     this.order ??= this.sorted()

@@ -73,7 +73,7 @@ export const foldReducer =
 const numberIn = (fold: Fold, { bytes, keyTo, to }: Run): FoldNumber =>
   digitsOf(bytes, keyTo + 1, to) ?? numberOf(fold, bytes.toString('latin1', keyTo + 1, to))
 
-/** Of what nearly all values are: up to 15 digits. */
+/** Fast path for nearly all values: parses up to 15 digits. */
 function digitsOf(bytes: Buffer, from: number, to: number): number | null {
   if (to <= from || to - from > 15) return null
   let number = 0

@@ -29,7 +29,7 @@ export class MapReduceService {
       await server.close()
       throw error
     }
-    // It is told again with the next heartbeat if the store does not answer.
+    // If the store does not answer, this is sent again with the next heartbeat.
     void member.work(GROUP, piece => leadJob(piece, given)).catch(() => {})
     return new MapReduceService(server, worker)
   }

@@ -26,7 +26,7 @@ interface ShufflePlace {
 
 export class Shuffle {
   private readonly given: ShufflePlace
-  /** Of other workers, by address. They stay connected for the next task. */
+  /** Clients of other workers, by address. They stay connected for the next task. */
   private readonly clients = new Map<string, Promise<RpcClient>>()
 
   constructor(given: ShufflePlace) {

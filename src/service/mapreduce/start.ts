@@ -63,7 +63,7 @@ export async function startMapReduce(
   }
 }
 
-/** What killed nodes have left: nobody holds its lock. */
+/** Removes the folders that killed nodes have left: those whose lock is not held. */
 async function removeDead(disk: Disk, parent: string): Promise<void> {
   for (const name of readdirSync(parent)) {
     if (!name.startsWith(PREFIX)) continue
@@ -75,7 +75,7 @@ async function removeDead(disk: Disk, parent: string): Promise<void> {
       await lock.release()
       await rm(folder, { recursive: true, force: true })
     } catch {
-      // It is in use, or somebody else's.
+      // The folder is in use, or belongs to another user.
     }
   }
 }

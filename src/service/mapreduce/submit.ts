@@ -1,4 +1,4 @@
-/** Gives a job to a cluster, and tells how it goes. */
+/** Submits a job to a cluster, and reports its progress. */
 
 import { StackError } from '../../base/errors.ts'
 import { pieceXdr } from '../../cluster/member-codecs.ts'
@@ -39,7 +39,10 @@ export async function submitJob(
   if (!result.succeeded) throw new StackError('ERR_ALREADY', `there is a job ${job} already`)
 }
 
-/** Its state now, and after each change, up to its end. @throws StackError `ERR_NOT_FOUND` when somebody has cancelled it */
+/**
+ * Yields the job's state now, and after each change, up to its end.
+ * @throws StackError `ERR_NOT_FOUND` if it was cancelled
+ */
 export async function* watchJob(store: StoreClient, cluster: string, job: string): AsyncGenerator<JobState> {
   const keys = jobKey(cluster, job)
   const ofState = stateKey(cluster, job)

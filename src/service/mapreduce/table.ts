@@ -6,7 +6,10 @@ import { compareKeys, partitionOf } from './keys.ts'
 import { add, type Fold } from './numbers.ts'
 import { checkLine } from './writer.ts'
 
-/** Words of a slot: twelve bytes of the key, its length and 1 (0: nobody is there), where all of it lies, how often it was emitted. */
+/**
+ * Words of a slot: twelve bytes of the key, its length plus 1 (0: empty slot), the offset of the whole key, how often
+ * it was emitted.
+ */
 const WORDS = 8
 const SECOND = 1
 const THIRD = 2
@@ -16,7 +19,7 @@ const TIMES = 5
 /** The same memory as numbers: the last one of a slot is the value. */
 const NUMBERS = WORDS / 2
 const VALUE = 3
-/** So much of a key lies in its slot, where most comparisons end. */
+/** Bytes of a key stored in its slot, which decide most comparisons. */
 const HELD_BYTES = 12
 const FIRST_SLOTS = 131_072
 const FIRST_BYTES = 1_048_576
@@ -134,7 +137,7 @@ export class Table {
     }
   }
 
-  /** Calls `told` with each key, by output and then by key. */
+  /** Calls back with each key, by output and then by key. */
   each(
     partitions: number,
     told: (partition: number, from: number, to: number, value: number, times: number) => void,

@@ -1,4 +1,4 @@
-/** What a job's master tells people: progress, skew and failures. */
+/** The reports of a job's master to users: progress, skew and failures. */
 import { type JobProgress, PROBLEMS, type Report } from './mapreduce-types.ts'
 import type { Plan, Task } from './plan.ts'
 import type { Split } from './splits.ts'

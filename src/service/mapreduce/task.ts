@@ -13,7 +13,7 @@ import { RecordFailure } from './record-failure.ts'
 import { type RunPart, RunWriter } from './records.ts'
 import { foldReducer, functionReducer, keepAll, type Reducer } from './reducer.ts'
 
-/** What a job does, ready to run. */
+/** The steps of a job, ready to run. */
 export interface Steps {
   readonly mapper: Mapper
   /** Its failures name no record. */
@@ -143,8 +143,8 @@ export interface ReduceResult {
 /**
  * @param runs - in the order of the map tasks
  * @param isLast - false: no search for the key at which a program fails
- * @param onProgress - told of bytes that were read
- * @throws RecordFailure, and what a step throws
+ * @param onProgress - called with the number of bytes read
+ * @throws RecordFailure, and any exception from a step
  */
 export async function runReduce(
   { reducer, isProgramReducer }: Steps,

@@ -1,4 +1,7 @@
-/** A thread that does tasks, one at a time. User functions run here: they may take their time, and whoever waits too long ends the thread. */
+/**
+ * A thread that runs tasks, one at a time. User functions run here: they may take long, and the caller ends the thread
+ * on a timeout.
+ */
 import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { currentRecord } from './current-record.ts'
@@ -40,7 +43,7 @@ export type ThreadTask =
 
 export type ThreadAnswer =
   | { readonly kind: 'progress'; readonly bytes: number }
-  /** A program that runs for it in a process group of its own, until it is told again. */
+  /** Reports that a program of the task, in its own process group, has started or ended. */
   | { readonly kind: 'program'; readonly group: number; readonly isRunning: boolean }
   /** The memory of its `currentRecord`. */
   | { readonly kind: 'began'; readonly memory: SharedArrayBuffer }

@@ -62,7 +62,7 @@ export class Threads {
           else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
           else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.group)
           else if (answer.kind === 'failed') reject(failureOf(answer))
-          // What it answers to "warm" has no result.
+          // The answer to "warm" has no result.
           else if (answer.result !== null) resolve(answer.result)
         }
         const ended = (code: number): void =>
@@ -123,7 +123,7 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
   programs.clear()
 }
 
-/** The thread is well: what it was told to do failed. */
+/** The task failed, but the thread is healthy. */
 class TaskFailure extends Error {}
 
 const failureOf = ({ message, record }: ThreadAnswer & { kind: 'failed' }): Error =>

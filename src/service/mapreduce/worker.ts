@@ -38,7 +38,7 @@ export interface WorkerPlace {
   readonly host: SocketHost
   readonly store: StoreClient
   readonly cluster: string
-  /** Of this worker, as others know it. */
+  /** Name of this worker, as others know it. */
   readonly name: string
   readonly place: Workplace
   readonly port?: number
@@ -50,7 +50,7 @@ export interface MasterPlace extends WorkerPlace {
 
 interface Job {
   readonly spec: JobSpec
-  /** Of its latest master. */
+  /** Number of its latest master. */
   number: bigint
   readonly tries: Map<string, Try>
 }
@@ -59,7 +59,7 @@ interface Try {
   readonly name: string
   readonly isMap: boolean
   readonly task: number
-  /** Of the master that asked last. */
+  /** Number of the master that asked last. */
   number: bigint
   readonly controller: AbortController
   readonly ended: Promise<void>
@@ -201,7 +201,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     }
   }
 
-  /** Reads its input from those who have it. */
+  /** Fetches the task's input from the workers that have it. */
   private async gather(order: Order, into: string, attempt: Try): Promise<FilePart[]> {
     const { name } = this.given
     const found: FilePart[][] = []
@@ -334,7 +334,7 @@ const underWay = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
       (one.report === null || one.report.state === OrderState.OVER),
   ) ?? null
 
-/** The last dot tells attempt 1 from attempt 10 where names are removed by their beginning. */
+/** The last dot distinguishes attempt 1 from attempt 10 when files are removed by prefix. */
 const fileOf = (job: string, attempt: string): string => `${job}.${attempt}.`
 
 const workOf = (attempt: Try) => ({

@@ -9,7 +9,7 @@ import type { MasterPlace } from './worker.ts'
 
 /** A worker answers twice a second how a task goes. */
 const TIMEOUT_MS = 5_000
-/** Who does not answer gets nothing for this time. */
+/** Time for which a worker that does not answer gets no tasks, in ms. */
 const REST_MS = 2_000
 const LOOPBACK = '127.0.0.1'
 
@@ -35,7 +35,7 @@ export class Workers {
     return Number(this.given.host.runtime.clock.now()) / 1_000
   }
 
-  /** The cluster has told who belongs to it. */
+  /** Whether the cluster's membership is known. */
   get isKnown(): boolean {
     return this.given.member.view !== null
   }
@@ -51,7 +51,11 @@ export class Workers {
       .map(([name, { address, slots }]) => ({ name, address, slots }))
   }
 
-  /** Compares with the cluster. @param onAnswer - told when a new one answers @returns who is gone */
+  /**
+   * Compares the known workers with the cluster's members.
+   * @param onAnswer - called when a new worker answers
+   * @returns the names of the workers that are gone
+   */
   look(onAnswer: () => void): string[] {
     const { host, port = MAPREDUCE_PORT, member } = this.given
     const members = new Map((member.view?.members ?? []).map(seat => [seat.name, seat]))
@@ -63,7 +67,7 @@ export class Workers {
       void close(rpc)
     }
     for (const [name, { incarnation, address: told }] of members) {
-      // Who has no address is alone in its cluster.
+      // A member without an address is alone in its cluster.
       const address = told || LOOPBACK
       let worker = this.known.get(name)
       if (worker === undefined) {
@@ -103,7 +107,7 @@ export class Workers {
   async forgetAt(name: string, farewell: Farewell): Promise<void> {
     const worker = this.known.get(name)
     if (worker === undefined || worker.slots === 0) return
-    // Who does not hear it finds out by itself.
+    // A worker that misses this call finds out by itself.
     await new MapreduceV1Client(await worker.rpc).forget(farewell).catch(() => {})
   }
 

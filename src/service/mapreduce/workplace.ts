@@ -1,4 +1,4 @@
-/** What a worker does its tasks with: threads and files, or memory in simulations. */
+/** The resources that a worker runs its tasks with: threads and files, or memory in simulations. */
 import type { JobSpec } from './mapreduce-types.ts'
 import type { RecordFailure } from './record-failure.ts'
 import type { RunPart } from './records.ts'
@@ -6,7 +6,7 @@ import type { Hottest } from './task.ts'
 
 export interface Work {
   readonly spec: JobSpec
-  /** Aborted when nobody needs it any more. */
+  /** Aborted when the work is no longer needed. */
   readonly signal: AbortSignal
   /** Called with a number that grows. */
   readonly onProgress: (progress: number) => void

@@ -1,4 +1,4 @@
-/** Lines `KEY<TAB>VALUE`, in memory until somebody takes them. */
+/** Lines `KEY<TAB>VALUE`, kept in memory until the caller takes them. */
 import { StackError } from '../../base/errors.ts'
 import { encode, hasEscapes } from './text.ts'
 
@@ -10,10 +10,10 @@ const ZERO = 48
 const DIGITS_MOST = 999_999_999
 const DIGITS = 9
 const FIRST_BYTES = 65_536
-/** Of UTF-8 for each UTF-16 unit. */
+/** Most bytes of UTF-8 for one UTF-16 unit. */
 const UTF8_MOST = 3
 
-/** What functions emit; nothing becomes an empty value. */
+/** A value that a function may emit; null and undefined become an empty value. */
 export type Value = string | number | bigint | boolean | Uint8Array | null | undefined
 
 export class LineWriter {

@@ -10,9 +10,9 @@ export class Board implements Mirrored {
   revision = 0n
   /** Where it is to run. */
   home: Place | null = null
-  /** Of the last change of {@link home}; 0 if there is none. */
+  /** Revision of the last change of {@link home}; 0 if there is none. */
   homeRevision = 0n
-  /** Who runs it. */
+  /** The node that runs it. */
   running: Place | null = null
   /** The last node that ran it, as far as this board has seen. */
   ranOn: string | null = null
@@ -59,14 +59,14 @@ export class Board implements Mirrored {
     return this.candidates.get(node) === ''
   }
 
-  /** Where it has to go back to if that node cannot start it: it was moved there by somebody, from a node that is still there. */
+  /** The node to go back to if `node` cannot start the service: the one it was moved from, if that is still there. */
   wayBack(node: string): string | null {
     const { home, ranOn } = this
     const isMoved = home?.node === node && ranOn !== null && ranOn !== node
     return isMoved && this.isReady(ranOn) ? ranOn : null
   }
 
-  /** Who is to run it now; null if nobody can. */
+  /** The node that should run it now; null if none can. */
   get next(): string | null {
     if (this.home !== null && this.isReady(this.home.node)) return this.home.node
     return [...this.candidates.keys()].filter(node => this.isReady(node)).sort()[0] ?? null
@@ -74,9 +74,10 @@ export class Board implements Mirrored {
 }
 
 /**
- * - `begin`: nobody runs it, and it is this node's turn;
- * - `hand-over`: it is to run elsewhere, and that node is there;
- * - `keep`: it was to run elsewhere, and that node is gone. One that is there and had trouble tries again, and says how that went.
+ * - `begin`: no node runs it, and it is this node's turn;
+ * - `hand-over`: it should run elsewhere, and that node is there;
+ * - `keep`: it was to run elsewhere, and that node is gone. A node that is there but had trouble retries, and reports
+ * the result.
  */
 export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
 

@@ -11,10 +11,10 @@ import type { Names } from '../naming/names.ts'
 const TIMEOUT_MS = 30_000
 
 /**
- * Calls whoever has the name. If that instance ends, calls in flight go to the next one: each runs once at the most, with `atMostOnce` and where the state
- * goes over, too.
+ * Calls the instance that has the name. If that instance ends, calls in flight go to the next one: each runs at most
+ * once, given `atMostOnce` and provided that the state is handed over, too.
  * @param options - `timeoutMs` is 30,000 by default
- * @returns at once: calls wait for an instance that is well
+ * @returns at once: calls wait for a healthy instance
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function callByName(
@@ -32,7 +32,7 @@ export function callByName(
   )
 }
 
-/** Of several, the one that was registered last: an entry of a dead one may be there for a while. */
+/** The healthy instance that was registered last: the entry of a dead one may linger for a while. */
 const newest = (instances: readonly Instance[]): Instance | undefined =>
   instances
     .filter(({ health, protocol }) => health === 'well' && protocol === 'tcp')
@@ -46,7 +46,7 @@ class Way {
   private readonly service: string
   private readonly limits: { readonly maxRecordBytes?: number }
   private channel: StreamChannel | null = null
-  /** Of its addresses not all may be reached from here: the next is tried when one was not. */
+  /** Counts attempts, to try the instance's next address after a failure: not all may be reachable from here. */
   private tries = 0
 
   constructor(host: SocketHost, names: Names, service: string, maxRecordBytes: number | undefined) {

@@ -1,6 +1,7 @@
 /**
- * A service that this node can run. Of all nodes that can, one does: who has put the key `running` into the store, under a lease. Its state goes to the
- * next instance through the store, in the same step that gives the key up: so there is always one instance that has all of it.
+ * A service that this node can run. Exactly one of the candidate nodes runs it: the one that has put the key `running`
+ * into the store, under a lease. Its state goes to the next instance through the store, in the same step that releases
+ * the key, so there is always one instance that has all of it.
  */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Again, pause, within } from '../../cluster/again.ts'
@@ -24,9 +25,12 @@ export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
   readonly store: StoreClient
   /** Where it takes calls; one is chosen by default. */
   readonly port?: number
-  /** How long nobody runs it after its node has died; 10 seconds by default. */
+  /** How long the service is down after its node has died; 10 seconds by default. */
   readonly ttlMs?: number
-  /** Gives the module that the next instance here runs; `module` by default. What it throws keeps that one from starting. */
+  /**
+   * Returns the module that the next instance here runs; `module` by default. An exception keeps that instance from
+   * starting.
+   */
   readonly latest?: () => Awaitable<ServiceModule>
   /** Told what a log should have. */
   readonly onEvent?: InstancePlace['onEvent']
@@ -92,7 +96,7 @@ export class HostedService {
     try {
       await this.step()
     } catch (error) {
-      // What it was refused, somebody else has changed: the mirror tells what.
+      // A refusal means that another node changed the state; the mirror will show the change.
       if (!this.isOver) this.place.onEvent('warn', 'service.waits', `${this.place.name}: ${textOf(error)}`)
       this.again.in(RETRY_MS)
     }
@@ -101,7 +105,7 @@ export class HostedService {
   private async step(): Promise<void> {
     if (this.seat === null || this.seat.signal.aborted) await this.enter()
     const { board, mirror, instance, place } = this
-    // What is known may be older than what was done here last.
+    // The board may be older than this node's last action.
     if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
     if (this.retryAt !== null) await this.comeBack(this.retryAt)
     const duty = dutyOf(board, place.node, instance !== null)
@@ -141,7 +145,7 @@ export class HostedService {
     this.again.now()
   }
 
-  /** After a while, or as soon as somebody wants it here: what failed may be mended. */
+  /** Retries after a while, or as soon as the service is moved here: the cause of the failure may have been fixed. */
   private async comeBack(at: Instant): Promise<void> {
     const { home, homeRevision } = this.board
     const leftMs = (at - this.time.clock.now()) / 1_000
@@ -150,7 +154,7 @@ export class HostedService {
       try {
         await this.latest()
       } catch (error) {
-        // Whoever runs it goes on meanwhile.
+        // The current instance keeps running meanwhile.
         return this.refuse(textOf(error))
       }
     } else if (leftMs > 0) return this.again.in(leftMs)
@@ -191,7 +195,7 @@ export class HostedService {
     try {
       const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
       const left = state === null ? null : readState(xdr, state.value)
-      // Whoever moved it here wants the module as it is now, or to hear why that does not start.
+      // No fallback after a move: the user wants the current module, or the reason why it does not start.
       const former = wayBack === null ? this.proven : null
       const begin = (module: ServiceModule): Promise<Instance> =>
         Instance.start({ ...place, module }, store, revision, seat, left)
@@ -228,7 +232,11 @@ export class HostedService {
     }
   }
 
-  /** Another node may be able to. @param begunAt - revision @param wayBack - who goes on with it; null if any node may */
+  /**
+   * Handles a failed start; another node may succeed.
+   * @param begunAt - revision
+   * @param wayBack - the node that continues the service; null if any node may
+   */
   private async failed(
     store: StoreClient,
     why: string,
@@ -264,8 +272,8 @@ export class HostedService {
   }
 
   /**
-   * Gives it up, with all that the next instance needs. Nobody knows whether a step was done whose answer is lost, so this instance does not go on: the
-   * step is tried again for as long as nobody else can have the service.
+   * Releases the service, with all that the next instance needs. If the answer to this step is lost, its outcome is
+   * unknown, so this instance does not resume: the step is retried for as long as no other node can have the service.
    */
   private async giveUp(
     instance: Instance,

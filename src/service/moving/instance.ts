@@ -17,7 +17,7 @@ import type { ServiceContext, ServiceModule, StartedService } from './service.ts
 const SAVE_MS = 8_000
 
 export interface InstancePlace {
-  /** Of the service. */
+  /** Name of the service. */
   readonly name: string
   readonly node: string
   readonly module: ServiceModule
@@ -28,7 +28,7 @@ export interface InstancePlace {
   readonly onEvent: (level: 'info' | 'warn' | 'error', event: string, text: string) => void
 }
 
-/** What one instance leaves to the next. */
+/** The state that one instance hands over to the next. */
 export interface Left {
   /** Null if the service has none. */
   readonly state: State | null
@@ -55,8 +55,8 @@ export class Instance {
 
   /**
    * @param store - refuses changes once the lease has ended
-   * @param kept - nobody else runs the service as long as it lasts
-   * @throws what the module throws; StackError `ERR_NOT_SUPPORTED` it is too old for the state
+   * @param kept - the lease; no other node runs the service while it lasts
+   * @throws the module's exception; StackError `ERR_NOT_SUPPORTED` the module is too old for the state
    */
   static async start(
     place: InstancePlace,
@@ -111,10 +111,10 @@ export class Instance {
     return { ...service, handlers }
   }
 
-  /** Takes no more calls. Those that came are run and answered; clients look for the next instance then. */
+  /** Accepts no more calls. Calls already received are run and answered; clients then look for the next instance. */
   async shut(): Promise<readonly SavedSession[]> {
     const { server, registration } = this
-    // Whoever looks for it now waits for the next one. If the store is away, it is told when that is there.
+    // From now on, clients wait for the next instance. If the store is unavailable, it gets the update when it is back.
     await registration?.update({ health: 'leaving' }).catch(() => {})
     const sessions = (await server?.handOver({ graceMs: GRACE_MS })) ?? []
     void registration?.close().catch(() => {})
@@ -138,7 +138,7 @@ export class Instance {
     return { stateVersion: module.stateVersion ?? 1, bytes }
   }
 
-  /** Nobody can call the service meanwhile. */
+  /** Limits the time for saving, because the service cannot be called meanwhile. */
   private inTime<T>(saving: Promise<T>): Promise<T> {
     const { clock, timers } = this.place.host.runtime
     return new Promise((resolve, reject) => {
@@ -150,7 +150,7 @@ export class Instance {
     })
   }
 
-  /** As if its process died: peers hear nothing of it. */
+  /** Ends as if its process had died: peers are not notified. */
   abandon(): void {
     void this.server?.close()
   }

@@ -17,7 +17,7 @@ export interface ServiceView {
   readonly troubles: Readonly<Record<string, string>>
 }
 
-/** Those that have run, or could. */
+/** Lists the services that have run, or could run. */
 export async function listServices(store: StoreClient): Promise<ServiceView[]> {
   const { revision, range } = await store.look({ key: PLACES, end: prefixEnd(PLACES) })
   const names = new Set(range.values.map(({ key }) => key.slice(PLACES.length).split('/')[0]!))
@@ -54,7 +54,7 @@ export async function moveService(store: StoreClient, name: string, node: string
   )
   if (!asked.result.succeeded)
     throw new StackError('ERR_CONFLICT', `somebody else moves ${name}, too`, { hint: 'try again' })
-  // What that node said before it was asked is no answer: its module may be mended.
+  // Ignore an error that the node reported before this request: its module may have been fixed.
   let why = ''
   for await (const told of store.watch(keys.prefix, revision + 1n)) {
     board.apply(told)

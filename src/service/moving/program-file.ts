@@ -54,7 +54,7 @@ async function load(importFile: Import): Promise<Loaded> {
   return { path, module: thatSaysWhere(module as ServiceModule, whereThrown), changedMs: changeOf(path) }
 }
 
-/** What its `start()` throws names the file and the line. */
+/** Wraps a module so that errors from its `start()` name the file and the line. */
 const thatSaysWhere = (module: ServiceModule, whereThrown: ImportedFile['whereThrown']): ServiceModule => ({
   ...(module.stateVersion === undefined ? {} : { stateVersion: module.stateVersion }),
   start: async context => {

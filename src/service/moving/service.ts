@@ -5,7 +5,7 @@ import type { Awaitable, RpcService } from '../../rpc/stub-types.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Names } from '../naming/names.ts'
 
-/** What a service gets when it starts. */
+/** The context that a service gets when it starts. */
 export interface ServiceContext {
   /** Its sockets and its time: a node, the kernel's sockets, or a node in virtual time. */
   readonly host: SocketHost
@@ -13,9 +13,9 @@ export interface ServiceContext {
   readonly names: Names
   /** For what has to survive a crash. Refuses changes once another instance may run. */
   readonly store: StoreClient
-  /** What the instance before this one saved; null for the first one. */
+  /** The state that the previous instance saved; null for the first one. */
   readonly state: Uint8Array | null
-  /** {@link ServiceModule.stateVersion} of whoever saved it. */
+  /** {@link ServiceModule.stateVersion} of the instance that saved the state. */
   readonly stateVersion: number
   /** Larger for each instance. Show it to resources that are not in the store, see `Fence`. */
   readonly number: bigint
@@ -23,19 +23,25 @@ export interface ServiceContext {
   readonly signal: AbortSignal
 }
 
-/** What {@link ServiceModule.start} returns. */
+/** The result of {@link ServiceModule.start}. */
 export interface StartedService {
-  /** What `rpcgen` made of the interface, with what implements it. */
+  /** The services that `rpcgen` generated from the interface, with their implementations. */
   readonly services: readonly RpcService[]
-  /** Called when no call runs any more: what the next instance gets as `state`, at most 1,000,000 bytes. It has 8 seconds, in which nobody can call. */
+  /**
+   * Called when no call is running any more; returns the next instance's `state`, at most 1,000,000 bytes. It has 8
+   * seconds, during which the service cannot be called.
+   */
   readonly save?: () => Awaitable<Uint8Array>
   /** Ends what else it has begun. */
   readonly close?: () => Awaitable<void>
 }
 
-/** What the module of a service exports. */
+/** The exports of a service's module. */
 export interface ServiceModule {
-  /** Of what `save()` gives, 1 by default. Raise it when an older version could not read that: the service does not move to one then. */
+  /**
+   * Format version of the result of `save()`, 1 by default. Raise it when an older version could not read the state:
+   * the service then does not move to one.
+   */
   readonly stateVersion?: number
   start(context: ServiceContext): Awaitable<StartedService>
 }

@@ -1,15 +1,15 @@
-/** What the store has of a service that moves: keys and values. */
+/** The keys and values that the store holds for a movable service. */
 import { StackError } from '../../base/errors.ts'
 import type { SavedSession } from '../../rpc/saved-sessions.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { storedPlaceXdr, storedSessionsXdr, storedStateXdr } from './moving-codecs.ts'
 import { CALLS, type Place, REPLY_BYTES, SESSIONS, type State, TROUBLE_BYTES } from './moving-types.ts'
 
-/** Of the keys that say where services run. */
+/** Prefix of the keys that record where services run. */
 export const PLACES = 'service/'
-/** Of all sessions and replies that are handed over; a value has 1 MiB at the most. */
+/** Most bytes of all sessions and replies that are handed over; a value holds at most 1 MiB. */
 const SESSIONS_BYTES = 1_000_000
-/** Of a session and of a call, beside the reply: no less than they take. */
+/** Upper bounds on the bytes of a session and of a call, not counting the reply. */
 const SESSION_BYTES = 1_000
 const CALL_BYTES = 24
 
@@ -60,7 +60,7 @@ export function readState(xdr: XdrBytes, value: Uint8Array): State {
   }
 }
 
-/** Those that fit. A client whose session does not learns that its calls in flight may have run. */
+/** Encodes the sessions that fit. A client whose session does not fit learns that its calls in flight may have run. */
 export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): Uint8Array {
   let left = SESSIONS_BYTES
   const fitting = saved.slice(0, SESSIONS).flatMap(({ calls, ...session }) => {

@@ -4,7 +4,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { type Instance, isLabel, readInstance } from './instance.ts'
 
-/** Of all keys: an instance is at name/SERVICE/INSTANCE. */
+/** Prefix of all keys: an instance is at name/SERVICE/INSTANCE. */
 export const PREFIX = 'name/'
 export const keyOfInstance = (service: string, name: string): string => `${PREFIX}${service}/${name}`
 
@@ -14,7 +14,7 @@ const inOrder = (a: Instance, b: Instance): number => a.priority - b.priority ||
 export class Book {
   /** By service and name. */
   private readonly known = new Map<string, Map<string, Instance>>()
-  /** Of services that somebody has asked for since they changed: whoever asks for none pays for none. */
+  /** Cached lists, built on demand for the services that were requested since they changed. */
   private readonly lists = new Map<string, readonly Instance[]>()
   private all: ReadonlyMap<string, readonly Instance[]> | null = null
   /** Everything up to here is known. */

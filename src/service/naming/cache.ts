@@ -1,6 +1,7 @@
 /**
- * Keeps all names as the store has them. Each answer of the store is a lease on this cache: for so long after the question, what it has is not older than that.
- * Who cannot reach the store knows by its own clock when that is over.
+ * Caches all names from the store. Each answer of the store is a lease on this cache: for that long after the request,
+ * the cache is no older than the lease. A client that cannot reach the store knows by its own clock when the lease is
+ * over.
  */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -18,10 +19,13 @@ export const CACHE_MS = 10_000
 const ASK_MS = 3_000
 /** Between two attempts to reach the store. */
 const RETRY_MS = 200
-/** After a change, before the store is asked for the next one: it tells all others of the first one meanwhile, and changes that follow come together. */
+/**
+ * Delay in ms after a change before the next request: the store notifies the other clients meanwhile, and further
+ * changes arrive together.
+ */
 const GATHER_MS = 5
 
-/** Of a node it is the `runtime`, whose timers alone do not keep a program running. */
+/** For a node this is its `runtime`, whose timers alone do not keep a program running. */
 export interface NamesTime extends LeaseTime {
   readonly keepalive?: Keepalive | null
 }
@@ -41,7 +45,7 @@ export class NameCache {
   private validUntil: Instant | null = null
   /** From where changes come next; null: all is read first. */
   private next: { readonly since: bigint; readonly skip: number } | null = null
-  /** Of a revision that is told in parts. */
+  /** Changes so far of a revision that arrives in parts. */
   private changed = new Set<string>()
   private changedKeys: string[] = []
   private readonly waiting = new Set<() => void>()
@@ -57,7 +61,7 @@ export class NameCache {
     this.time = time
   }
 
-  /** Whether {@link book} is what the store had less than {@link CACHE_MS} ago. */
+  /** Whether {@link book} matched the store less than {@link CACHE_MS} ago. */
   get isValid(): boolean {
     return this.validUntil !== null && this.time.clock.now() < this.validUntil
   }
@@ -77,13 +81,13 @@ export class NameCache {
         this.extend(askedAt)
         if (hasChanged && !this.isOver) await this.held(pause(this.time, GATHER_MS))
       } catch (error) {
-        // What happened since is forgotten: all is read again.
+        // The store has discarded the changes since then: read everything again.
         if (error instanceof StoreRefusal && error.reason === 'compacted') this.next = null
         if (!this.isOver) await pause(this.time, RETRY_MS)
       }
   }
 
-  /** @returns whether others may be told at the same time */
+  /** @returns whether the store may be notifying other clients at the same time */
   private async read(): Promise<boolean> {
     const { revision, range } = await this.store.look({ key: PREFIX, end: prefixEnd(PREFIX) })
     this.next = { since: revision + 1n, skip: 0 }
@@ -136,7 +140,8 @@ export class NameCache {
       try {
         if (!this.isOver) listener(changed)
       } catch (error) {
-        // It is the program's own: nobody here can handle it, and the others are told all the same.
+        // The error is the program's own and cannot be handled here; rethrow it later, so that the other listeners
+        // still run.
         queueMicrotask(() => {
           throw error
         })

@@ -5,7 +5,7 @@ import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { storedXdr } from './naming-codecs.ts'
 import { ADDRESSES, type Health, TEXT_BYTES, TEXTS } from './naming-types.ts'
 
-/** Of an instance: `leaving` finishes what it has, and gets nothing new. */
+/** Health of an instance: `leaving` finishes its current work, and gets no new work. */
 export type InstanceHealth = 'well' | 'ill' | 'leaving'
 
 export interface Instance {
@@ -19,15 +19,15 @@ export interface Instance {
   readonly protocol: 'tcp' | 'udp'
   /** How much it gets, compared with others of its priority; 0 for a spare one. */
   readonly weight: number
-  /** Those with 0 come first. */
+  /** Instances with priority 0 come first. */
   readonly priority: number
   readonly health: InstanceHealth
   readonly text: Readonly<Record<string, string>>
-  /** Larger for each registration of this name: tells a new life from an old one. */
+  /** Larger for each registration of this name: distinguishes a new life from an old one. */
   readonly number: bigint
 }
 
-/** What whoever registers an instance says of it. */
+/** The description given when an instance is registered. */
 export type Described = Omit<Instance, 'number'>
 
 const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']

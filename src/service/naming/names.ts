@@ -1,4 +1,4 @@
-/** Services by name: who registers an instance is found by all others, as long as it lives. */
+/** Services by name: a registered instance can be found by all other programs as long as it lives. */
 import { StackError } from '../../base/errors.ts'
 import { within } from '../../cluster/again.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
@@ -11,7 +11,7 @@ import { KeptRegistration, type Registration } from './registration.ts'
 export interface NamesOptions {
   /** Name of an instance that is given none. */
   readonly name?: string
-  /** Of an instance that is given none. */
+  /** Default addresses of an instance. */
   readonly addresses?: () => readonly string[]
   /** How long an instance is found after its program has died; 10 seconds by default. */
   readonly ttlMs?: number
@@ -61,7 +61,7 @@ export class Names {
     void this.cache.run()
   }
 
-  /** Whether what is known of all services is what the store had less than ten seconds ago. */
+  /** Whether the cached services matched the store less than ten seconds ago. */
   get isValid(): boolean {
     return this.cache.isValid
   }
@@ -119,8 +119,9 @@ export class Names {
   }
 
   /**
-   * Tells the instances of a service as soon as they are known, and after each change. While the store does not answer, nothing is told: see {@link isValid}.
-   * @returns ends that
+   * Reports the instances of a service as soon as they are known, and after each change. While the store does not
+   * answer, nothing is reported: see {@link isValid}.
+   * @returns a function that ends the watch
    */
   watch(service: string, told: (instances: readonly Instance[]) => void): () => void {
     checkLabel(service, 'a service')

@@ -13,7 +13,7 @@ export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'
 
 export interface Registration {
   readonly instance: Instance
-  /** Aborted when it is closed, or when somebody else has registered this name since. */
+  /** Aborted when it is closed, or when another program has registered this name since. */
   readonly signal: AbortSignal
   /** Changes what others see. @throws StackError as soon as {@link signal} is aborted */
   update(changes: InstanceUpdate): Promise<void>
@@ -45,9 +45,9 @@ export class KeptRegistration implements Registration {
   private described: Described
   private kept: KeptLease | null = null
   private number = 0n
-  /** Of the store, when this was last written. */
+  /** Store revision at which this was last written. */
   revision = 0n
-  /** What is written to the store is written one after the other. */
+  /** Serializes the writes to the store. */
   private writing: Promise<unknown> = Promise.resolve()
 
   private constructor(place: RegistrationPlace, described: Described) {
@@ -90,7 +90,7 @@ export class KeptRegistration implements Registration {
     return done
   }
 
-  /** @throws StackError `ERR_CONFLICT` somebody else has the name, and took it after this one */
+  /** @throws StackError `ERR_CONFLICT` another program has taken the name since this one did */
   private enter(): Promise<void> {
     return this.inTurn(async () => {
       this.signal.throwIfAborted()

@@ -21,7 +21,7 @@ const RETRY_MS = 5_000
 export class NodeNames {
   readonly names: Names
   readonly store: StoreClient
-  /** Of the node: the name of its instances. */
+  /** The node's label: the name of its instances. */
   readonly label: string
   /** Resolves when others find the services of the configuration. */
   readonly announced: Promise<unknown>

@@ -17,14 +17,16 @@ import type { Spot } from './walk.ts'
 
 const CACHE_BYTES = 64 * 1024 * 1024
 const CACHED_FILES = 4_096
-/** Of so many files the version is known, also of those that are not cached any more. */
+/** Most files whose version is remembered, including files that are no longer cached. */
 const SEEN_FILES = 65_536
 const PATIENCE_MS = 5_000
 const RETRY_MS = 1_000
 /** Leases say nothing of changes that do not come through the server: so often it is asked anyway. */
 const CHECKED_MS = 30_000
 
-/** Somebody else changed a file that this client changed while it was cut off, or the server refused the change. */
+/**
+ * Another client changed a file that this client changed while it was disconnected, or the server refused the change.
+ */
 export interface Conflict {
   readonly path: string
   /** Where this client's version is now; the other one stays at `path`. Null if the server did not take it: see `error`. */
@@ -125,7 +127,7 @@ export class CachedFiles {
     const seen = this.seen.get(path)
     const before = await this.files.find(path)
     const held = before.way === null ? null : await this.leases.hold(before.way)
-    // What was seen before the leases began may be different now.
+    // Look it up again: it may have changed before the leases began.
     const spot = held === null ? before : await this.files.find(path)
     const isSame = held !== null && sameWay(before, spot)
     const version = versionOf(spot.attributes)
@@ -137,8 +139,8 @@ export class CachedFiles {
   }
 
   /**
-   * Writes a whole file, or keeps it for a server that is away.
-   * @param data - the cache's from now on: nobody may change it
+   * Writes a whole file, or keeps it while the server is unreachable.
+   * @param data - owned by the cache from now on: do not change it
    * @returns whether the server has it on stable storage; if not, this host has
    */
   async write(path: string, data: string | Uint8Array): Promise<boolean> {
@@ -156,13 +158,13 @@ export class CachedFiles {
     return false
   }
 
-  /** @returns the version that the server has then; null if it is somebody else's already */
+  /** @returns the server's new version; null if another client has already changed the file again */
   private async put(path: string, bytes: Uint8Array): Promise<string | null> {
     const checkedAt = this.files.runtime.clock.now()
     const before = this.seen.get(path)
     const version = await this.files.writeVersion(path, bytes)
     if (version !== null) this.keep(path, { bytes, version, held: null, checkedAt })
-    // What this client has seen meanwhile may be what is there now.
+    // Keep a version that this client has seen meanwhile: it may be the current one.
     else if (this.seen.get(path) === before) this.forget(path)
     return version
   }
@@ -188,7 +190,10 @@ export class CachedFiles {
     this.sending = null
   }
 
-  /** Writes what nobody else has touched. @returns the version on which a newer change is based */
+  /**
+   * Writes a kept change, unless another client has changed the file.
+   * @returns the version on which a newer change is based
+   */
   private async reconcile(path: string, change: KeptChange): Promise<string | null> {
     const { bytes, base, sent } = change
     const checkedAt = this.files.runtime.clock.now()
@@ -213,7 +218,7 @@ export class CachedFiles {
     const copy = `${path}.conflict-${(this.files.runtime.identity.int32() >>> 0).toString(16).padStart(8, '0')}`
     await this.files.write(copy, bytes)
     this.tell({ path, copy, bytes, error: null })
-    // What was written meanwhile is based on the same version, and in conflict, too.
+    // A change written meanwhile is based on the same version, so it conflicts, too.
     return base
   }
 
@@ -260,7 +265,7 @@ export class CachedFiles {
     )
   }
 
-  /** What is still {@link waiting} then stays in the folder, for the next program. */
+  /** Changes that are still {@link waiting} stay in the folder, for the next program. */
   async close(): Promise<void> {
     this.isClosed = true
     await this.leases.close()
@@ -274,7 +279,7 @@ function sameWay(a: Spot, b: Spot): boolean {
   return b.way.every(({ data }, at) => Buffer.compare(data, a.way![at]!.data) === 0)
 }
 
-/** The server did not answer, so nobody knows what it has. */
+/** The server did not answer, so its state is unknown. */
 function isAway(error: unknown): boolean {
   const reason = error instanceof RpcError ? error : (error as Error).cause
   return reason instanceof RpcError && reason.outcome !== 'answered'

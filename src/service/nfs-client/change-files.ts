@@ -1,6 +1,7 @@
 /**
- * Changes that wait for a server, as files of a folder: a line that says what it is, one of JSON, then the bytes. Their names begin with the mark of the
- * program that has them, so several can share a folder. Who opens it takes over what those have left that ended.
+ * Changes that wait for a server, as files in a folder: a line that identifies the format, a line of JSON, then the
+ * bytes. Their names begin with the mark of the owning program, so several programs can share a folder. A program that
+ * opens it takes over the files of programs that have ended.
  */
 import { createHash } from 'node:crypto'
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
@@ -41,7 +42,10 @@ export class ChangeFiles {
     return new ChangeFiles(folder, server, await told(folder, OwnerMark.set(folder)))
   }
 
-  /** What programs have left that ended before the server was back. @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
+  /**
+   * The changes left by programs that ended before the server was back.
+   * @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED`
+   */
   async left(): Promise<StoredChange[]> {
     const changes: StoredChange[] = []
     for (const name of (await told(this.folder, readdir(this.folder))).sort()) {
@@ -54,7 +58,7 @@ export class ChangeFiles {
       }
       const change = read(path, await told(path, readFile(path)))
       if (change.server !== this.server) continue
-      // Of two programs that begin at the same time, one gets it.
+      // If two programs start at the same time, only one rename succeeds.
       const isOurs = await rename(path, this.placeOf(change.path)).then(
         () => true,
         () => false,
@@ -92,7 +96,7 @@ export class ChangeFiles {
     await told(this.folder, rm(this.placeOf(path), { force: true }))
   }
 
-  /** What still waits is for the next program. */
+  /** Pending changes stay for the next program. */
   close(): Promise<void> {
     return this.mark.remove()
   }

@@ -5,7 +5,7 @@ import type { Item, Piece, SourceTree, TargetTree } from './tree.ts'
 
 /** Files that are copied at the same time: small ones wait for answers, not for bytes. */
 const AT_ONCE = 8
-/** As with cp(1): a copy runs with nobody else's rights, so setuid and its kin stay behind. */
+/** As with cp(1): a copy must not run with another user's rights, so setuid and similar bits are dropped. */
 const PERMISSIONS = 0o777
 
 export interface CopyProgress {
@@ -25,7 +25,7 @@ export interface Copied {
   readonly failed: { readonly path: string; readonly error: StackError }[]
 }
 
-/** Of errors that are about one file: the others can be copied all the same. */
+/** Error codes that concern one file only: the other files can still be copied. */
 const OF_ONE_FILE = new Set<ErrorCode>([
   ...(['ERR_ACCESS', 'ERR_ALREADY', 'ERR_BAD_ARGUMENT', 'ERR_BUSY'] as const),
   ...(['ERR_CONFLICT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED'] as const),

@@ -22,7 +22,7 @@ const NOT_YOU = {
 export interface ExportInfo {
   /** `/data`. */
   readonly path: string
-  /** Who may mount it, in the server's words; everybody if there is none. */
+  /** The hosts that may mount it, as the server lists them; empty means all. */
   readonly hosts: readonly string[]
 }
 

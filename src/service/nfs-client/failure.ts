@@ -1,4 +1,4 @@
-/** What a server refused, as its caller hears it. */
+/** A server's refusals, as errors for the caller. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import type { Mountstat3 } from '../nfs/protocol/mount3-types.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -82,7 +82,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
   ],
 }
 
-/** What an NFS server answered instead of doing it: `status` is its own word, `path` what it was about. */
+/** An error reply from an NFS server: `status` is the server's status name, `path` the file concerned. */
 export class FilesError extends StackError {
   override readonly name = 'FilesError'
   readonly status: StatusName | null
@@ -103,7 +103,7 @@ export class FilesError extends StackError {
   }
 }
 
-/** What a new file would take the place of is none: a device, say, that programs need. */
+/** The error for a target that is not a regular file and must not be replaced, such as a device that programs need. */
 export function noFile(path: string, type: FileType): StackError {
   return new StackError('ERR_ALREADY', `${path} is a ${type}, which no file takes the place of`, {
     hint: 'name another target; to write into it, use the output of putnext fs cat',

@@ -1,4 +1,4 @@
-/** What is known of a file, for programs. */
+/** The attributes of a file, as programs see them. */
 import { type Fattr3, Ftype3, type Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 
 export type FileType = 'file' | 'directory' | 'link' | 'device' | 'socket' | 'pipe'
@@ -49,14 +49,14 @@ export function statOf({ type, size, mode, uid, gid, nlink, fileid, atime, mtime
 const millisecondsOf = ({ seconds, nseconds }: Nfstime3): number =>
   seconds * 1_000 + Math.floor(nseconds / 1e6)
 
-/** Whether nobody has written to a file in between: a new name changes its `ctime` only. */
+/** Whether a file was not written to in between: a rename changes only its `ctime`. */
 export const isUnwritten = (before: Fattr3, now: Fattr3): boolean =>
   before.fileid === now.fileid &&
   before.size === now.size &&
   before.mtime.seconds === now.mtime.seconds &&
   before.mtime.nseconds === now.mtime.nseconds
 
-/** Differs as soon as anybody has changed the file's bytes, or put another file in its place. */
+/** A version string that changes whenever the file's bytes are changed, or another file replaces it. */
 export function versionOf({ fileid, size, mtime, ctime }: Fattr3): string {
   return `${fileid} ${size} ${mtime.seconds}.${mtime.nseconds} ${ctime.seconds}.${ctime.nseconds}`
 }

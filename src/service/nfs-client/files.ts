@@ -19,7 +19,7 @@ import type { Volume } from './volume.ts'
 import { type Seat, type Spot, seatOf, walk } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
-/** What {@link Files.read} returns in one piece. */
+/** Most bytes that {@link Files.read} returns in one piece. */
 const READ_BYTES_MAX = 2 ** 31
 /** A file that is replaced while it is read is read anew so often. */
 const READS_MAX = 8
@@ -43,8 +43,9 @@ export interface ReadRange {
 }
 
 /**
- * The files of one server. Paths begin with the export: `/data/notes.txt`; without a slash in front they begin where {@link connect} was told.
- * What the server refuses is thrown as `FilesError`. Calls wait for a server that is away, as long as `patienceMs` says.
+ * The files of one server. Paths begin with the export: `/data/notes.txt`; without a leading slash they are relative to
+ * the path given to {@link connect}. A refusal by the server is thrown as `FilesError`. Calls wait for an unreachable
+ * server for up to `patienceMs`.
  */
 export class Files {
   private readonly link: ServerLink
@@ -100,7 +101,7 @@ export class Files {
     return statOf((await this.find(path, false)).attributes)
   }
 
-  /** What is in a directory, by name; a million names at the most. */
+  /** The entries of a directory, by name; at most a million. */
   async list(path: string): Promise<FileEntry[]> {
     const { volume, handle } = await this.find(path)
     const listed = await volume.list(handle, this.full(path))
@@ -115,7 +116,7 @@ export class Files {
       try {
         return await this.readOnce(path, range)
       } catch (error) {
-        // Somebody has put another file there, which is the one to read now.
+        // The file was replaced: read the new one.
         if (times >= READS_MAX || !isStatus(error, 'NFS3ERR_STALE')) throw error
       }
   }
@@ -197,7 +198,7 @@ export class Files {
     return fromWireName(await volume.readlink(handle, path))
   }
 
-  /** What has the new name is replaced. */
+  /** An existing file with the new name is replaced. */
   async rename(from: string, to: string): Promise<void> {
     const [source, target] = [await this.seat(from, false), await this.seat(to, false)]
     if (source.volume !== target.volume) throw new FilesError(Nfsstat3.NFS3ERR_XDEV, `${from} to ${to}`)
@@ -238,14 +239,14 @@ export class Files {
     this.close()
   }
 
-  // ---- for who copies directories, or keeps files in a cache
+  // ---- for code that copies directories, or caches files
 
   /** The connection that NFS has, for calls of other programs at the same server. */
   async caller(): Promise<RpcCaller> {
     return (await this.link.caller()).caller
   }
 
-  /** As {@link write}. @returns the version that the file has now; null if somebody else has changed it already */
+  /** As {@link write}. @returns the file's new version; null if another client has already changed it */
   async writeVersion(path: string, bytes: Uint8Array): Promise<string | null> {
     const written = await this.replace(path, bytes, 0o644, true)
     try {

@@ -1,4 +1,4 @@
-/** The client's end of cache leases: which files nobody changes before this client has heard of it. */
+/** The client's end of cache leases: the files that cannot be changed before this client is notified. */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'

@@ -1,15 +1,18 @@
-/** What a program wrote while the server was away, until it can be told: one version for each file, in memory and on disk. */
+/**
+ * Writes made while the server was unreachable, kept until they can be sent: one version for each file, in memory and
+ * on disk.
+ */
 import { createHash } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import { ChangeFiles } from './change-files.ts'
 
 export interface KeptChange {
   readonly bytes: Uint8Array
-  /** Of the server's file as this client saw it last; null if it saw none. */
+  /** Version of the server's file that this client saw last; null if it saw none. */
   readonly base: string | null
   /** Sums of earlier versions that the server may have taken without an answer. */
   readonly sent: readonly string[]
-  /** Whether the server may have this one. */
+  /** Whether the server may already have this version. */
   isSent: boolean
 }
 

@@ -238,7 +238,7 @@ const CODES: Readonly<Record<string, readonly [code: StackError['code'], text: s
   ],
 }
 
-/** Of this host's files; whatever else failed stays as it is. */
+/** Translates an error of this host's file system; other errors pass unchanged. */
 function failure(place: string, error: unknown): unknown {
   const { code = '', message } = error as NodeJS.ErrnoException
   if (error instanceof StackError || !/^E[A-Z0-9]+$/.test(code)) return error

@@ -22,10 +22,11 @@ export interface FileLockOptions extends LeaseOptions {
 }
 
 /**
- * Gets the lease `files/EXPORT/PATH`, and waits until the file server refuses changes of the file by others. Of a directory, that counts for all that is
- * in it. The lock ends with the lease.
+ * Acquires the lease `files/EXPORT/PATH`, and waits until the file server refuses changes of the file by others. A lock
+ * on a directory covers everything in it. The lock ends with the lease.
  * @param path - `EXPORT/PATH`, as clients mount it
- * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_TIMED_OUT` no file server of this store has such an export, or none runs; and what `Leases.acquire` throws
+ * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_TIMED_OUT` no file server of this store has such an export, or none runs;
+ * and the errors of `Leases.acquire`
  */
 export async function lockFile(
   store: StoreClient,

@@ -12,7 +12,7 @@ const nameOf = (id: string): string => `${id}.owner`
 const placeOf = (folder: FileHandle, id: string): string => `/proc/self/fd/${folder.fd}/${nameOf(id)}`
 
 export class OwnerMark {
-  /** What the names of its files begin with. */
+  /** The prefix of the names of its files. */
   readonly id: string
   private readonly folder: FileHandle
   private readonly server: Server
@@ -58,6 +58,6 @@ export class OwnerMark {
   }
 }
 
-/** Of what else failed nobody knows what it means: the files stay where they are. */
+/** Only these errors show that the owner is gone; after any other, the files stay where they are. */
 const isRefused = (error: NodeJS.ErrnoException): boolean =>
   error.code === 'ECONNREFUSED' || error.code === 'ENOENT'

@@ -1,4 +1,7 @@
-/** Calls to a server that may be away for a while: who waits is told for whom, and for how long at most. */
+/**
+ * Calls to a server that may be unreachable for a while: a waiting caller learns which server it waits for, and for how
+ * long at most.
+ */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -13,7 +16,10 @@ const SILENCE_MS = 2_000
 const PAUSE_MS = 100
 const PAUSE_MAX_MS = 5_000
 
-/** What keeps a caller waiting: a server that says nothing, or one that puts it off (NFS3ERR_JUKEBOX), mostly since somebody has locked a file. */
+/**
+ * Why a caller waits: the server does not answer, or defers the call (NFS3ERR_JUKEBOX), usually because a file is
+ * locked.
+ */
 export type WaitReason = 'away' | 'busy'
 
 export interface PatienceOptions {
@@ -23,7 +29,7 @@ export interface PatienceOptions {
   readonly patienceMs: number
   /** Ends all calls. */
   readonly signal: AbortSignal | undefined
-  /** Told when somebody has waited for two seconds and why, and `null` when that is over. */
+  /** Called with the reason when a call has waited for two seconds, and with `null` when the wait is over. */
   readonly onWaiting: ((reason: WaitReason | null) => void) | undefined
 }
 
@@ -85,9 +91,11 @@ export class PatientCaller implements RpcCaller {
   }
 
   /**
-   * Makes a call until the server has answered it.
-   * @param act - may run twice on the server if the first answer was lost; `isAgain` says so to who can tell from the second one what the first did
-   * @throws StackError `ERR_TIMED_OUT` the server was away for longer than the patience, with the last `RpcError` as its cause; what it refused to speak
+   * Repeats a call until the server has answered it.
+   * @param act - may run twice on the server if the first answer was lost; `isAgain` signals that, so the caller can
+   * infer the first outcome from the second answer
+   * @throws StackError `ERR_TIMED_OUT` the server was unreachable for longer than the patience, with the last
+   * `RpcError` as its cause; or the server's refusal of the protocol
    */
   async answered<R extends { readonly status: number }>(
     act: () => Promise<R>,
@@ -116,7 +124,7 @@ export class PatientCaller implements RpcCaller {
     }
   }
 
-  /** A call that nobody answered, in words for people who know nothing of calls. */
+  /** Rewords the error of an unanswered call for users who do not know RPC. */
   private explained(error: unknown): unknown {
     const isAway =
       error instanceof RpcError && error.outcome !== 'answered' && error.code !== 'ERR_CONN_ABORTED'
@@ -161,7 +169,7 @@ export class PatientCaller implements RpcCaller {
   }
 }
 
-/** Nobody knows whether the server did it: the connection went, or the server ended or was overloaded. */
+/** It is unknown whether the server ran the call: the connection was lost, or the server ended or was overloaded. */
 function isLost(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false
   if (error.status === 'SYSTEM_ERR') return true

@@ -1,4 +1,4 @@
-/** The bytes of a file in order, several READs ahead of who takes them. */
+/** The bytes of a file in order, read several READs ahead of the consumer. */
 import type { XdrOpaque } from '../../rpc/xdr/opaque.ts'
 import type { NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
 import type { Volume } from './volume.ts'
@@ -29,7 +29,7 @@ export async function* readViews(
     const piece = volume
       .ask(path, () => volume.nfs.read({ file, offset: at, count }))
       .then(({ resok }) => resok)
-    // Whoever leaves early does not hear of it.
+    // A consumer that stops early never awaits this piece.
     piece.catch(() => {})
     return piece
   }

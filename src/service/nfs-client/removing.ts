@@ -26,7 +26,7 @@ export async function emptyDirectory(volume: Volume, directory: NfsFh3, path: st
   return removed
 }
 
-/** Somebody else may have been faster. */
+/** Tolerates that another client has already removed it. */
 async function removeOne(volume: Volume, directory: NfsFh3, name: string, path: string): Promise<void> {
   await volume.remove(directory, name, `${path}/${fromWireName(name)}`).catch(error => {
     if (!isStatus(error, 'NFS3ERR_NOENT')) throw error

@@ -16,7 +16,7 @@ export type FileSource = Uint8Array | AsyncIterable<Uint8Array>
 
 /** How files begin that are not complete. */
 export const DRAFT = '.putnext-'
-/** What is left to do after a failure may not take long: the server may be away. */
+/** Time limit for cleaning up after a failure, in ms: the server may be unreachable. */
 const TIDY_MS = 2_000
 const TIDY_TIMES = 3
 const TIDY_PAUSE_MS = 25
@@ -24,7 +24,7 @@ const TIDY_PAUSE_MS = 25
 const DRAFTS_MAX = 1_024
 
 export interface ReplaceOptions {
-  /** Whether to ask the server for what is returned. */
+  /** Whether to fetch the new file's attributes from the server and return them. */
   readonly isTold?: boolean
   /** Long runs of zeros are not sent, and take no room there. */
   readonly hasHoles?: boolean
@@ -79,7 +79,7 @@ export async function replaceFile(
   }
 }
 
-/** Whether somebody else is still writing the file, or died while he did. */
+/** Whether the name is that of a draft: a file whose writer is still at work, or died. */
 export const isDraft = (name: string): boolean => /^\.putnext-[0-9a-f]{16}$/.test(name)
 
 export function draftName({ identity }: Runtime): string {

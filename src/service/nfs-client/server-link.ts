@@ -1,4 +1,4 @@
-/** The way to one file server: where its programs are, by which ports and as whom it is called. */
+/** The connection to one file server: where its programs are, and from which ports and as which user it is called. */
 import { StackError } from '../../base/errors.ts'
 import { sysAuth } from '../../rpc/auth.ts'
 import { RpcClient } from '../../rpc/client.ts'
@@ -14,7 +14,7 @@ import { PatientCaller, type WaitReason } from './patience.ts'
 const NFS = 100_003
 const MOUNT = 100_005
 const VERSION = 3
-/** Where NFS is if nobody says anything else. */
+/** Default port of NFS. */
 const NFS_PORT = 2_049
 const RPCBIND_PORT = 111
 /** How long the first answer of a server may take: one that died just now has another one take over ten seconds later. */
@@ -43,8 +43,8 @@ export interface FilesOptions {
   /** Milliseconds that a call waits for a server that is away, 120,000 by default. */
   readonly patienceMs?: number
   /**
-   * Told after two seconds of waiting: `away` if the server says nothing, `busy` if it puts the caller off, mostly since somebody has locked a file.
-   * Told `null` when that is over.
+   * Called after two seconds of waiting: `away` if the server does not answer, `busy` if it defers the call, usually
+   * because a file is locked. Called with `null` when the wait is over.
    */
   readonly onWaiting?: (reason: WaitReason | null) => void
   /** Ends what is being done. */
@@ -76,7 +76,7 @@ export class ServerLink {
     return this.port === null ? this.address : `${this.address} port ${this.port}`
   }
 
-  /** Calls NFS. Connected when it is first asked for. @throws RpcError nobody is there */
+  /** The caller for NFS, connected on first use. @throws RpcError if no server is there */
   caller(): Promise<PatientCaller> {
     const { callers, isSecure } = this
     let caller = callers.get(isSecure)
@@ -116,7 +116,7 @@ export class ServerLink {
   }
 
   /**
-   * Does something that a server may refuse to who does not come from a port of root's.
+   * Performs an operation that a server may refuse unless it comes from a privileged port.
    * @param isRefused - whether that may be why it failed
    */
   async asWanted<R>(act: () => Promise<R>, isRefused: (error: unknown) => boolean): Promise<R> {
@@ -128,7 +128,7 @@ export class ServerLink {
       try {
         return await act()
       } catch {
-        // Not permitted here, or no help: the first answer is the one to tell.
+        // A privileged port is not permitted here, or did not help: report the first error.
         this.isSecure = false
         throw error
       }

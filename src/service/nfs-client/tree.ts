@@ -1,4 +1,7 @@
-/** What copies come from and go to: files here, and those of a server. Names and links are bytes, one character each, as on the wire. */
+/**
+ * The sources and targets of copies: local files, and those of a server. Names and links are bytes, one character each,
+ * as on the wire.
+ */
 import type { Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 import type { FileType } from './file-stat.ts'
 
@@ -21,7 +24,7 @@ export interface Item<P> {
   readonly times: FileTimes
   /** The same for the same directory, however it was reached. */
   readonly id: string
-  /** What its tree finds it by. */
+  /** The handle by which its tree finds it. */
   readonly place: P
   /** For people. */
   readonly path: string

@@ -194,7 +194,7 @@ export class Volume {
     return (await this.ask(path, () => this.nfs.fsstat({ fsroot: this.root }))).resok
   }
 
-  /** What is in a directory, without `.` and `..`. */
+  /** The entries of a directory, without `.` and `..`. */
   async list(dir: NfsFh3, path: string): Promise<Listed[]> {
     for (let times = 1; ; times++) {
       try {
@@ -245,7 +245,7 @@ export class Volume {
     }
   }
 
-  /** @returns null if the server does not tell attributes with names */
+  /** @returns null if the server does not send attributes with names */
   private async pagePlus(
     dir: NfsFh3,
     cookie: bigint,

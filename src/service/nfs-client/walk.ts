@@ -29,7 +29,7 @@ export interface Seat {
   readonly dir: NfsFh3
   readonly name: string
   readonly path: string
-  /** What is there; null for nothing. */
+  /** Attributes of the file; null if it does not exist. */
   readonly attributes: Fattr3 | null
 }
 
@@ -70,7 +70,7 @@ export async function walk(
   return { ...way.at(-1)!, way: links === 0 ? way.map(({ handle }) => handle) : null }
 }
 
-/** Names that are no UTF-8 are found as `list` tells them. */
+/** A name that is not UTF-8 is found by the form in which `list` reports it. */
 async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): Promise<Listed> {
   try {
     return { name, ...(await volume.lookup(dir, name, path)) }

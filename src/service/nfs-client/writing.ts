@@ -17,7 +17,7 @@ const COMMITS_MAX = 16
 interface Piece {
   readonly offset: number
   readonly bytes: Uint8Array
-  /** Of the answer. */
+  /** The verifier from the server's reply. */
   verifier: string
 }
 
@@ -37,9 +37,9 @@ export class FileWriter {
   }
 
   /**
-   * @param bytes - lent until {@link commit}: nobody may change them before
+   * @param bytes - lent until {@link commit}: do not change them before then
    * @returns when there is room for more
-   * @throws what an earlier one failed with
+   * @throws the error of an earlier write
    */
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     const { writeBytes } = this.volume

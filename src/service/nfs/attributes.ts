@@ -1,4 +1,4 @@
-/** What the file system says of a file, in the words of the protocol. */
+/** Converts a file's attributes from the file system's form to the protocol's. */
 import type { BigIntStats } from 'node:fs'
 import {
   type Fattr3,

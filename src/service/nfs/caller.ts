@@ -3,13 +3,13 @@ import { constants } from 'node:fs'
 import { fileCalls, hasCode, type Identity } from '../../host/file-calls.ts'
 import type { RpcPrincipal } from '../../rpc/principal.ts'
 
-/** Which users count as nobody: root, all, or none. */
+/** Which users are mapped to the user `nobody`: root, all, or none. */
 export type Squash = 'root' | 'all' | 'none'
 
 const NOBODY_ID = 65_534
 const NOBODY: Identity = Uint32Array.of(NOBODY_ID, NOBODY_ID)
 
-/** A call without AUTH_SYS is nobody's. */
+/** A call without AUTH_SYS runs as the user `nobody`. */
 export function callerOf({ sys }: RpcPrincipal, squash: Squash): Identity {
   if (sys === null || squash === 'all') return NOBODY
   const ids = Uint32Array.of(sys.uid, sys.gid, ...sys.gids)

@@ -13,7 +13,7 @@ import { itself, PLACE, statsOf, syncPlace, withFile } from './host-files.ts'
 const TRIES = 3
 /** The clock of a file system may tick in steps of some milliseconds. */
 const TICK_NS = 50_000_000n
-/** Of `blocks` in what the system says of a file. */
+/** Unit of `blocks` in a file's stat, in bytes. */
 const BLOCK_UNIT = 512n
 const ACL = 'system.posix_acl_access'
 const SECOND_NS = 1_000_000_000n

@@ -14,7 +14,7 @@ const name = v.pipe(v.string(NAME), v.regex(/^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const INTERVAL = 'must be a time from 1s to 20d, as 30m or 1h'
-/** What a timer takes is more. */
+/** Longest interval, in ms; below the limit of a timer. */
 const INTERVAL_MS_MAX = 20 * UNIT_MS['d']!
 const SNAPSHOTS_MAX = 10_000
 const KEEP = `must be a whole number, 1 to ${SNAPSHOTS_MAX}`

@@ -1,4 +1,7 @@
-/** The key of an export's handles. It lies in the directory itself, so whoever serves that next knows the handles that clients have. */
+/**
+ * The key of an export's handles. It is stored in the directory itself, so the next server of that directory accepts
+ * the handles that clients have.
+ */
 import { createHash, randomBytes } from 'node:crypto'
 import { link, open, readFile, stat, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -8,7 +11,7 @@ import { sync, syncPath } from './host-files.ts'
 export const KEY_FILE = '.putnext-nfs-key'
 /** Written while clients have leases for their caches: the next server of the directory waits for those that it does not know. */
 export const LEASES_FILE = `${KEY_FILE}.leases`
-/** Who has called: see `former-clients`. */
+/** The clients that have called: see `former-clients`. */
 export const CLIENTS_FILE = `${KEY_FILE}.clients`
 /** Hosts that may hold locks: see `locking-hosts`. */
 export const LOCKS_FILE = `${KEY_FILE}.locks`
@@ -35,7 +38,7 @@ async function make(path: string): Promise<Uint8Array | null> {
     } finally {
       await file.close()
     }
-    // Of two servers that begin at the same time, the first one's counts for both.
+    // If two servers start at the same time, both use the first one's key.
     await link(draft, path).catch(() => {})
   } catch {
     return null
@@ -47,7 +50,7 @@ async function make(path: string): Promise<Uint8Array | null> {
   return read(path)
 }
 
-/** Of a medium that is read-only: the same at each start, though not as hard to guess. */
+/** The key for a read-only medium: the same at each start, though easier to guess. */
 async function derived(directory: string): Promise<Uint8Array> {
   const { ino, birthtimeNs } = await stat(directory, { bigint: true })
   return createHash('sha256').update(`${ino} ${birthtimeNs}`).digest().subarray(0, KEY_BYTES)

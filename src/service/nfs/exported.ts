@@ -1,4 +1,7 @@
-/** One directory that clients may mount: whom it is for, how its handles are made, and which names in it are the server's own. */
+/**
+ * One directory that clients may mount: which hosts may use it, how its handles are made, and which names in it are the
+ * server's own.
+ */
 import { type BigIntStats, existsSync, readFileSync } from 'node:fs'
 import { formatPrefix, type IpAddress, type Prefix, parsePrefix, prefixContains } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
@@ -12,12 +15,12 @@ import type { OpenFile } from './open-file.ts'
 import { Spot } from './spot.ts'
 import { Tree } from './tree.ts'
 
-/** What a node file says of an export. */
+/** The options of an export in a node file. */
 export interface ExportOptions {
   readonly directory: string
   readonly readOnly?: boolean
   readonly squash?: Squash
-  /** Addresses and prefixes that may mount it; everybody without it. */
+  /** Addresses and prefixes that may mount it; all by default. */
   readonly hosts?: readonly string[] | undefined
   readonly snapshots?: SnapshotOptions | undefined
 }
@@ -30,7 +33,7 @@ export interface SnapshotOptions {
 
 /** Where its snapshots are: read-only for clients. */
 export const SNAPSHOTS = '.snapshots'
-/** Of what is in the making there, or on its way out. */
+/** Prefix of snapshots that are being made or removed. */
 export const DRAFT = '.draft-'
 
 export class Exported {
@@ -108,14 +111,17 @@ export class Exported {
     return path?.length === 1 && this.isFrozen(path) && name.startsWith(DRAFT)
   }
 
-  /** Whether listings have a name. They leave out the snapshots, so that a copy of the export does not get them all. */
+  /**
+   * Whether a name appears in listings. They omit the snapshots, so that a copy of the export does not include them
+   * all.
+   */
   isListed(directory: OpenFile, name: string): boolean {
     return (
       !this.isReserved(directory, name) && !(directory.key === this.tree.root.key && this.isFrozen([name]))
     )
   }
 
-  /** Whether a file is in the directory of snapshots. @param wasFrozen - what counts if its path is not known */
+  /** Whether a file is in the directory of snapshots. @param wasFrozen - the result if its path is not known */
   isFrozen(path: readonly string[] | null, wasFrozen = false): boolean {
     return this.hasSnapshots && (path === null ? wasFrozen : path[0] === SNAPSHOTS)
   }

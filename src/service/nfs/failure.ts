@@ -3,7 +3,7 @@ import { Nfsstat3 } from './protocol/nfs3-types.ts'
 
 export type FailedStatus = Exclude<Nfsstat3, typeof Nfsstat3.NFS3_OK>
 
-/** What a call is refused with. */
+/** Thrown to refuse a call with a status. */
 export class NfsFailure extends Error {
   override readonly name: string = 'NfsFailure'
   readonly status: FailedStatus
@@ -48,7 +48,7 @@ const STATUS_OF_ERRNO: Readonly<Record<string, FailedStatus>> = {
   ETXTBSY: Nfsstat3.NFS3ERR_ACCES,
 }
 
-/** @returns null if `error` is a fault of this program, which the caller is to hear of as SYSTEM_ERR */
+/** @returns null if `error` is a fault of this program, which the caller gets as SYSTEM_ERR */
 export function statusOf(error: unknown): FailedStatus | null {
   if (error instanceof NfsFailure) return error.status
   const code = (error as NodeJS.ErrnoException | null)?.code

@@ -10,7 +10,7 @@ import { NfsFailure } from './failure.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import type { Spot } from './spot.ts'
 
-/** Of a file in one block: whole pages, which the kernel copies fastest. */
+/** Bytes of a file in one block: whole pages, which the kernel copies fastest. */
 const PIECE_BYTES = 64 * 1024
 /** How long a read waits for a free block, and how often it looks. */
 const WAIT_MS = 5_000
@@ -109,10 +109,10 @@ function trimmed(mp: Mblk, length: number): Mblk | null {
 }
 
 /**
- * @param user - whose quota counts, and for whom the kernel clears set-ID bits
- * @param pieces - of the bytes, where they lie
- * @returns how many were written: fewer than there are if the disk is full then
- * @throws as write(2), if none was
+ * @param user - the user whose quota counts, and for whom the kernel clears set-ID bits
+ * @param pieces - the bytes to write, in place
+ * @returns the number of bytes written: fewer than given if the disk fills up
+ * @throws as write(2), if none was written
  */
 export async function writePieces(
   spot: Spot,

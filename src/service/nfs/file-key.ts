@@ -1,6 +1,6 @@
 /**
- * The key of a file: 12 bytes that tell it from every other file of its export, also from later ones and after a restart.
- * An inode number does not: numbers are used again, and the snapshots of Btrfs share them. The kernel's handle does.
+ * The key of a file: 12 bytes that distinguish it from every other file of its export, including later ones and after a
+ * restart. An inode number does not: numbers are reused, and Btrfs snapshots share them. The kernel's handle does.
  */
 import { createHash } from 'node:crypto'
 import { type BigIntStats, statfsSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * Locks of files, as the server checks them. NFS has no field in which a client could show its lease. So who locks a file says in the store from where he
- * will call, and the server refuses all others.
+ * File locks, as the server checks them. NFS has no field in which a client could show its lease. So a client that
+ * locks a file records in the store from where it will call, and the server refuses all others.
  */
 
 import { pause } from '../../cluster/again.ts'
@@ -76,8 +76,8 @@ export class FileLocks implements Mirrored {
 
   /**
    * @param names - null if they are not known: then every lock of the export counts
-   * @param isWhole - whether what is below it has to be free, too
-   * @throws NfsFailure NFS3ERR_JUKEBOX if somebody else has locked it: clients try again later
+   * @param isWhole - whether everything below it has to be unlocked, too
+   * @throws NfsFailure NFS3ERR_JUKEBOX if another client has locked it: clients try again later
    */
   admit(exported: Exported, names: FilePath, isWhole: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return
@@ -117,7 +117,7 @@ export class FileLocks implements Mirrored {
     try {
       lock = this.xdr.decode(storedLockXdr, value).lock
     } catch {
-      // Of a version that this one does not know: it keeps everybody out.
+      // A lock in an unknown format keeps all clients out.
       lock = { address: '-', machine: '-', isGranted: true }
     }
     const known = { lock, revision: modRevision, lease }
@@ -143,7 +143,7 @@ export class FileLocks implements Mirrored {
     await doIf(this.store, [unchanged(key, revision)], steps).catch(() => {})
   }
 
-  /** Those of others that may concern a path: a change of a directory may move or remove what is below it. */
+  /** Other clients' changes that may affect a path: a change of a directory may move or remove the files below it. */
   private changesOf(path: string, lock: FileLock): Changing[] {
     return [...this.changing].filter(({ exported, path: names, context }) => {
       const own = `${[toWireName(exported.name), ...(names ?? [])].join('/')}/`

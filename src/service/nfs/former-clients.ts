@@ -44,7 +44,7 @@ export class FormerClients {
     try {
       clients = this.xdr.decode(storedClientsXdr, bytes).clients
     } catch {
-      // Of another version, or cut off: those clients learn of it when they send something.
+      // The file is of another version, or truncated: those clients find out when they next send.
     }
     for (const client of clients) {
       if (this.seen.has(client)) continue
@@ -55,7 +55,7 @@ export class FormerClients {
     }
   }
 
-  /** Addresses of those who have called; the latest come first. */
+  /** Addresses of the clients that have called; the latest come first. */
   get addresses(): string[] {
     return [...new Set([...this.seen].reverse().map(addressOf))]
   }
@@ -76,7 +76,7 @@ export class FormerClients {
     this.isStale = false
   }
 
-  /** Connections end in order: nobody has to be told. */
+  /** Connections end gracefully, so no client has to be notified. */
   async close(): Promise<void> {
     if (this.isAbandoned) return
     this.seen.clear()
@@ -112,7 +112,7 @@ export class FormerClients {
         rpc.accept(channel)
       }
     } catch {
-      // The kernel's sockets tell clients by themselves, and do not allow this.
+      // Kernel sockets notify clients by themselves, and do not allow this.
     }
   }
 

@@ -5,7 +5,7 @@ import { fileCalls, hasCode } from '../../host/file-calls.ts'
 const STEP_MAX = 64 * 1024
 const ZEROS = Buffer.alloc(STEP_MAX)
 
-/** What is to be written of some bytes. */
+/** A range of bytes that has to be written. */
 export interface Written {
   readonly begin: number
   readonly end: number

@@ -1,6 +1,7 @@
 /**
- * READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). Names are told in the order of their hashes, and a cookie is the hash of the name that was told
- * last. So a client that goes on after names came or went, or after a restart, gets each of the others exactly once.
+ * READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). Names are returned in the order of their hashes, and a cookie is
+ * the hash of the last name returned. So a client that continues after names were added or removed, or after a restart,
+ * gets each of the others exactly once.
  */
 import { constants } from 'node:fs'
 import { readdir } from 'node:fs/promises'
@@ -15,7 +16,7 @@ import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { attributesIn, type Site, type Target } from './site.ts'
 
-/** Directories whose names are kept in order, for who asks for the next part. */
+/** Most directories whose sorted names are cached for clients that ask for the next part. */
 const LISTINGS_MAX = 16
 /** Files that are opened in one turn of the event loop. */
 const TOGETHER = 32
@@ -23,7 +24,8 @@ const VERIFIER = new Uint8Array(8)
 const SELF = 1
 const PARENT = 2
 const FIRST = 3
-// Of an answer, as XDR has it: what is around the entries; an entry without its name; attributes and handle of an entry.
+// XDR sizes in a reply, in bytes: the parts around the entries; an entry without its name; attributes and handle of an
+// entry.
 const AROUND_BYTES = 104 + 8 + 8
 const ENTRY_BYTES = 24
 const PLUS_BYTES = 88 + 8 + 64

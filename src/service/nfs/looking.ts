@@ -1,4 +1,4 @@
-/** Procedures that tell of files: GETATTR, LOOKUP, ACCESS, READLINK, FSSTAT, FSINFO, PATHCONF (RFC 1813 §3.3). */
+/** Procedures that report on files: GETATTR, LOOKUP, ACCESS, READLINK, FSSTAT, FSINFO, PATHCONF (RFC 1813 §3.3). */
 import { constants } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { fileCalls } from '../../host/file-calls.ts'
@@ -25,16 +25,16 @@ import {
 } from './protocol/nfs3-types.ts'
 import { attributesIn, type Site, type Target } from './site.ts'
 
-/** Of one READ or WRITE; larger ones would keep others waiting for blocks. */
+/** Largest READ or WRITE, in bytes; larger ones would keep others waiting for blocks. */
 const TRANSFER_BYTES_MAX = 1024 * 1024
 /** The same over UDP: the largest power of two that fits into a datagram. */
 const DATAGRAM_TRANSFER_BYTES_MAX = 32 * 1024
-/** Of a call or an answer that has so much. */
+/** Size of a call or reply that carries the largest transfer, in bytes. */
 export const RECORD_BYTES_MAX = TRANSFER_BYTES_MAX + 4_096
 const LISTING_BYTES = 64 * 1024
 const NAME_BYTES_MAX = 255
 const LINKS_MAX = 32_000
-/** What a number of JavaScript can say. */
+/** Largest file size: the largest safe integer of JavaScript. */
 const FILE_BYTES_MAX = BigInt(Number.MAX_SAFE_INTEGER)
 
 /** Most bytes of a file or listing that the answer to a call can carry. */

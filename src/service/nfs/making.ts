@@ -1,6 +1,6 @@
 /**
- * Procedures that make files: CREATE, MKDIR, SYMLINK, MKNOD, LINK (RFC 1813 §3.3.8 to §3.3.11, §3.3.15). What they made is on stable storage before
- * they answer, and nothing of it is left if they fail.
+ * Procedures that create files: CREATE, MKDIR, SYMLINK, MKNOD, LINK (RFC 1813 §3.3.8 to §3.3.11, §3.3.15). The new file
+ * is on stable storage before they answer, and nothing of it is left if they fail.
  */
 import { type BigIntStats, constants } from 'node:fs'
 import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../host/file-calls.ts'

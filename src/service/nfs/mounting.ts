@@ -1,4 +1,7 @@
-/** The MOUNT protocol (RFC 1813, appendix I): gives clients the handle that they begin with. What it remembers of them is for people only. */
+/**
+ * The MOUNT protocol (RFC 1813, appendix I): gives clients their first handle. Its list of clients is informational
+ * only.
+ */
 import { AUTH_SYS } from '../../rpc/auth.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Exported } from './exported.ts'

@@ -16,7 +16,7 @@ const FILES_MAX = 8
 interface Ahead {
   readonly offset: number
   readonly count: number
-  /** Of the file when the piece was read. */
+  /** The file's mark at the time the piece was read. */
   readonly mark: string
   readonly bytes: Promise<ReadBytes | null>
 }
@@ -65,7 +65,7 @@ export class ReadAhead {
     this.pieces.delete(id)
   }
 
-  /** Frees what nobody asked for. */
+  /** Frees the pieces that were never requested. */
   async clear(): Promise<void> {
     const pieces = [...this.pieces.values()]
     this.pieces.clear()

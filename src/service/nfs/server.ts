@@ -28,7 +28,10 @@ import { Transfer } from './transfer.ts'
 const SWEEP_SECONDS = 10
 /** Calls of one connection that are begun: the others stay in the connection, and close its window. */
 const CALLS_OF_CONNECTION = 16
-/** Of all connections: none waits for another one's, since who waited for long would be refused. */
+/**
+ * Limit on the calls of all connections: so high that no connection waits for another, since a call that waited long
+ * would be refused.
+ */
 const CALLS = 1_000_000
 
 export interface NfsServerOptions {

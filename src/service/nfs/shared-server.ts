@@ -16,7 +16,7 @@ import type { Guard } from './site.ts'
 
 /** After a server could not be started. */
 const RETRY_MS = 2_000
-/** Before people hear that it waits for its turn. */
+/** Delay in ms before reporting that this node is waiting for its turn. */
 const WAITING_MS = 1_000
 
 export interface SharedServerOptions extends NfsServerOptions {
@@ -88,8 +88,8 @@ export class SharedNfsServer {
       await Promise.race([locks.ready(), anyAborted(this.ending.signal, lease.signal)])
       lease.check()
       options.onTurn(true)
-      // At once, before the stack handles anything that came while this program stood still: another node may serve by now, and must not hear that its
-      // address is taken.
+      // Act at once, before the stack handles anything that arrived while this program was stalled: another node may be
+      // serving by now, and must not be led to think that its address is taken.
       lease.signal.addEventListener('abort', () => options.onTurn(false), { once: true })
       const server = await NfsServer.start(host, options, guardOf(lease, locks))
       locks.callers = () => server.callers

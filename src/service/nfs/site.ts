@@ -1,4 +1,6 @@
-/** What all procedures share: the exports, who may come to them, and what a call's handle leads to. */
+/**
+ * State shared by all procedures: the exports, which clients may use them, and the file that a call's handle refers to.
+ */
 import { type BigIntStats, closeSync, constants } from 'node:fs'
 import { type IpAddress, parseAddress } from '../../base/address.ts'
 import { pause } from '../../cluster/again.ts'
@@ -213,7 +215,7 @@ export class Site {
     this.guard = guard
   }
 
-  /** Whether a caller may use an export, by his address. */
+  /** Whether a caller may use an export, judged by its address. */
   admits(exported: Exported, context: RpcContext): boolean {
     const address = this.addressOf(context.peer)
     return address !== null && exported.admits(address)
@@ -288,7 +290,7 @@ export class Site {
     )
   }
 
-  /** Waits for calls that nobody waits for any more: they have blocks and open files. */
+  /** Waits for abandoned calls to finish: they hold blocks and open files. */
   async idle(): Promise<void> {
     do await pause(this.runtime, LOOK_MS)
     while (this.answering > 0)

@@ -82,7 +82,7 @@ export class Snapshots {
     }
   }
 
-  /** What is in the making is given up, and removed by the next server. */
+  /** A snapshot in progress is abandoned, and removed by the next server. */
   async close(): Promise<void> {
     this.runtime.timers.cancel(this.timer)
     this.ending.abort()
@@ -119,7 +119,7 @@ export class Snapshots {
     await mkdir(place, { recursive: true, mode: 0o755 })
     // A client may have made this name while the export had no snapshots.
     if (!(await lstat(place)).isDirectory()) throw new Error(`${place} is a symbolic link: remove it`)
-    // What was there before the check is not from a later server.
+    // Drafts that existed before the check cannot belong to a later server.
     for (const name of await readdir(place)) if (name.startsWith(DRAFT)) await this.remove(name)
     const names = await this.names()
     const name = nameOf(this.runtime.wallMs())
@@ -132,7 +132,7 @@ export class Snapshots {
     try {
       await copyTree(exported.directory, draft, { earlier, without, check })
       check()
-      // Who sees the name sees the whole snapshot, after a crash too.
+      // Once the name is visible, the snapshot is complete, even after a crash.
       await rename(draft, join(place, name))
     } catch (error) {
       // A full disk gets its room back at once. A node that ends does not wait for that.
@@ -155,7 +155,10 @@ export class Snapshots {
     }
   }
 
-  /** At one stroke, so that nobody takes for whole what is half gone: neither readers, nor the server that was making it. */
+  /**
+   * Renames it first, so that neither readers nor the server that was making it mistake a half-removed snapshot for a
+   * complete one.
+   */
   private async remove(name: string): Promise<void> {
     const { place } = this
     const away = join(place, `${DRAFT}${randomBytes(6).toString('hex')}`)

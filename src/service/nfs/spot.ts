@@ -1,13 +1,14 @@
 /**
- * Where a call to a file system is made. What the kernel answers from memory takes less time than to hand it to a thread of the pool and to hear of its
- * end, so it is made on the spot. A file system that makes callers wait would hold up the whole node: its calls go to the pool until it is fast again.
+ * Chooses where a file system call is made. A call that the kernel answers from memory takes less time than a round
+ * trip to the thread pool, so it is made on the spot. A slow file system would block the whole node: its calls go to
+ * the pool until it is fast again.
  */
 import type { FileCall } from '../../host/file-calls.ts'
 
 /** As long as the node may stand still for one call: a mebibyte takes a fraction of it, or half where the memory for it has to be found first. */
 const SPOT_MS_MAX = 4
 
-/** Of calls of one kind to one file system. */
+/** The choice for calls of one kind to one file system. */
 export class Spot {
   /** How long the last two took: one that is slow says little about the next. */
   private lastMs = 0

@@ -15,10 +15,10 @@ export interface NfsConfig {
   readonly port: number
   readonly address?: string | undefined
   readonly kernel?: boolean | undefined
-  /** Where leases are: of those who lock files, and of the node that serves. */
+  /** The store that holds the leases of file locks and of the serving node. */
   readonly store?: readonly string[] | undefined
   readonly storePort: number
-  /** Of several nodes that are one service, one serves. */
+  /** Name of the service: among nodes with the same name, one serves. */
   readonly name: string
   /** The node that serves answers for it. */
   readonly virtualAddress?: string | undefined

@@ -157,7 +157,7 @@ export class Tree {
     if (fd === null) return null
     return accepted(fd, stats => {
       const path = this.pathOf(fd)
-      // The kernel knows where each directory is. Of a file it may know no name, or any one of its hard links.
+      // The kernel knows where each directory is. For a file it may know no name, or any one of its hard links.
       const isDirectory = stats.isDirectory()
       const isSure = isDirectory || stats.nlink === 1n
       if (path === 'outside' ? isSure : path === 'detached' && isDirectory) return null

@@ -25,7 +25,7 @@ export interface LockOwner {
   readonly state: number
   /** Requests that wait; the file stays open for them. */
   waiting: number
-  /** Counts its requests, to tell whether a newer one has come. */
+  /** Counts its requests, to detect that a newer one has come. */
   requests: number
 }
 

@@ -1,4 +1,4 @@
-/** The objects that a program has handed out references to: each lives as long as somebody holds it. */
+/** The objects that a program has handed out references to: each lives as long as it has a holder. */
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { PROC_UNAVAIL, PROG_UNAVAIL } from '../../rpc/status.ts'
@@ -10,7 +10,7 @@ import type { Key } from './objects-types.ts'
 const OBJECTS_MAX = 65_536
 const HOLDERS_MAX = 1_024
 
-/** What keeps an object for a time. */
+/** A claim that keeps an object alive for a time. */
 interface Claim {
   until: Instant
   /** It got more time once, see {@link ExportedObjects.wake}. */
@@ -22,7 +22,7 @@ interface Exported {
   readonly handlers: ReadonlyMap<string, RpcHandler>
   readonly onGone: () => void
   readonly holders: Map<string, Claim>
-  /** It stays without anybody at first: its reference is on its way. */
+  /** Keeps the object alive at first without a holder, while its reference is in transit. */
   readonly fresh: Claim
 }
 
@@ -33,7 +33,7 @@ export class ExportedObjects {
   private readonly word: () => number
   private lastId = 0
 
-  /** @param word - 32 bits that nobody can guess */
+  /** @param word - returns 32 unpredictable bits */
   constructor(word: () => number) {
     this.word = word
   }
@@ -88,9 +88,9 @@ export class ExportedObjects {
   }
 
   /**
-   * This program stood still, and what holders said meanwhile may wait to be read: they get new time. Each gets it once until it is heard again, for a
-   * program may be late always.
-   * @param since - claims that had ended by then stay so
+   * This program was stalled, and renewals from holders may still be unread, so claims are extended. Each is extended
+   * only once until it is renewed, because a program may always be late.
+   * @param since - claims that had expired by then stay expired
    */
   wake(since: Instant, until: Instant): void {
     for (const { holders, fresh } of this.objects.values())
@@ -101,7 +101,7 @@ export class ExportedObjects {
         }
   }
 
-  /** Forgets who has not said for too long that it still holds something. */
+  /** Drops holders that have not renewed their claims in time. */
   expire(now: Instant): void {
     for (const object of [...this.objects.values()]) {
       for (const [holder, { until }] of object.holders) if (until <= now) object.holders.delete(holder)

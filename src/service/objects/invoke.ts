@@ -6,10 +6,10 @@ import { OBJECTS, OBJECTS_V1 } from './objects-procedures.ts'
 import type { Key } from './objects-types.ts'
 
 const INVOKE = 3
-/** Of procedures that are idempotent: nothing is remembered of their calls. */
+/** Procedure number for idempotent procedures: their calls are not remembered. */
 const INVOKE_AGAIN = 4
 
-/** What calls one procedure of one object. */
+/** Builds the RPC procedure that calls one procedure of one object. */
 export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): RpcProcedure<A, R> {
   const { program, version, procedure: number, isIdempotent, argument } = procedure
   return {

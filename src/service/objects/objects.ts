@@ -28,7 +28,7 @@ export interface ObjectsOptions {
 const TTL_MS = 10_000
 const TTL_MS_MIN = 100
 const TTL_MS_MAX = 3_600_000
-/** Of the time for which an object is kept, after which this is looked at again. */
+/** Number of expiry checks within an object's time to live. */
 const LOOKS = 4
 
 export class Objects {
@@ -94,9 +94,10 @@ export class Objects {
   }
 
   /**
-   * Hands out an object. It stays as long as somebody holds it, and at first for `ttlMs`, while its reference is on its way.
-   * @param object - what the ...Service() function of a generated file gives, or several of them
-   * @param onGone - told when nobody holds it any more, and at the earliest after those `ttlMs`
+   * Hands out an object. It stays as long as it has a holder, and at first for `ttlMs`, while its reference is in
+   * transit.
+   * @param object - the result of the ...Service() function of a generated file, or several of them
+   * @param onGone - called when it has no holder any more, and at the earliest after those `ttlMs`
    * @returns its reference: at most 128 bytes, for an `opaque` in arguments and results of other calls
    * @throws StackError `ERR_BUSY` 65,536 objects are held
    */
@@ -166,7 +167,7 @@ export class Objects {
     this.isClosed = true
     this.host.runtime.timers.cancel(this.look)
     this.exported.close()
-    // What was released just before is still told.
+    // Let releases made just before this call go out.
     await Promise.resolve()
     for (const peer of this.peers.values()) peer.close()
     await this.server.close()

@@ -1,4 +1,7 @@
-/** Another program whose objects this one holds: it is told so again and again, and forgotten when nothing of it is held. */
+/**
+ * Another program whose objects this one holds: the claims are renewed periodically, and the peer is forgotten when
+ * none of its objects is held.
+ */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -15,8 +18,8 @@ const RENEWALS = 3
 /** Until the other one has said how long that is. */
 const RETRY_MS = 1_000
 /**
- * After so many of those times without an answer, its objects count as gone. It lets go of them after one, or a little later; but if it only
- * stood still, or somebody else holds them as well, they may be there yet.
+ * Number of those periods without an answer after which the peer's objects count as gone. The peer drops them after one
+ * period, or a little later; but if it was only stalled, or they have another holder, they may still exist.
  */
 const SILENT_TIMES = 3
 /** How long the connection stays for the next object. */
@@ -26,7 +29,7 @@ const LOST = 'nobody held it in time, or its program has ended'
 export class Peer {
   private readonly client: RpcClient
   private readonly held = new Set<RemoteObject>()
-  /** Of objects that somebody here is about to hold. */
+  /** Keys of objects that this program is about to hold. */
   private readonly wanted = new Set<Key>()
   private readonly host: SocketHost
   private readonly holder: Uint8Array
@@ -72,11 +75,11 @@ export class Peer {
   private async release(object: RemoteObject): Promise<void> {
     this.held.delete(object)
     this.restIfIdle()
-    // Who begins to hold it at the same moment, right behind this, is seen below.
+    // Yield, so that a hold that begins right after this release is seen below.
     await Promise.resolve()
     const isSame = ({ id }: Key): boolean => id === object.key.id
     if ([...this.wanted].some(isSame) || [...this.held].some(({ key }) => isSame(key))) return
-    // If it does not hear this, it lets go of the object when it has heard nothing for long enough.
+    // If the peer misses this call, it drops the object when the claim expires.
     await this.api.release({ holder: this.holder, keys: [object.key] }).catch(() => {})
   }
 
@@ -111,7 +114,7 @@ export class Peer {
         for (const [i, object] of some.entries()) if (areThere[i] !== true) this.lose(object, LOST)
       }
     } catch {
-      // It is asked again; calls say by themselves that nobody answers.
+      // The renewal is retried; calls report by themselves that the peer does not answer.
     }
     if (!this.isIdle) this.renewSoon()
   }

@@ -10,7 +10,7 @@ import {
   wireTypeOf,
 } from './fields.ts'
 
-/** Messages in one another; more is nobody's need, and would fill the stack. */
+/** Deepest nesting of messages; more is never needed, and would overflow the stack. */
 const DEPTH_MAX = 100
 const VARINT_BYTES = 10
 const NOTHING = new Uint8Array(0)

@@ -11,7 +11,7 @@ const HALVES = new DataView(new ArrayBuffer(8))
 
 export class Encoder {
   private buffer = Buffer.allocUnsafe(FIRST_BYTES)
-  /** What follows is written. */
+  /** Start of the bytes written so far. */
   private at = FIRST_BYTES
 
   /** @param room - bytes that are left free in front, for the caller @returns memory of its own */
@@ -103,7 +103,7 @@ export class Encoder {
     }
   }
 
-  /** Of a negative number all 64 bits are written. */
+  /** A negative number is written with all 64 bits. */
   private long(value: bigint): void {
     HALVES.setBigUint64(0, value)
     let high = HALVES.getUint32(0)

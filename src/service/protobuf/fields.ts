@@ -21,7 +21,7 @@ export interface Field<T> {
   readonly isRepeated: boolean
   /** Its name in JSON; null if that follows from the property's: `prevKv` is `prev_kv`. */
   readonly jsonName: string | null
-  /** Of an enumeration, by number. */
+  /** The names of an enumeration's values, by number. */
   readonly choices: readonly string[]
   /** Asked late, since messages may stand in one another. */
   readonly message: (() => MessageType<unknown>) | null
@@ -44,7 +44,7 @@ export interface MessageType<T> {
 
 type Fields = Readonly<Record<string, Field<unknown>>>
 type ValueOf<F> = F extends Field<infer T> ? T : never
-/** What a message of a type has in a program. */
+/** The TypeScript type of a message type's values. */
 export type MessageOf<M> = M extends MessageType<infer T> ? T : never
 
 const NOTHING = new Uint8Array(0)

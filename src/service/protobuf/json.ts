@@ -1,6 +1,6 @@
 /**
- * The JSON form of messages, as etcd's gateway has it: names as in their descriptions, numbers of 64 bits as text, bytes as base64, choices by name. What
- * has the value that counts as nothing is left out.
+ * The JSON form of messages, as in etcd's gateway: names as in their descriptions, 64-bit numbers as text, bytes as
+ * base64, enum values by name. Fields with the default value are omitted.
  */
 import { unreachable } from '../../base/assert.ts'
 import type { MessageType, NamedField } from './fields.ts'
@@ -46,7 +46,7 @@ function jsonOf(field: NamedField, value: unknown): unknown {
   }
 }
 
-/** What is wrong with JSON that a peer sent, in the words of etcd's gateway. */
+/** An error in JSON that a peer sent, worded as in etcd's gateway. */
 export class JsonFault extends Error {}
 
 const GO_TYPES = {
@@ -62,7 +62,7 @@ const GO_TYPES = {
   message: 'map[string]json.RawMessage',
 } as const satisfies Readonly<Record<NamedField['kind'], string>>
 
-/** What it does not know is left out. @throws JsonFault */
+/** Ignores unknown fields. @throws JsonFault */
 export function fromJson<T>(type: MessageType<T>, json: unknown): T {
   if (!isObject(json)) throw wrong(json, GO_TYPES.message)
   const value: Record<string, unknown> = { ...(type.none as object) }

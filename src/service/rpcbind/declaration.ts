@@ -5,7 +5,7 @@ import { RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { portOption } from '../options.ts'
 
-/** Where a node's rpcbind listens, and whom it takes entries from. */
+/** The port of a node's rpcbind, and the callers it accepts entries from. */
 export interface RpcbindConfig {
   readonly port: number
   readonly changes: 'local' | 'anyone'

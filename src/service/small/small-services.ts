@@ -1,10 +1,10 @@
 /**
- * The standard small services on UDP: echo (RFC 862), discard (RFC 863), character generator (RFC 864). They stand on the
- * endpoint without copies: the message that came is the message that answers.
+ * The standard small services on UDP: echo (RFC 862), discard (RFC 863), character generator (RFC 864). They use the
+ * endpoint without copies: the received message is reused as the answer.
  *
- * An answer may go to somebody who never asked, since a source address is easily forged. So nothing that came for many is answered,
- * nothing that came from a port where such a service answers in turn (two of them would talk for ever), and the character
- * generator sends no more than it was sent unless it is told to.
+ * An answer may go to a host that never asked, since a source address is easily forged. So broadcasts and multicasts
+ * are not answered, nor datagrams from a port of another such service (the two would loop for ever), and the character
+ * generator sends no more than it received unless configured to.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
@@ -16,7 +16,10 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { FLAGS, REMOTE_PORT, SEGMENT_BYTES, UD_NOT_UNICAST } from '../../transport/unitdata.ts'
 import { writePattern } from './chargen-pattern.ts'
 
-/** Where services listen that answer whatever comes: echo, discard, daytime, qotd, chargen, time. And 0 is nobody's. */
+/**
+ * Ports of services that answer any datagram: echo, discard, daytime, qotd, chargen, time. Port 0 is never a valid
+ * source.
+ */
 const ANSWERING_PORTS = [0, 7, 9, 13, 17, 19, 37]
 /** RFC 864: an answer of the character generator has 0 to 512 characters. */
 const CHARGEN_BYTES_MAX = 512

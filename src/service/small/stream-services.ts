@@ -39,8 +39,8 @@ interface StreamServiceOptions {
 type ServiceName = 'echo' | 'discard' | 'chargen'
 
 /**
- * What a connection calls, with itself as `this`: one set for all connections of a service, since four closures each would cost
- * as much as TCP's own record of an idle connection.
+ * A connection's callbacks, with the connection as `this`: one set for all connections of a service, since four
+ * closures each would cost as much as TCP's own record of an idle connection.
  */
 interface Callbacks {
   readonly readable: (this: TcpConnection) => void
@@ -60,7 +60,7 @@ export class StreamServices {
     discard: new Set(),
     chargen: new Set(),
   }
-  /** What echo took and could not send at once; hardly ever anything, since it looks for room first. */
+  /** Data that echo has read and could not send at once; rare, since it checks for room first. */
   private readonly held = new Map<TcpConnection, Mblk>()
   /** Made for the first connection of the character generator, given back after the last. */
   private characters: PreparedBlock | null = null
@@ -152,7 +152,7 @@ export class StreamServices {
       if (!conn.putmsg(late)) return
       this.held.delete(conn)
     }
-    // What is not taken stays in the receive window, and the peer stops.
+    // Unread data stays in the receive window, which stops the peer.
     const down = conn.stream.top.other
     while (canputnext(down)) {
       const mp = conn.getmsg()

@@ -1,4 +1,4 @@
-/** One port for SOCKS5 and for HTTP: the first byte of a connection tells them apart. */
+/** One port for SOCKS5 and for HTTP, distinguished by the first byte of a connection. */
 import type { Duplex } from 'node:stream'
 import { serveHttpProxy } from './http-proxy.ts'
 import { VERSION } from './socks-messages.ts'

@@ -57,7 +57,7 @@ export async function serveSocks(client: Duplex, open: Dialer): Promise<Destinat
   }
 }
 
-/** What a refusal means, for {@link connectSocks}. */
+/** The meaning of each refusal code, for {@link connectSocks}. */
 const REASONS: Readonly<Record<number, string>> = {
   3: 'network unreachable',
   4: 'no such host, or it cannot be reached',

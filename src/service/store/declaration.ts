@@ -10,10 +10,10 @@ import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
 import { portOption, size } from '../options.ts'
 
 const STORE_NAME_MAX = 63
-/** Of a store's log: with less, each transaction would have a file of its own. */
+/** Smallest segment of a store's log, in bytes: with less, each transaction would have its own file. */
 const SEGMENT_BYTES_MIN = 16_384
 
-/** Where a node keeps its store, and who asks it. */
+/** Where a node keeps its store, and how clients reach it. */
 export interface StoreConfig extends KernelPlace {
   readonly directory: string
   readonly port: number
@@ -22,7 +22,7 @@ export interface StoreConfig extends KernelPlace {
   readonly snapshotBytes?: number | undefined
   readonly replicated?: boolean | undefined
   readonly electionMs?: number | undefined
-  /** Of each client; those that are not given have their defaults. */
+  /** Limits for each client; omitted ones have their defaults. */
   readonly limits?: Partial<ClientLimits> | undefined
 }
 
@@ -60,7 +60,10 @@ const clientLimits = v.pipe(
   v.description('What one client, which is an address, may have of the store at a time'),
 )
 
-/** With less, members take a busy machine for a dead one; with more, nobody would notice that one is dead. */
+/**
+ * Range of the election timeout in ms. With less, members mistake a busy machine for a dead one; with more, a dead one
+ * would go unnoticed.
+ */
 const ELECTION_MS_MIN = 10
 const ELECTION_MS_MAX = 60_000
 const ELECTION = `must be a whole number of milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX}`

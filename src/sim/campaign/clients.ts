@@ -1,4 +1,4 @@
-/** Programs on the nodes of a simulated lab, which use its stores until they are told to finish. */
+/** Programs on the nodes of a simulated lab, which use its stores until they are asked to finish. */
 import type { Random } from '../../base/prng.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { StoreClient } from '../../store/client/client.ts'
@@ -12,7 +12,7 @@ import { changeLists, count, pause, readLists, Shared, useLease, useRegister, ty
 export interface CampaignStore {
   /** In the history. */
   readonly name: string
-  /** Of its members, if several nodes have it. */
+  /** Addresses of its members, if it is replicated. */
   readonly places: readonly Place[]
   /** These members are waiting to be made one store. */
   readonly isWaiting?: boolean
@@ -36,7 +36,7 @@ function unlessFounded(error: unknown): void {
 
 type Work = (worker: Worker) => Promise<void>
 
-/** What each program of a node does, again and again. */
+/** The work that each program of a node repeats. */
 const PROGRAMS = [[useLease], [useLease], [useRegister], [changeLists], [useRegister, changeLists, count]]
 
 export class Clients {
@@ -44,7 +44,7 @@ export class Clients {
   private readonly shared = new Shared()
   private readonly programs = new Map<SocketHost, Promise<unknown>>()
   private isOver = false
-  /** Those that several nodes have, until all of them do. */
+  /** Replicated stores that not all of their members have joined yet. */
   private readonly unfounded: Set<CampaignStore>
 
   constructor(options: ClientsOptions) {

@@ -1,6 +1,6 @@
 /**
- * What goes wrong in a run: drawn from its seed, as events of a lab file, each of which passes. So a run can be repeated without some of them, and
- * anybody can read, change and play them.
+ * The faults of a run: drawn from its seed, as events of a lab file, each of them temporary. So a run can be repeated
+ * without some of them, and a user can read, change and replay them.
  */
 import { Prng, type Random } from '../../base/prng.ts'
 import type { LabAction, LabEvent, LabNode, Topology } from '../../lab/topology.ts'
@@ -102,6 +102,6 @@ function isPossible(kind: string, topology: Topology): boolean {
   return kind !== 'partition' || nodes.length > 1
 }
 
-/** Of one store. */
+/** The members of the one replicated store. */
 const membersOf = ({ nodes }: Topology): LabNode[] =>
   nodes.filter(({ services: { store } }) => typeof store === 'object' && store['replicated'] === true)

@@ -1,4 +1,4 @@
-/** Whether a history of `work.ts` is what it has to be. */
+/** Checks that a history from `work.ts` is correct. */
 import { type HistoryEvent, type Operation, operationsOf } from '../checkers/history.ts'
 import { COUNTER, findNoOrder, GUARDED, REGISTER, type SequentialModel } from '../checkers/linearizable.ts'
 import { findDisorder } from '../checkers/serializable.ts'

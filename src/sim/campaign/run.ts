@@ -41,7 +41,7 @@ const LATE_MS = 5_000
 /** Virtual time in which all has to work again. */
 const RECOVERY_MS = 120_000
 
-/** What the file says of a node's store; null if it has none. */
+/** A node's store as the file declares it; null if it has none. */
 function storeOf({ name, services, addresses }: LabNode): StoreOfNode | null {
   const { store } = services
   if (typeof store !== 'object') return null
@@ -54,7 +54,7 @@ interface StoreOfNode extends Place {
   readonly isReplicated: boolean
 }
 
-/** Of a store that several nodes have, under one name for all of them. */
+/** The stores of a lab; a replicated store has one name for all its members. */
 function storesOf(topology: Topology): CampaignStore[] {
   const all = topology.nodes.map(storeOf).filter(store => store !== null)
   const own = all
@@ -64,7 +64,9 @@ function storesOf(topology: Topology): CampaignStore[] {
   return members.length === 0 ? own : [{ name: 'shared', places: members, isWaiting: true }, ...own]
 }
 
-/** Whether the other members are a majority, and their disks say so: they have to mend what rots on one. */
+/**
+ * Whether the other members are a majority according to their disks: they have to repair the corruption on one member.
+ */
 function othersHaveStore({ nodes }: Topology, { targets }: LabEvent, world: World): boolean {
   const others = nodes.filter(node => storeOf(node)?.isReplicated === true && !targets.includes(node.name))
   return others.every(({ name }) => {
@@ -91,7 +93,7 @@ export async function runCampaign(
   const hosts = topology.nodes.filter(({ kind }) => kind !== 'switch')
   const holders = hosts.filter(node => storeOf(node) !== null).length
   const clients = new Clients({ recorder, stores, random: new Prng(~seed) })
-  // Those that have no store, if there are any.
+  // Clients run on the nodes without a store, if there are any.
   const isClient = ({ config }: Node): boolean =>
     holders > 0 && config.kind !== 'switch' && (config.services.store === null || holders === hosts.length)
   const simulation = await Simulation.start(

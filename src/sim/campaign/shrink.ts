@@ -21,7 +21,7 @@ export async function shrink<T>(
       } else at += size
     }
     if (isOver()) break
-    // What one part needed another one may have brought: single ones are tried until all are needed.
+    // A fault may have been needed only because of another one, so single faults are retried until all are needed.
     if (size > 1) size = Math.ceil(size / 2)
     else if (!isSmaller) break
   }

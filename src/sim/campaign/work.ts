@@ -1,4 +1,7 @@
-/** What the clients of a campaign do to stores. Every operation goes into the history, in the words that `judge.ts` knows. */
+/**
+ * The operations that the clients of a campaign perform on stores. Each goes into the history, in the terms that
+ * `judge.ts` knows.
+ */
 import type { Random } from '../../base/prng.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -13,7 +16,7 @@ import { CompareTarget, Comparison, OperationKind } from '../../store/protocol/s
 import type { Intent, RecordedClient, Recorder } from '../checkers/recorder.ts'
 import type { Step } from '../checkers/serializable.ts'
 
-/** What all clients share: numbers that nobody uses twice, and things that leases protect. */
+/** State shared by all clients: unique numbers, and resources that leases protect. */
 export class Shared {
   private last = 0
   private readonly fences = new Map<string, Fence>()
@@ -48,7 +51,7 @@ const LEASE_WAIT_MS = 3_000
 const LEASE_USES = 2
 const LAST_MOMENT_MS = 0.1
 
-/** Whether an error means that nothing was done. */
+/** Whether an error means that the operation had no effect. */
 function hasFailed(error: unknown): boolean {
   return (error instanceof RpcError || error instanceof StoreRefusal) && !error.mayHaveRun
 }
@@ -167,7 +170,7 @@ export async function readLists({ stores, client }: Worker): Promise<void> {
  */
 export async function useLease(worker: Worker): Promise<void> {
   const { node, stores, client, recorder, random, shared } = worker
-  // One lease for all, so that there is always somebody who wants it.
+  // One lease for all clients, so that there is always contention.
   const [store] = stores as readonly [StoreClient]
   const ttlMs = LEASE_MS_MIN + random.below(LEASE_MS_MAX - LEASE_MS_MIN)
   const lease = await new Leases(store, node.runtime).acquire('job', { ttlMs, waitMs: LEASE_WAIT_MS })

@@ -3,7 +3,7 @@
  * finds to a problem is one of the shortest.
  */
 
-/** Something that can happen, as a person would tell it, and what is then. */
+/** A possible event, described for people, and the resulting state. */
 export type Move<S> = readonly [what: () => string, next: S]
 
 export interface Model<S> {

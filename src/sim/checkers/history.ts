@@ -1,6 +1,7 @@
 /**
- * What clients did and were told, as lines of JSON with the names that Jepsen uses, so that other checkers read them too. Each operation begins with an
- * `invoke`; then comes `ok` (done, with its result), `fail` (not done, and never will be) or `info` (nobody knows), or nothing.
+ * Clients' operations and their results, as lines of JSON with Jepsen's names, so that other checkers can read them
+ * too. Each operation begins with an `invoke`; then comes `ok` (done, with its result), `fail` (not done, and never
+ * will be) or `info` (outcome unknown), or nothing.
  */
 
 import { StackError } from '../../base/errors.ts'
@@ -10,9 +11,9 @@ export interface HistoryEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'info'
   /** A client that does one thing at a time. After an `info` it goes on as another one. */
   readonly process: number
-  /** What is done, as `read`, `write`, `acquire`: the same in all events of an operation. */
+  /** The operation's name, such as `read`, `write`, `acquire`: the same in all its events. */
   readonly f: string
-  /** What it is done to; absent where there is one thing only, or a transaction names several. */
+  /** The operation's target; absent where there is only one, or a transaction names several. */
   readonly key?: string
   /** Arguments of an `invoke`, the result of an `ok`. */
   readonly value: unknown
@@ -26,7 +27,7 @@ export interface Operation {
   readonly f: string
   readonly key: string | undefined
   readonly argument: unknown
-  /** Undefined while nobody knows whether it was done. */
+  /** Undefined while the outcome is unknown. */
   readonly result: { readonly value: unknown } | undefined
   /** Places in the history: it happened between them. */
   readonly start: number

@@ -1,14 +1,15 @@
 /**
- * Whether a history could have come from one thing that does one operation at a time, each between its start and its end (Herlihy and Wing 1990).
- * The search is that of Wing and Gong, with Lowe's memory of what was tried: it places operations one by one, and takes back what leads nowhere.
+ * Checks whether a history could have come from one object that does one operation at a time, each between its start
+ * and its end (Herlihy and Wing 1990). The search is that of Wing and Gong, with Lowe's memoization: it places
+ * operations one by one, and backtracks at dead ends.
  */
 import type { Operation } from './history.ts'
 
-/** What the operations should do, one after the other. */
+/** The sequential specification of the operations. */
 export interface SequentialModel<S> {
   readonly start: S
   /**
-   * @param operation - `result` is undefined if nobody knows it: any would do
+   * @param operation - its `result` is undefined if unknown: any result fits
    * @returns the next state; undefined if it cannot have that result here
    */
   step(state: S, operation: Operation): S | undefined
@@ -30,7 +31,7 @@ export const REGISTER: SequentialModel<unknown> = {
   name: state => JSON.stringify(state),
 }
 
-/** A lock: `acquire` and `release`; nobody has it twice. */
+/** A lock: `acquire` and `release`; it never has two holders. */
 export const LOCK: SequentialModel<string> = {
   start: '',
   step(state, { f, process }) {
@@ -50,7 +51,10 @@ export const COUNTER: SequentialModel<number> = {
   name: state => `${state}`,
 }
 
-/** What one holder after the other uses, each with a larger number than those before: none of these comes back. */
+/**
+ * A resource used by one holder after the other, each with a larger number than the earlier ones, which never come
+ * back.
+ */
 export const GUARDED: SequentialModel<number> = {
   start: 0,
   step: (state, { argument }) => ((argument as number) < state ? undefined : (argument as number)),

@@ -1,7 +1,7 @@
 /** Writes a history while clients do what is in it. */
 import type { HistoryEvent } from './history.ts'
 
-/** What a client is about to do. */
+/** An operation that a client is about to perform. */
 export interface Intent {
   readonly f: string
   readonly key?: string

@@ -1,11 +1,15 @@
 /**
- * Whether transactions on lists could have run one after the other, each between its start and its end. Who reads a list learns in which order its
- * elements were appended, and so which transaction came before which. If any of them came before itself, there is no order of all
- * (Adya 1999; that lists show it is an idea of Elle, Kingsbury and Alvaro 2020).
+ * Checks whether transactions on lists could have run one after the other, each between its start and its end. A read
+ * of a list shows the order in which its elements were appended, and so which transaction came before which. If any of
+ * them came before itself, there is no total order (Adya 1999; using lists to show it is an idea of Elle, Kingsbury and
+ * Alvaro 2020).
  */
 import type { Operation } from './history.ts'
 
-/** `["append", key, element]`, with elements that nobody appends twice, or `["r", key, list]`, of which the list is null until it is read. */
+/**
+ * `["append", key, element]`, where no element is appended twice, or `["r", key, list]`, where the list is null until
+ * it is read.
+ */
 export type Step = readonly [f: 'append' | 'r', key: string, value: unknown]
 
 /** Why there is no order. */
@@ -17,7 +21,7 @@ export interface Disorder {
 
 interface Txn {
   readonly operation: Operation
-  /** What came after it, and how that is known. */
+  /** The transactions that came after it, each with the evidence. */
   readonly after: Map<Txn, string>
 }
 
@@ -41,7 +45,7 @@ export function findDisorder(operations: readonly Operation[]): Disorder | null 
     if ('text' in list) return list
     lists.set(key, list)
   }
-  // Whatever one of these appended was appended, though nobody told its client.
+  // A transaction whose element was read did commit, even if its client got no answer.
   const done = new Set(txns.filter(({ operation }) => operation.result !== undefined))
   for (const { elements, writers } of lists.values())
     for (const element of elements) done.add(writers.get(element)!)
@@ -51,7 +55,7 @@ export function findDisorder(operations: readonly Operation[]): Disorder | null 
   return shortestCircle(txns)
 }
 
-/** What it did; if nobody knows that, what it was to do. */
+/** The steps it performed; if the outcome is unknown, the steps it was to perform. */
 const stepsOf = ({ operation: { argument, result } }: Txn): readonly Step[] =>
   (result?.value ?? argument) as readonly Step[]
 
@@ -78,7 +82,7 @@ function disorderWithin(txn: Txn): Disorder | null {
   return null
 }
 
-/** What a transaction read, without what it had appended itself. */
+/** A transaction's reads, without the elements that it had appended itself. */
 function readsOf(txn: Txn): { key: string; elements: readonly unknown[] }[] {
   const own = new Map<string, number>()
   return stepsOf(txn).flatMap(([f, key, value]) => {
@@ -124,7 +128,7 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
   return { key, elements, writers }
 }
 
-/** Who appended for certain what is in no read: that came last. */
+/** The transactions that certainly appended an element that no read shows: those appends came last. */
 const unread = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
   [...writers].flatMap(([element, txn]) => (done.has(txn) && !elements.includes(element) ? [txn] : []))
 
@@ -183,7 +187,7 @@ function shortestCircle(txns: readonly Txn[]): Disorder | null {
   }
 }
 
-/** Those that are left when whoever comes after nobody goes, again and again. */
+/** The transactions that remain after repeatedly removing those without a predecessor. */
 function inCircles(txns: readonly Txn[]): ReadonlySet<Txn> {
   const left = new Set(txns)
   const counts = new Map(txns.map(txn => [txn, 0]))

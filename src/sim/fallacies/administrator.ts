@@ -15,13 +15,13 @@ interface Config {
 
 const read = (bytes: Uint8Array): Config => JSON.parse(new TextDecoder().decode(bytes)) as Config
 
-/** What students write: read the file, change it, write it back. */
+/** The naive version: read the file, change it, write it back. */
 async function addUserNaively(store: StoreClient, user: string): Promise<void> {
   const config = read((await store.get(KEY))!.value)
   await store.put(KEY, JSON.stringify({ users: [...config.users, user] }))
 }
 
-/** The same steps as a transaction: if somebody else was faster, it begins again with what is there now. */
+/** The same steps as a transaction: if another client wrote first, it starts again with the current value. */
 async function addUser(store: StoreClient, user: string): Promise<void> {
   await store.transact(async txn => {
     const config = read((await txn.get(KEY))!)

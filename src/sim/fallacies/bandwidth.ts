@@ -6,10 +6,10 @@ const SHOW = procedure('SHOW', 1, xdrOpaque(), xdrVoid)
 const TIMES = 200
 const PICTURE = new Uint8Array(10_000)
 const EVERY_MS = 40
-/** An older picture is of no use to whoever steers by it. */
+/** Greatest age of a picture, in ms: an older one is useless for steering. */
 const AGE_MAX_MS = 1_000
 
-/** What students write: a picture is taken, and sent. Nobody asks whether the one before has left. */
+/** The naive version: take a picture and send it, without checking whether the previous one has left. */
 function film(screen: RpcClient): Promise<void> {
   return screen.call(SHOW, PICTURE)
 }

@@ -4,12 +4,12 @@ import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './s
 
 const RECORD = procedure('RECORD', 1, xdrArray(xdrInt), xdrVoid)
 const TIMES = 500
-/** What the contract of the sensor has for these readings. */
+/** Bytes that the sensor's contract allows for these readings. */
 const CONTRACT_BYTES = 16 * 1_024
 
 type Readings = readonly number[]
 
-/** What students write: a call for each item. */
+/** The naive version: a call for each item. */
 async function recordNaively(server: RpcClient, readings: Readings): Promise<void> {
   for (const reading of readings) await server.call(RECORD, [reading])
 }

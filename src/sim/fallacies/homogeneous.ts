@@ -10,7 +10,7 @@ interface Reading {
 
 const READINGS: readonly Reading[] = [215, -40, 1_000].map((celsius, at) => ({ sensor: at + 1, celsius }))
 
-/** What students write, here as an x86 has it: `struct reading r = { 1, 215 }; write(fd, &r, sizeof r)`. */
+/** The naive version, with the memory layout of an x86: `struct reading r = { 1, 215 }; write(fd, &r, sizeof r)`. */
 function inMemory({ sensor, celsius }: Reading): Uint8Array {
   const memory = new DataView(new ArrayBuffer(8))
   memory.setInt32(0, sensor, true)

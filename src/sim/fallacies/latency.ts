@@ -9,7 +9,7 @@ const PATIENCE_MS = 3_000
 const priceKey = (item: number): string => `price/${String(item).padStart(5, '0')}`
 const numberIn = (bytes: Uint8Array): number => Number(new TextDecoder().decode(bytes))
 
-/** What students write: it looks like a loop over an array. */
+/** The naive version: it looks like a loop over an array. */
 async function sumNaively(store: StoreClient, items: number): Promise<number> {
   let sum = 0
   for (let item = 1; item <= items; item++) {

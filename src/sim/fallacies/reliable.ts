@@ -6,7 +6,7 @@ const ADD = procedure('ADD', 1, xdrInt, xdrVoid)
 const TIMES = 50
 const ATTEMPTS_MAX = 10
 
-/** What students write. */
+/** The naive version. */
 async function addNaively(counter: RpcClient): Promise<void> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++)
     try {

@@ -1,4 +1,4 @@
-/** What the programs of a story stand on: nodes of a lab in virtual time, and calls between them. */
+/** The setting for the programs of a story: nodes of a lab in virtual time, and calls between them. */
 
 import type { Node } from '../../node/node.ts'
 import { type RpcHandler, type RpcProcedure, RpcServer } from '../../rpc/index.ts'
@@ -31,9 +31,9 @@ export interface Scene {
 export interface Fallacy {
   /** The sentence itself. */
   readonly sentence: string
-  /** What a program does that believes it. */
+  /** The behaviour of a program that believes it. */
   readonly belief: string
-  /** What ours does instead. */
+  /** The behaviour of our program instead. */
   readonly remedy: string
   readonly naive: (scene: Scene) => Promise<Ending>
   readonly ours: (scene: Scene) => Promise<Ending>

@@ -9,7 +9,7 @@ const LOCK = procedure('LOCK', 1, xdrVoid, xdrInt)
 const OPEN = procedure('OPEN', 2, xdrInt, xdrBool)
 const TIMES = 1_000
 
-/** What students write: whoever shows the cookie of a lock has it, and cookies are counted. */
+/** The naive version: any client that shows a lock's cookie holds the lock, and cookies are sequential. */
 class NaiveLocks {
   private last = 0
 

@@ -73,7 +73,7 @@ async function play(scene: Scene, find: Find, attempts: number): Promise<Ending>
   return { isWell, text, figures: { times, answered } }
 }
 
-/** What students write: the address stands in the program. */
+/** The naive version: the address is hard-coded. */
 function naive(scene: Scene): Promise<Ending> {
   return play(scene, async () => scene.addresses[2]!, 1)
 }

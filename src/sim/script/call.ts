@@ -1,9 +1,9 @@
-/** What a command comes to: a result at once, or a call that may have to wait. */
+/** The outcome of a command: an immediate result, or a call that may have to wait. */
 
 /** Descriptors that may be open at once. */
 export const SOCKETS_MAX = 16_384
 
-/** What a call returned, and what else is worth knowing of it. */
+/** A call's return value, with any extra information. */
 export interface CallResult {
   readonly value: unknown
   readonly [extra: string]: unknown
@@ -12,7 +12,7 @@ export interface CallResult {
 /** @returns null while the call has to wait. @throws Errno */
 export type Attempt = () => CallResult | null
 
-/** What a command came to: a result, or an attempt that may have to wait. */
+/** The outcome of a command: a result, or an attempt that may have to wait. */
 export type Outcome = CallResult | Waiting
 
 /** A call that may have to wait. */
@@ -22,7 +22,7 @@ export class Waiting {
   readonly mayWait: boolean
   /** How long, in microseconds; 0 for ever. */
   readonly timeoutUs: number
-  /** What it comes to when the time is over: an errno, or a result, or what it throws. */
+  /** The outcome on timeout: an errno, or a function that returns a result or throws. */
   readonly onTimeout: string | (() => CallResult)
   /** A descriptor that, when it is closed, ends it with EBADF. */
   readonly fd: number | null

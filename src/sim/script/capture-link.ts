@@ -27,7 +27,7 @@ import {
   Stream,
 } from '../../streams/index.ts'
 
-/** What a link with offload does for the stack. */
+/** The capabilities of a link with offload. */
 const OFFLOAD_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
 
 /** Packets that may wait to be asked for; the oldest go when there are more. */
@@ -45,7 +45,7 @@ export interface CapturedPacket {
 export class CaptureLink {
   readonly stream: Stream
   readonly sent: CapturedPacket[] = []
-  /** Packets that went because nobody asked for them. */
+  /** Number of packets dropped because the script did not fetch them. */
   overrun = 0
   private info: LinkInfo
   private isBlocked = false

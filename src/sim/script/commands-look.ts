@@ -18,7 +18,7 @@ const MTU_MOST = 65_535
 const ARENA_LEAST = 1024 * 1024
 const ARENA_MOST = 1024 * 1024 * 1024
 
-/** What has to be said before the stack begins. */
+/** Options that must be set before the stack starts. */
 type Early = Partial<Pick<WorldOptions, 'seed' | 'startUs' | 'addresses' | 'arenaBytes'>>
 
 function readEarly(args: ScriptArguments): Early {
@@ -31,7 +31,10 @@ function readEarly(args: ScriptArguments): Early {
   }
 }
 
-/** Sets what is given, and tells what holds now. `mtu`, `offload`, `linkBlocked` and `tcp` may be set at any time. */
+/**
+ * Sets the given options, and returns the current values. `mtu`, `offload`, `linkBlocked` and `tcp` may be set at any
+ * time.
+ */
 const config: Command = args => {
   const early = readEarly(args)
   const mtu = args.has('mtu') ? args.integer('mtu', MTU_LEAST, MTU_MOST) : null
@@ -107,7 +110,7 @@ const counters: Command = args => {
   }
 }
 
-/** What the stack had to tell since the last time it was asked. */
+/** The stack's events since the last time they were requested. */
 const events: Command = () => session => ({
   value: session.stack.events.splice(0).map(({ at, level, name, text }) => ({
     at: session.stack.sinceStart(at),

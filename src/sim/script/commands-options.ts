@@ -84,7 +84,7 @@ const OWN: Readonly<Record<string, OwnOption>> = {
 const TTL = 64
 const MSS_UNKNOWN = 536
 
-/** What holds where nobody set anything: a setting of 0 stands for the stack's. */
+/** Effective values of options that were not set: a setting of 0 means the stack's default. */
 const STACKS_OWN: Readonly<Record<string, (socket: ScriptSocket, tcp: Readonly<TcpSettings>) => number>> = {
   TCP_MAXSEG: socket => socket.info().sndMss ?? MSS_UNKNOWN,
   SO_RCVBUF: (socket, tcp) => socket.info().rcvBuf ?? tcp.receiveBytes,

@@ -13,7 +13,7 @@ import { POLL_EVENTS } from './socket-look.ts'
 /** Bytes of one call: what a line can answer. */
 export const TRANSFER_MAX = 3 * 1024 * 1024
 
-/** What is to be sent: `data` (text), `hex`, or `size` bytes of test data. */
+/** The data to send: `data` (text), `hex`, or `size` bytes of test data. */
 function readData(args: ScriptArguments): (socket: ScriptSocket) => Uint8Array {
   const given = ['data', 'hex', 'size'].filter(name => args.has(name))
   if (given.length !== 1) throw new Misuse('bad-argument', 'give one of data, hex, size')
@@ -76,7 +76,7 @@ function sendAll(
     try {
       sending.sent += socket.send(bytes.subarray(sending.sent), flags.has('MSG_OOB'), flags.has('MSG_MORE'))
     } catch (error) {
-      // What went before the error counts; the next call is told of it.
+      // The bytes sent before the error count; the next call reports the error.
       if (sending.sent > 0 && error instanceof Errno) {
         socket.untake(error)
         return done()
@@ -184,7 +184,10 @@ const poll: Command = args => {
   }
 }
 
-/** SIOCINQ: bytes that wait to be read. SIOCOUTQ: bytes that nobody acknowledged. SIOCOUTQNSD: of these, not sent. SIOCATMARK. */
+/**
+ * SIOCINQ: bytes that wait to be read. SIOCOUTQ: unacknowledged bytes. SIOCOUTQNSD: those among them not yet sent.
+ * SIOCATMARK.
+ */
 const ioctl: Command = args => {
   const fd = readFd(args)
   const request = args.choice('request', ['SIOCINQ', 'SIOCOUTQ', 'SIOCOUTQNSD', 'SIOCATMARK'])

@@ -87,7 +87,7 @@ function judge(
   link.overrun = 0
   const result = { value: packets.length, packets, ...lost }
   if (count === null || count === packets.length) return result
-  // What came is shown all the same: a script that expects wrongly should see what there was.
+  // Include the packets anyway: a script with a wrong expectation should see the actual ones.
   return { ...result, ok: false, error: count === 0 ? 'unexpected-packet' : 'missing-packet' }
 }
 
@@ -113,7 +113,7 @@ function decodeOrSay(bytes: Uint8Array): unknown {
   }
 }
 
-/** What the fields of a packet are. */
+/** Decodes a packet into its fields. */
 const decode: Command = args => {
   const bytes = fromHex(args.string('hex'))
   return () => ({ value: decodePacket(bytes) })

@@ -1,7 +1,7 @@
 /** How a call of the script door fails: by an errno name, as the system call would, or because it was asked wrongly. */
 import { StackError } from '../../base/errors.ts'
 
-/** What the system call of the same name would fail with. */
+/** The error with which the system call of the same name would fail. */
 export class Errno extends Error {
   override readonly name = 'Errno'
   readonly errno: string
@@ -38,7 +38,7 @@ export class Misuse extends Error {
 /** Linux's name where ours is another. */
 const LINUX_NAMES: Readonly<Record<string, string>> = { ENOTSUP: 'EOPNOTSUPP' }
 
-/** What a program would see of an error of the stack's. */
+/** The errno that a program would see for an error of the stack. */
 export function errnoOf(error: StackError): Errno {
   const name = error.errnoName
   return new Errno(LINUX_NAMES[name] ?? name, error.message)

@@ -25,7 +25,7 @@ const OPTION_SACK = 2
 const OPTION_WSCALE = 4
 const OPTION_ECN = 8
 
-/** What `info` tells beside {@link TcpInfo}: the short names, times in microseconds. */
+/** The fields that `info` reports in addition to {@link TcpInfo}: the short names, times in microseconds. */
 export function shortNames(info: TcpInfo): Record<string, unknown> {
   return {
     ca_state: info.caState,

@@ -26,7 +26,7 @@ export function checkBind(session: Session, socket: ScriptSocket, text: string, 
     throw new Errno('EADDRINUSE', `port ${port} is taken`)
 }
 
-/** A port that nobody has, from a place that the seed chooses. @throws Errno EADDRINUSE */
+/** A free port, searched from a position that the seed chooses. @throws Errno EADDRINUSE */
 export function choosePort(session: Session, socket: ScriptSocket, text: string): number {
   const address = parseAddress(text)!
   const count = PORT_LAST - PORT_FIRST + 1

@@ -16,7 +16,7 @@ const PROTOCOL_TCP = 6
 const PROTOCOL_ICMP = 1
 const PROTOCOL_ICMPV6 = 58
 
-/** What the IP header says. */
+/** The fields of the IP header. */
 interface Envelope {
   readonly family: 4 | 6
   readonly source: string

@@ -1,6 +1,7 @@
 /**
- * Packets as JSON values: what `decode`, `encode`, `inject` and `expect` of the script door call the fields of a TCP or
- * ICMP packet. What {@link decodePacket} says of a packet, {@link encodePacket} makes into the same bytes.
+ * Packets as JSON values: the names that `decode`, `encode`, `inject` and `expect` of the script door use for the
+ * fields of a TCP or ICMP packet. {@link encodePacket} turns the result of {@link decodePacket} back into the same
+ * bytes.
  */
 
 /**
@@ -70,7 +71,7 @@ export interface IcmpFields {
   readonly code: number
   /** The 32 bits behind the checksum: the MTU of a packet that was too big, in its low bits. */
   readonly word: number
-  /** What stands behind them: the quoted packet of an error. Hex. */
+  /** The bytes after that word, as hex: the quoted packet of an error. */
   readonly payload: string
   readonly checksumOk: boolean
 }

@@ -43,7 +43,7 @@ export interface Name {
 export class ScriptSocket {
   readonly family: 4 | 6
   nonblock: boolean
-  /** What differs from the stack's own. */
+  /** Settings that differ from the stack's defaults. */
   settings: Partial<ConnectionSettings> = {}
   bound: Name | null = null
   connection: TcpConnection | null = null
@@ -58,10 +58,10 @@ export class ScriptSocket {
   sendTimeoutUs = 0
   private phase: Phase = 'idle'
   private readShut = false
-  /** The asynchronous error that the next call is told, once. */
+  /** The asynchronous error that the next call reports, once. */
   private error: Errno | null = null
   private errorTold = false
-  /** A connect that did not wait has not been told yet that it is done. */
+  /** The completion of a non-blocking connect has not been reported yet. */
   private untoldConnect = false
   private readonly runtime: Runtime
   /** Place in the stream of test data of what is written by size, and of what was read. */
@@ -186,7 +186,7 @@ export class ScriptSocket {
     }
   }
 
-  /** connect(2) on a socket that is connected: told once if an earlier call did not wait for it. */
+  /** connect(2) on a connected socket: reports success once if an earlier call did not wait for it. */
   private toldConnected(): Attempt {
     const untold = this.untoldConnect
     this.untoldConnect = false
@@ -215,7 +215,7 @@ export class ScriptSocket {
     return this.connection !== null && this.connection.closeReason !== null
   }
 
-  /** Takes the asynchronous error; null if there is none, or it was told before. */
+  /** Takes the asynchronous error; null if there is none, or it was already reported. */
   takeError(): Errno | null {
     const reason = this.connection?.closeReason ?? null
     if (this.errorTold || this.connection === null || reason === null) return null
@@ -273,13 +273,13 @@ export class ScriptSocket {
     if (this.phase !== 'connected' || connection === null || this.isOver)
       throw new Errno('EPIPE', 'not connected')
     const taken = asErrno(() => (urgent ? connection.writeUrgent(bytes) : connection.write(bytes)))
-    // What MSG_MORE holds back the next write without it lets go; nothing has left yet.
+    // Data that MSG_MORE holds back is released by the next write without it; nothing has been sent yet.
     const cork = more || this.settings.cork === true
     if (taken > 0 && cork !== connection.settings.cork) connection.set({ cork })
     return taken
   }
 
-  /** An error came when part of a call was done: the next one is told. */
+  /** Puts back an error that occurred after part of a call was done: the next call reports it. */
   untake(error: Errno): void {
     this.error = error
     this.errorTold = false
@@ -317,7 +317,9 @@ export class ScriptSocket {
     return DONE
   }
 
-  /** close(2); with SO_LINGER the attempt waits until everything was acknowledged, or nobody does any more. */
+  /**
+   * close(2); with SO_LINGER the attempt waits until everything is acknowledged, or no more acknowledgements can come.
+   */
   close(): Attempt {
     const { connection, lingerMs } = this
     this.listener?.close()
@@ -343,7 +345,7 @@ export class ScriptSocket {
 
   // ---- looking
 
-  /** What poll(2) would say. */
+  /** The events that poll(2) would report. */
   poll(): PollEvent[] {
     const { connection, listener } = this
     if (listener !== null) return listenerEvents(listener)

@@ -26,7 +26,7 @@ interface Pending {
 }
 
 export class Session {
-  /** What the stack is made with when it is first needed. */
+  /** The options with which the stack is created when it is first needed. */
   options: WorldOptions = WORLD_DEFAULTS
   readonly sockets = new Map<number, ScriptSocket>()
   private readonly commands: Readonly<Record<string, Command>>
@@ -105,7 +105,7 @@ export class Session {
       deadline: call.timeoutUs > 0 ? this.now + call.timeoutUs : null,
     }
     if (this.tryOne(pending)) return this.rest()
-    // What it began, as the SYN of a connect, may be over before any time passes.
+    // Work that the call started, such as the SYN of a connect, may finish before any time passes.
     this.rest()
     if (this.tryOne(pending)) return this.rest()
     if (!call.mayWait) return this.giveUp(pending)
@@ -214,7 +214,10 @@ export class Session {
     return this.finish()
   }
 
-  /** The input has ended: calls that wait are told so. @returns what was leaked, or null; a defect of the stack */
+  /**
+   * The input has ended: waiting calls fail.
+   * @returns a description of any leak, which is a defect of the stack; else null
+   */
   end(): string | null {
     if (this.ended) return null
     this.ended = true
@@ -242,7 +245,7 @@ export class Session {
     this.write(JSON.stringify({ ...head, at: this.now, ok: false, ...told, ...this.faults() }))
   }
 
-  /** What broke inside since the last answer: defects of the stack, which go with whatever is answered next. */
+  /** Internal faults since the last answer: defects of the stack, which are attached to the next answer. */
   private faults(): Record<string, unknown> {
     const faults = this.world?.takeFaults() ?? []
     return faults.length === 0 ? {} : { faults }
@@ -276,8 +279,8 @@ function partition<T>(list: readonly T[], test: (one: T) => boolean): [T[], T[]]
 }
 
 /**
- * Reads the members of a command, and gives what is to be done: members that nobody knows are refused in between, so that a
- * command that is wrong does nothing.
+ * Reads the members of a command, and returns the action to run: unknown members are refused in between, so that an
+ * invalid command does nothing.
  * @throws Misuse
  */
 export type Command = (args: ScriptArguments) => (session: Session) => Outcome

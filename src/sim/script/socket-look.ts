@@ -1,4 +1,7 @@
-/** What a script sees of a connection without touching it: the events of poll(2), and what waits in its queues as the ioctls of tcp(7) tell. */
+/**
+ * A script's read-only view of a connection: the events of poll(2), and its queue sizes as the ioctls of tcp(7) report
+ * them.
+ */
 import type { Listening } from '../../inet/tcp/stream/listening.ts'
 import type { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { M_DATA, type Mblk, messageBytes } from '../../streams/index.ts'
@@ -15,8 +18,8 @@ export function listenerEvents({ stream }: TcpListener): PollEvent[] {
 }
 
 /**
- * @param state - `connected`: it was established; `ended`: nothing more comes in; `failed`: it ended with an error that the program
- * has not been told
+ * @param state - `connected`: it was established; `ended`: nothing more comes in; `failed`: it ended with an error that
+ * has not been reported to the program
  */
 export function connectionEvents(
   { closeReason, stream, urgentAhead }: TcpConnection,
@@ -38,7 +41,7 @@ export function queueBytes(connection: TcpConnection, request: QueueRequest): nu
   if (info === null) return 0
   if (request === 'SIOCATMARK') return Number(connection.urgentAhead === 1)
   if (request === 'SIOCINQ') return dataBytes(connection.stream.top.first)
-  // What waits on the stream in front of the core is not sent, either.
+  // Data queued on the stream in front of the core also counts as not sent.
   const notSent = info.notSentBytes + connection.stream.bottom.other.count
   return request === 'SIOCOUTQ' ? info.unackedBytes + notSent : notSent
 }

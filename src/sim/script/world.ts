@@ -1,6 +1,6 @@
 /**
- * What a script drives: one stack over a {@link CaptureLink}, with a clock that moves only when it is told to. All that is
- * random comes from a seed, so that a script's run is a function of the script.
+ * The world that a script drives: one stack over a {@link CaptureLink}, with a clock that moves only on command. All
+ * randomness comes from a seed, so that a run is a function of the script.
  */
 import type { Duration } from '../../base/time.ts'
 import { InetStack } from '../../inet/stack.ts'
@@ -10,14 +10,14 @@ import type { Runtime, StackEvent } from '../../streams/runtime.ts'
 import type { TcpSettings } from '../../transport/settings.ts'
 import { CaptureLink } from './capture-link.ts'
 
-/** What has to be known before the stack begins, and what it is by default. */
+/** Options that must be known before the stack starts, and their defaults. */
 export interface WorldOptions {
-  /** Of everything random: initial sequence numbers, ports, timestamp offsets. */
+  /** Seed of everything random: initial sequence numbers, ports, timestamp offsets. */
   readonly seed: number
   /** Where the stack's own clock begins, in microseconds; the script's begins at 0. */
   readonly startUs: number
   readonly mtu: number
-  /** Whether the link takes and brings super-segments and finishes checksums. */
+  /** Whether the link accepts and delivers super-segments and finishes checksums. */
   readonly offload: boolean
   /** Addresses with prefix lengths. All other addresses are reached over the link, too. */
   readonly addresses: readonly string[]
@@ -75,7 +75,7 @@ export class World {
     return this.time.clock.now() - this.startUs
   }
 
-  /** What a packet's time on the stack's clock is on the script's. */
+  /** Converts a time on the stack's clock to the script's clock. */
   sinceStart(at: number): number {
     return at - this.startUs
   }

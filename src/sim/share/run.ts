@@ -87,7 +87,7 @@ class Share {
       )
   }
 
-  /** Of each flow, acknowledged by the peer. */
+  /** Bytes of each flow that the peer has acknowledged. */
   delivered(): number[] {
     return this.connections.map(connection => {
       const info = connection.info()

@@ -157,7 +157,10 @@ class Soak {
 /** How a run is had again, for messages. */
 export const replayHint = (seed: number): string => `again: putnext sim run tcp --seeds ${seed} --packets`
 
-/** Runs what a seed stands for, to its end. @param listener - told of every packet at the client's end of the wire */
+/**
+ * Runs the scenario of a seed to its end.
+ * @param listener - called with every packet at the client's end of the wire
+ */
 export function soak(
   seed: number,
   scenario: Scenario = drawScenario(seed),

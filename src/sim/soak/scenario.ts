@@ -1,4 +1,4 @@
-/** What a seed stands for: a link, two stacks, and what programs do on them. */
+/** The scenario drawn from a seed: a link, two stacks, and the behaviour of the programs on them. */
 import { Prng, type Random } from '../../base/prng.ts'
 import { CONGESTION_NAMES } from '../../transport/congestion/controls.ts'
 import type { ConnectionSettings, TcpSettings } from '../../transport/settings.ts'
@@ -8,7 +8,7 @@ export interface Part {
   readonly bytes: number
   /** Bytes of one write, at the most. */
   readonly chunk: number
-  /** Of 1,000 writes, how many are followed by a pause; how long that is at the most, in milliseconds. */
+  /** Number of writes per 1,000 that are followed by a pause, and the longest pause in milliseconds. */
   readonly pauses: number
   readonly pauseMs: number
   /** The reader takes at most so many bytes at a time, and pauses as often. */
@@ -33,7 +33,7 @@ export interface ConnectionPlan {
 export interface Scenario {
   readonly seed: number
   readonly mtu: number
-  /** Whether the link takes super-segments; impairments that act on single packets take them away again. */
+  /** Whether the link accepts super-segments; impairments that act on single packets disable them again. */
   readonly offload: boolean
   /** Options of the module `impair`, for each side. */
   readonly impair: readonly [Readonly<Record<string, unknown>>, Readonly<Record<string, unknown>>]
@@ -194,7 +194,8 @@ export function drawScenario(seed: number): Scenario {
   if (server.synCookies === 2 && !mayForceCookies(connections, impair[0]))
     server = { ...server, synCookies: 1 }
   if (connections.some(mayCloseWindow)) [client, server] = [withoutBudget(client), withoutBudget(server)]
-  // What a program gave up TCP ends by itself, but not for ever: on a way this bad it may take longer.
+  // TCP finishes a connection that a program has given up, but only for a limited time: a path this bad may need
+  // longer.
   const isBad = impair.some(({ loss, corrupt }) => loss + corrupt > 0.03)
   return {
     seed,

@@ -18,7 +18,7 @@ const OPENED_ANEW: ReadonlySet<string> = new Set<Refusal>([
   'etcd-away',
 ])
 
-/** What a client hears of a store that is down, starts, cannot be reached, or has too much to do. */
+/** Whether an error means that the store is down, starting, unreachable or overloaded. */
 export const isAway = (error: unknown): boolean =>
   error instanceof StoreRefusal
     ? OPENED_ANEW.has(error.reason)

@@ -30,7 +30,7 @@ import { checkOptions } from './arguments.ts'
 import { type Look, look } from './pages.ts'
 import { Transaction } from './transaction.ts'
 
-/** What a `StoreService` answers itself, and a `StoreV1Client` from elsewhere. */
+/** The store's interface, implemented locally by `StoreService` and remotely by `StoreV1Client`. */
 export interface StoreApi {
   txn(argument: Change): Awaitable<TxnReply>
   grant(argument: GrantRequest): Awaitable<GrantReply>
@@ -45,9 +45,9 @@ export interface StoreApi {
   among(argument: Among): Awaitable<string>
   /** Waits a little, so that two that are in each other's way do not meet again. @param attempt - from 1 */
   pause?(attempt: number): Promise<void>
-  /** Whether this error says that the store does not answer now, and may later. */
+  /** Whether this error means that the store is temporarily unavailable. */
   isAway?(error: unknown): boolean
-  /** Of a connection. */
+  /** Closes the connection, if there is one. */
   close?(): Awaitable<void>
 }
 
@@ -59,7 +59,10 @@ export interface PutOptions {
 }
 
 export interface WatchOptions {
-  /** When nothing has changed for so long, 60 seconds at most, the watch tells a revision without changes: up to there, all was told. */
+  /**
+   * After this long without a change, 60 seconds at most, the watch yields a revision without changes: all changes up
+   * to it have been delivered.
+   */
   readonly progressMs?: number
   /** Tells a large revision in parts; `more` says that another one follows. */
   readonly fragments?: boolean
@@ -82,7 +85,7 @@ export class StoreClient {
   readonly api: StoreApi
   /** Where other stores reach it; null if they cannot. */
   readonly place: StorePlace | null
-  /** Whoever changes something by this client: the store refuses it if that lease has ended. */
+  /** The lease under which this client makes changes: the store refuses them once it has ended. */
   private readonly holder: Holder | null
 
   constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
@@ -189,7 +192,7 @@ export class StoreClient {
 
   /**
    * Changes of all keys that begin with `prefix`, revision by revision, none left out.
-   * @param from - the first revision to be told of; 0 for what comes from now on
+   * @param from - the first revision to deliver; 0 for changes from now on
    * @throws StoreRefusal `compacted`, with the revision
    */
   async *watch(

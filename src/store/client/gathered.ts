@@ -2,7 +2,7 @@
 import type { Refusal } from '../protocol/refusal.ts'
 import { type Change, type Operation, OperationKind, type TxnReply } from '../protocol/store-types.ts'
 
-/** Of one call. A larger change goes by itself. */
+/** Limits of one call. A larger change is sent by itself. */
 const CHANGES_MAX = 256
 const BYTES_MAX = 256 * 1024
 const DONE = Promise.resolve()

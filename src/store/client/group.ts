@@ -15,12 +15,12 @@ export interface GroupOptions {
 /** A way to the member that leads, as {@link LeaderLink} is one. */
 export interface WayToLeader {
   call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
-  /** Resolves after a pause, in which who leads was asked. */
+  /** Resolves after a pause, during which the leader was looked up. */
   back(): Promise<void>
   close(): void
 }
 
-/** Asks whoever leads a store, again while its members change. */
+/** Sends requests to a store's current leader, and retries them while its members change. */
 export class Group {
   private readonly link: WayToLeader
   private readonly options: GroupOptions
@@ -30,7 +30,7 @@ export class Group {
     this.options = options
   }
 
-  /** @throws RpcError nobody answers there */
+  /** @throws RpcError nothing answers there */
   static async at(host: SocketHost, place: Place, options: GroupOptions = {}): Promise<Group> {
     const link = await LeaderLink.connect(host, [place])
     const back = async (): Promise<void> => {
@@ -83,7 +83,7 @@ export class Group {
   async remove(name: string): Promise<void> {
     const isGone = ({ members }: MembersTold): boolean => members.every(one => one.name !== name)
     if (isGone(await this.members())) throw new StoreRefusal('member-missing')
-    // A leader that removes itself loses its office before it can answer, and hears no more who leads.
+    // A leader that removes itself steps down before it can answer, and never learns the new leader.
     await this.change({ wish: MemberWish.REMOVE_MEMBER, name, address: '', port: 0 }, isGone)
     await this.until(isGone)
   }
@@ -145,7 +145,7 @@ export class Group {
 
 /** Between two looks at members that change. */
 const LOOK_MS = 20
-/** For who leads, while members elect one. */
+/** Most polls for the leader while the members elect one. */
 const LOOKS_MAX = 20
 /** To a member that is to lead: each lasts for an election timeout. */
 const REQUESTS_MAX = 5

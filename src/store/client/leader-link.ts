@@ -1,6 +1,6 @@
 /**
- * The way to whichever member of a store answers clients. If that one is silent while somebody waits, the others are asked who leads now. Calls that were
- * under way fail then, and whoever made them sends them again.
+ * The link to whichever member of a store answers clients. If that member is silent while a caller waits, the others
+ * are asked for the current leader. Calls in progress then fail, and their callers send them again.
  */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -16,16 +16,17 @@ export interface Place {
 }
 
 /**
- * So long a leader may be silent before the others are asked, if somebody waits for an answer, or only for something to happen. Each time that it still
- * leads, it gets twice as long: else clients of a slow store would keep it busy with that question.
+ * How long a leader may be silent before the others are asked, while a caller waits for an answer or only for a change.
+ * The time doubles whenever it turns out to be still leading: otherwise clients would keep a slow store busy with that
+ * query.
  */
 const SILENCE_MS = { answer: 10, change: 1_000 } as const
 const SILENCE_MS_MAX = 2_000
-/** Between two questions who leads, while nobody does. */
+/** Interval between queries for the leader while there is none. */
 const ASK_AGAIN_MS = 4
 /** Between two attempts to reach the only member. */
 const RETRY_MS = 100
-/** Until a member is given up that is asked who leads. */
+/** Timeout of a query to one member for the leader. */
 const ASK_MS = 250
 
 export type WaitsFor = keyof typeof SILENCE_MS
@@ -37,12 +38,12 @@ interface Known {
 }
 
 export class LeaderLink {
-  /** Of the member that led when it was last asked. */
+  /** Client of the member that led at the last query. */
   api: StoreV1Client
   place: Place
   /** How often another member took over. */
   moves = 0
-  /** In which it led: who leads in an earlier one has not noticed yet that it does not. */
+  /** The leader's term. A member that claims to lead in an earlier one has not yet noticed that it was replaced. */
   private term = 0
   private readonly host: SocketHost
   private readonly known = new Map<string, Known>()
@@ -117,7 +118,7 @@ export class LeaderLink {
     }
   }
 
-  /** Somebody calls {@link api}, until {@link end}. */
+  /** Marks the start of a call to {@link api}, which lasts until {@link end}. */
   begin(waitsFor: WaitsFor): void {
     if (this.waiting.answer + this.waiting.change === 0) this.heardAt = this.now
     this.waiting[waitsFor]++
@@ -159,7 +160,9 @@ export class LeaderLink {
     return this.finding
   }
 
-  /** The first member that says so leads; who is dead holds up nobody, and who answers late is heard all the same. */
+  /**
+   * The first member that claims to lead is the leader. A dead member causes no delay, and a late answer still counts.
+   */
   private ask(): Promise<boolean> {
     return new Promise(resolve => {
       for (const known of this.known.values())
@@ -218,7 +221,10 @@ export class LeaderLink {
     known.client = null
   }
 
-  /** For a caller whose call failed: a pause, until who leads has been asked. @param moves - before the call */
+  /**
+   * For a caller whose call failed: pauses until the leader has been looked up. @param moves - its value before the
+   * call
+   */
   async back(moves = this.moves): Promise<void> {
     // Another one was found meanwhile.
     if (moves !== this.moves) return

@@ -22,7 +22,7 @@ import { statusOf } from './status.ts'
 import type { AskedFor } from './unanswered.ts'
 
 export interface StoreConnectOptions {
-  /** Of any member, if several nodes have the store: the others are learned from it. */
+  /** Address of any member, if several nodes have the store: the others are learned from it. */
   readonly address: string
   /** Addresses of more members, for when that one is down. */
   readonly others?: readonly string[]
@@ -32,9 +32,9 @@ export interface StoreConnectOptions {
 }
 
 const TIMEOUT_MS = 30_000
-/** Of milliseconds between attempts of a transaction: 256 at the most. */
+/** Bits of the pause between attempts of a transaction: 256 ms at most. */
 const PAUSE_BITS_MAX = 8
-/** What an answer may take beyond the time that a question waits. */
+/** Time allowed for an answer beyond the time that a query waits. */
 const ANSWER_MS = 10_000
 
 /** @throws RpcError if it cannot be reached in time */
@@ -44,9 +44,9 @@ export const connectStore = async (host: SocketHost, options: StoreConnectOption
 /** A client of a store, and what else its leader answers. */
 export interface WayToStore {
   readonly client: StoreClient
-  /** Asks whoever leads, again while nobody does: for what may be done twice. */
+  /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
   readonly ask: <T>(act: (api: StoreV1Client) => Promise<T>) => Promise<T>
-  /** Ends it at once. What the store keeps for this client goes by itself a little later. */
+  /** Disconnects at once. The store's state for this client expires a little later. */
   readonly abandon: () => void
 }
 
@@ -65,7 +65,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     changes.untilBack(async () => answered(await link.call('answer', act)), asked)
   const calls = {
     txn: (change: Change) => changes.do(change),
-    // One that was granted and not heard of ends by itself.
+    // A lease whose grant was lost on the way expires by itself.
     grant: (request: GrantRequest) => sure(api => api.grant(request), 'lease'),
     renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
     release: (holder: Holder) => sure(api => api.release(holder), 'lease'),

@@ -1,6 +1,6 @@
 /**
- * What a client sends to a store on other nodes. A change that was sent and not answered is sent again, and has its effect once, whatever restarts
- * meanwhile: the store remembers its answers as long as the client's session lasts.
+ * The changes that a client sends to a store on other nodes. An unanswered change is sent again, and takes effect once,
+ * even across restarts: the store remembers its answers as long as the client's session lasts.
  */
 import type { ErrorCode } from '../../base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../base/time.ts'
@@ -17,7 +17,7 @@ import { gathering } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
 
-/** How long the store remembers answers for a client that it does not hear of. */
+/** How long the store keeps the answers for an idle client. */
 const SESSION_MS = 60_000
 
 /** A bad argument gets no better. */
@@ -36,7 +36,7 @@ export class SentChanges {
   private readonly timeout: Duration
   private readonly leases: () => StoreClient
   private session: Promise<KeptLease> | null = null
-  /** Of the session, while it lasts. */
+  /** The session's lease, while it lasts. */
   private lease: bigint | null = null
   private readonly gathered = gathering(
     change => this.send(change),
@@ -56,7 +56,7 @@ export class SentChanges {
 
   /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
   async do(change: Change): Promise<TxnReply> {
-    // What only reads may run twice.
+    // A read-only transaction is safe to repeat.
     if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change))
     const session = this.lease ?? (await this.begin()).grant.lease
     const number = this.next++
@@ -123,8 +123,9 @@ export class SentChanges {
   }
 
   /**
-   * Does something again while the store is away, or nobody knows whether it heard.
-   * @throws the error of an attempt that may have had its effect, if there was one: that a later one was refused proves nothing
+   * Retries while the store is away, or it is unknown whether it received the call.
+   * @throws the error of an attempt that may have taken effect, if there was one: the refusal of a later attempt proves
+   * nothing
    */
   untilBack<T>(act: () => Promise<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
     return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)

@@ -1,4 +1,4 @@
-/** What a store says of itself. */
+/** The status that a store reports. */
 import { StackError } from '../../base/errors.ts'
 import type { StoreV1Client } from '../protocol/store-client.ts'
 import type { StoreStatus } from '../protocol/store-types.ts'

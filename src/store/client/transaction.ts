@@ -1,7 +1,7 @@
 /**
- * A transaction of several steps, as in the lecture: begin, read and change what nobody else sees, then commit or abort. It sees the store as it was at its
- * first read. The commit fails if anybody has changed since what it read; so it holds no lock, and nobody waits for it. One that is
- * never committed has never been.
+ * A textbook transaction of several steps: begin, read and write in isolation, then commit or abort. It sees the store
+ * as it was at its first read. The commit fails if anything that it read has changed since; so it holds no lock and
+ * blocks no other client. A transaction that is never committed has no effect.
  */
 import { StackError } from '../../base/errors.ts'
 import { type Bytes, keyBytes, keyOf, prefixEnd, storedValue } from '../protocol/bytes.ts'
@@ -26,7 +26,7 @@ export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
 const NOTHING = new Uint8Array(0)
 
 export class Transaction {
-  /** Of its first read: it sees this revision from then on. */
+  /** Revision of its first read, which it sees from then on. */
   private revision: Promise<bigint> | null = null
   private readonly execute: Execute
   private readonly holder: Holder | null
@@ -72,9 +72,9 @@ export class Transaction {
   }
 
   /**
-   * Does all of it at once.
-   * @returns the store's revision with it
-   * @throws StackError `ERR_CONFLICT` somebody changed what was read: nothing is done, begin again
+   * Applies all changes atomically.
+   * @returns the store's revision after the commit
+   * @throws StackError `ERR_CONFLICT` data that was read has changed: nothing is done, start over
    */
   async commit(): Promise<bigint> {
     const { txn, holder } = this.finish()

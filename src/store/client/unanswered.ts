@@ -1,4 +1,6 @@
-/** What a client of a store says when a remote call failed: its users know keys and leases, and never wrote a procedure. */
+/**
+ * Error messages of a store's client for failed remote calls. Its users think in keys and leases, not in procedures.
+ */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { REFUSALS } from '../protocol/refusal.ts'
@@ -8,7 +10,7 @@ const HINTS = {
   answered: 'look at address and port, and at the log of the node there',
 } as const
 
-/** What was asked for, and what to do if it may have been done. */
+/** Advice for each kind of request that may have taken effect. */
 const UNSURE = {
   change: 'the change may have been done: read the key to find out',
   lease: 'it may have been done: ask again. A lease that nobody renews ends by itself',

@@ -1,7 +1,8 @@
 /**
- * The coordinator of two-phase commits with presumed abort. Each participant makes its yes durable before it says so; the coordinator makes a commit
- * durable, together with its own part, before anybody hears of it. It writes nothing of an abort: whoever asks for a transaction that it does not
- * know is told that it was aborted. Parts that only read are checked once all others are locked, and need no decision.
+ * The coordinator of two-phase commits with presumed abort. Each participant makes its yes vote durable before sending
+ * it; the coordinator makes a commit durable, together with its own part, before announcing it. It writes nothing for
+ * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all others
+ * are locked, and need no decision.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Clock } from '../../base/time.ts'
@@ -29,7 +30,7 @@ export interface CoordinatorOptions {
   readonly store: () => Store
   readonly peerAt: PeerAt
   readonly random: Random
-  /** The time of day, for people who look at what is open. */
+  /** The time of day, shown to users who list open transactions. */
   readonly wallMs: () => number
   readonly clock: Clock
   readonly timers: Timers
@@ -37,12 +38,12 @@ export interface CoordinatorOptions {
 
 export class Coordinator {
   private readonly options: CoordinatorOptions
-  /** Transactions that are not decided yet. Those of an earlier life are aborted. */
+  /** Undecided transactions. Those from before a restart are aborted. */
   private readonly open = new Set<string>()
-  /** Of transactions that are committed: who has not heard it. */
+  /** For each committed transaction, the participants that have not received the decision. */
   private readonly unheard = new Map<string, readonly StorePlace[]>()
   private readonly telling = new Set<string>()
-  /** Told in the next turn: the client, who waits, hears first. */
+  /** Commits to announce in the next turn, so that the waiting client gets its answer first. */
   private untold: Commit[] = []
   private readonly soon = new Timer(() => {
     const commits = this.untold
@@ -88,8 +89,8 @@ export class Coordinator {
       return { id, participant, coordinator, others, change, atMs }
     }
     await this.ask(writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
-    // What is written here has to be locked, too, before others are asked whether what was read there still holds: else two transactions could
-    // each read what the other one changes.
+    // Lock the local writes too, before other stores validate their reads. Otherwise two transactions could each read
+    // what the other changes.
     const isLocked = readers.length > 0 && !isReadOnly(own.txn)
     if (isLocked) await store.joint.prepare(question(store.cluster, own))
     try {
@@ -100,7 +101,7 @@ export class Coordinator {
       throw error
     }
     const commit = { id, change: own, participants: places, atMs }
-    // Who led meanwhile knew nothing of it, and may have told a participant that it is aborted.
+    // An interim leader did not know this transaction, and may have reported it to a participant as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
     const done = await store.joint.commit(commit)
     if (writers.length > 0) {
@@ -129,12 +130,12 @@ export class Coordinator {
     if (refusal !== undefined) throw new StoreRefusal(refusal)
   }
 
-  /** Tells of all commits that somebody has not heard of. Called now and then. */
+  /** Resends all commits that some participant has not received. Called periodically. */
   tellAgain(): void {
     for (const commit of this.options.store().joint.committed) void this.tellAll(commit)
   }
 
-  /** Once all have heard of a commit, nobody will ask for it, and it is forgotten. */
+  /** Once all participants have received a commit, none will ask for it, so it is forgotten. */
   private async tellAll({ id, participants }: Commit): Promise<void> {
     const name = txnName(id)
     if (this.telling.has(name)) return
@@ -148,7 +149,7 @@ export class Coordinator {
       await this.options.store().joint.forget(id)
       this.unheard.delete(name)
     } catch {
-      // The store is being opened anew: told again.
+      // The store is being reopened: the commit is announced again later.
     } finally {
       this.telling.delete(name)
     }
@@ -164,12 +165,12 @@ export class Coordinator {
     }
   }
 
-  /** Who has not heard of a commit. */
+  /** The participants that have not received a commit. */
   waitsFor({ id, participants }: Commit): readonly StorePlace[] {
     return this.unheard.get(txnName(id)) ?? participants
   }
 
-  /** What became of a transaction: of one that this store coordinates, or one whose decision it has heard. */
+  /** The outcome of a transaction that this store coordinates, or whose decision it has received. */
   outcome({ id, coordinator }: OutcomeRequest): Outcome {
     const store = this.options.store()
     if (coordinator !== store.cluster) {

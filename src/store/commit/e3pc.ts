@@ -1,11 +1,12 @@
 /**
- * E3PC, enhanced three-phase commit: sites that see a majority of all always come to a decision, and no two sites ever decide differently, whatever
- * links and sites do. With two sites a majority is both, so it survives the loss of none. After Keidar and Dolev, "Increasing the resilience of
- * distributed and replicated database systems" (1998).
+ * E3PC, enhanced three-phase commit: sites that are connected to a majority always reach a decision, and no two sites
+ * ever decide differently, however links and sites fail. With two sites a majority is both, so neither may be lost.
+ * After Keidar and Dolev, "Increasing the resilience of distributed and replicated database systems" (1998).
  *
- * Without a fault it is three-phase commit that waits for a majority. After one, any site may elect itself. Two counters tell what to make of the
- * states that it finds: `elected` is the last coordinator whom a site promised to follow, and `attempt` the last one who made it prepare something. The
- * latest attempt among a majority counts, since an earlier one cannot have come to a decision.
+ * Without a fault it is three-phase commit that waits for a majority. After one, any site may elect itself. Two
+ * counters rank the states that it finds: `elected` is the last coordinator that a site promised to follow, and
+ * `attempt` the last one that made it prepare. The latest attempt among a majority counts, since an earlier one cannot
+ * have reached a decision.
  */
 import { unreachable } from '../../base/assert.ts'
 import { allOf, type Envelope, type SiteSet, type Step, setOf, sizeOf, toAll } from './sites.ts'
@@ -23,7 +24,7 @@ export type Message =
   | { readonly kind: 'late'; readonly elected: number }
   | { readonly kind: 'decided'; readonly phase: 'committed' | 'aborted' }
 
-/** What a coordinator counts. */
+/** Replies that a coordinator counts. */
 type Answer =
   | { readonly kind: 'yes' }
   | { readonly kind: 'state'; readonly round: number; readonly phase: Phase; readonly attempt: number }
@@ -36,14 +37,14 @@ export interface Kept {
   readonly attempt: number
 }
 
-/** What a coordinator waits for. */
+/** The replies that a coordinator is waiting for. */
 type Task =
   | { readonly wants: 'votes'; readonly answered: SiteSet }
   | {
       readonly wants: 'states'
       readonly answered: SiteSet
       readonly round: number
-      /** The latest attempt among those who answered, and what it prepared. */
+      /** The latest attempt among the sites that answered, and the phase that it prepared. */
       readonly attempt: number
       readonly phase: Phase
     }
@@ -52,9 +53,9 @@ type Task =
 export interface Site {
   readonly self: number
   readonly count: number
-  /** So many sites can decide; any two such groups have one in common. */
+  /** Number of sites needed for a decision; any two such groups overlap. */
   readonly quorum: number
-  /** Whether its part can be done: its vote. */
+  /** Its vote: whether its part can be done. */
   readonly isWilling: boolean
   readonly kept: Kept
   readonly task: Task | null
@@ -90,11 +91,11 @@ function decide(site: Site, phase: 'committed' | 'aborted'): Result {
   return stay({ ...at(site, { phase }), task: null }, tell(site, { kind: 'decided', phase }))
 }
 
-/** Nothing was heard for a while: this site takes over. Called again if nothing comes of it. */
+/** After a period without messages, this site takes over. Called again if that leads to no decision. */
 export function elect(site: Site): Result {
   const { self, count, kept } = site
   if (isDecided(site)) return stay(site)
-  // Nobody can commit without the vote of this site, or without site 0, which prepares first.
+  // No site can commit without the vote of this site, or without site 0, which prepares first.
   if (kept.phase === 'idle' || (self === 0 && kept.phase === 'waiting')) return decide(site, 'aborted')
   const round = kept.elected + 1 + ((((self - kept.elected - 1) % count) + count) % count)
   const { attempt, phase } = kept
@@ -167,5 +168,5 @@ function prepare(site: Site, round: number, phase: 'pre-commit' | 'pre-abort'): 
   return stay(next, tell(site, { kind: 'prepare', round, phase }))
 }
 
-/** Its program starts again: what is kept is there, what it was told as coordinator is not. */
+/** After a restart the durable state remains; the replies that it had collected as coordinator are lost. */
 export const restart = (site: Site): Site => ({ ...site, task: null })

@@ -1,6 +1,7 @@
 /**
- * A participant of two-phase commits. What it said yes to stays locked until it hears the decision, over restarts too. It asks the coordinator now and
- * then, and the other participants if that does not answer, and keeps the answers for people who have to decide instead.
+ * A participant of two-phase commits. After a yes vote its part stays locked until the decision arrives, across
+ * restarts too. It periodically asks the coordinator, or the other participants if that does not answer, and keeps the
+ * answers for operators who have to decide by hand.
  */
 import { refuseIf } from '../protocol/refusal.ts'
 import { type Decide, Outcome, type Prepare, type StorePlace } from '../protocol/store-types.ts'
@@ -14,7 +15,7 @@ export interface ParticipantOptions {
   readonly wallMs: () => number
 }
 
-/** What the coordinator is asked about. */
+/** A transaction whose outcome is asked of the coordinator. */
 interface Question {
   readonly id: Uint8Array
   readonly coordinator: StorePlace
@@ -31,7 +32,7 @@ const ANSWERS = {
 
 export class Participant {
   private readonly options: ParticipantOptions
-  /** What came of the last questions, by transaction. */
+  /** Results of the last queries, by transaction. */
   private evidence = new Map<string, string>()
   private readonly asking = new Set<bigint>()
 
@@ -75,7 +76,7 @@ export class Participant {
       const { cluster } = question.coordinator
       byCluster.set(cluster, [...(byCluster.get(cluster) ?? []), question])
     }
-    // Nobody coordinates what stores decide among themselves.
+    // Transactions that stores decide among themselves have no coordinator.
     for (const prepare of prepared) if (prepare.coordinator.cluster !== 0n) ask(prepare)
     for (const { id, byHand } of decided)
       if (byHand !== null && !byHand.isContradicted && byHand.coordinator.cluster !== 0n)
@@ -85,7 +86,7 @@ export class Participant {
     for (const [cluster, questions] of byCluster) void this.askOne(cluster, questions)
   }
 
-  /** If nobody answers one question, the others wait for the next time. */
+  /** If one query gets no answer, the rest wait for the next attempt. */
   private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
     if (this.asking.has(cluster)) return
     this.asking.add(cluster)
@@ -115,7 +116,7 @@ export class Participant {
     return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
   }
 
-  /** @returns whether one of them had heard the decision */
+  /** @returns whether one of them knew the decision */
   private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
     const answers = await Promise.all(others.map(place => this.outcomeAt(place, id, coordinator.cluster)))
     const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)

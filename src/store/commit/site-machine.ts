@@ -17,7 +17,10 @@ export interface SiteMachine {
   readonly kept: Kept
   begin(): readonly Said[]
   receive(from: number, says: SiteSays): readonly Said[]
-  /** Nothing was heard for a while. @param reached - who answers; only three-phase commit relies on that */
+  /**
+   * Called after a period without messages. @param reached - the sites that answer; only three-phase commit relies on
+   * it
+   */
   goOn(reached: SiteSet): readonly Said[]
 }
 
@@ -139,13 +142,13 @@ export function restartMachine({ protocol, self, sites, phase, elected, attempt 
   return new Machine(THREE_PHASE, threePhase.restart(site).site)
 }
 
-/** What a site says that knows how it ended. */
+/** The message with which a site announces the decision. */
 export function decisionSays(protocol: CommitProtocol, isCommitted: boolean): SiteSays {
   if (protocol === CommitProtocol.THREE_PHASE) return THREE_PHASE.write(isCommitted ? 'commit' : 'abort')
   return E3PC.write({ kind: 'decided', phase: isCommitted ? 'committed' : 'aborted' })
 }
 
-/** @returns whether it was committed; null if a message tells no decision */
+/** @returns whether it was committed; null if the message carries no decision */
 export function decisionIn({ kind, phase }: SiteSays): boolean | null {
   if (kind === 'decided') return phase === 'committed'
   return kind === 'commit' || kind === 'abort' ? kind === 'commit' : null

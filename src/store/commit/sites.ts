@@ -1,6 +1,6 @@
-/** What protocols of atomic commitment among a few sites have in common. Sites are numbered from 0, and 0 begins. */
+/** Definitions shared by protocols of atomic commitment among a few sites. Sites are numbered from 0, and 0 begins. */
 
-/** More do not fit the sets of this file, and nobody waits for so many. */
+/** Most sites in a transaction. More would not fit this file's sets, and waiting for that many is impractical. */
 export const SITES_MAX = 30
 
 export interface Envelope<M> {
@@ -9,7 +9,7 @@ export interface Envelope<M> {
   readonly message: M
 }
 
-/** What a core answers to an event. */
+/** A protocol core's response to an event. */
 export interface Step<S, M> {
   /** Its `kept` has to be durable before anything of `sendAfterKept` leaves. The rest of it ends with the program. */
   readonly site: S

@@ -16,7 +16,7 @@ export interface StorePeer {
   check(argument: Prepare): Awaitable<string>
   decide(argument: Decide): Awaitable<string>
   outcome(argument: OutcomeRequest): Awaitable<Outcome>
-  /** @returns empty: heard, and kept */
+  /** @returns empty once the message is received and stored */
   site(argument: SiteMessage): Awaitable<string>
   status(): Awaitable<unknown>
 }

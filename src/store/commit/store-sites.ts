@@ -1,6 +1,7 @@
 /**
- * Transactions that stores decide among themselves: a store's sites, one for each transaction. Each site's state is in the store's log before what it says
- * leaves, with the locks of its yes and the changes of a commit. So whoever opens the store later goes on.
+ * Transactions that stores decide among themselves: a store runs one site per transaction. A site's state is written to
+ * the store's log before its messages are sent, together with the locks of a yes vote and the changes of a commit. So
+ * the protocol resumes when the store is reopened.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
@@ -42,7 +43,7 @@ export interface StoreSitesOptions {
 
 /** After so long without news a site goes on alone. */
 const SILENCE_MS = 1_000
-/** Who does not answer by then is not reached. */
+/** A site that does not answer within this time counts as unreachable. */
 const PROBE_MS = 500
 /** How long a client waits for a decision: less than for an answer. */
 const DECISION_MS = 8_000
@@ -55,12 +56,12 @@ export const UNDECIDED = 'undecided'
 interface Live {
   readonly about: About
   machine: SiteMachine
-  /** What each site is to do, at the one that began. */
+  /** The change for each site; known at the site that began. */
   readonly changes: readonly Change[]
   /** One step after the other. */
   last: Promise<void>
   heardAt: Instant
-  /** Who does not know the decision. */
+  /** Sites that do not know the decision. */
   readonly untold: Set<number>
   isTelling: boolean
   /** Why its own part cannot be done. */
@@ -121,21 +122,21 @@ export class StoreSites {
     if (live === null && (await this.isKnown(about, from, says))) return
     const site = live ?? this.add(about, startMachine(protocol, to, sites.length, true))
     site.heardAt = this.options.clock.now()
-    // Who asks does not know.
+    // A site that asks does not know the decision.
     if (decisionIn(says) === null) site.untold.add(from)
     else site.untold.delete(from)
     if (isOver(site)) void this.tell(site)
     else await this.step(site, machine => machine.receive(from, says), change)
   }
 
-  /** Whether a message is about a transaction that is over here, or never came here. */
+  /** Whether a message is about a transaction that has ended here, or never arrived here. */
   private async isKnown(about: About, from: number, says: SiteSays): Promise<boolean> {
     const { id } = about
     const store = this.options.store()
     const known = store.joint.decisionOf(id)
     const isCommitted = decisionIn(says)
     if (isCommitted === null) {
-      // What a person decided for this store is no answer for others.
+      // A manual decision for this store is not passed on to others.
       if (known?.byHand === null) void this.send(about, from, decisionSays(about.protocol, known.isCommitted))
       return known !== undefined
     }
@@ -162,7 +163,7 @@ export class StoreSites {
     return step
   }
 
-  /** Makes a step durable, then lets others hear of it. */
+  /** Makes a step durable, then sends its messages. */
   private async take(
     live: Live,
     act: (machine: SiteMachine) => readonly Said[],
@@ -202,7 +203,7 @@ export class StoreSites {
     }
   }
 
-  /** Nobody commits without its yes, which it never gave: there is nobody to tell. */
+  /** No site can commit without this one's yes vote, which it never gave, so none has to be notified. */
   private async refuse({ about: { id }, onDecided }: Live): Promise<void> {
     const store = this.options.store()
     await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
@@ -241,7 +242,7 @@ export class StoreSites {
     }
   }
 
-  /** Once all know the decision, nobody will ask for it. */
+  /** Once all sites know the decision, none will ask for it. */
   private end(live: Live): void {
     for (const wake of live.onDecided.splice(0)) wake()
     void this.tell(live)
@@ -263,7 +264,7 @@ export class StoreSites {
       await this.options.store().joint.forget(about.id)
       this.live.delete(txnName(about.id))
     } catch {
-      // The store is being opened anew: told again.
+      // The store is being reopened: the decision is sent again later.
     }
   }
 
@@ -285,7 +286,7 @@ export class StoreSites {
     await this.step(live, machine => machine.goOn(reached))
   }
 
-  /** Who does not know the decision of a transaction that is over here. */
+  /** The sites that do not know the decision of a transaction that has ended here. */
   waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
     const untold = this.live.get(txnName(id))?.untold
     return sites.filter((_, at) => untold?.has(at))
@@ -320,7 +321,7 @@ export class StoreSites {
 const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
   a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
 
-/** Stands where other transactions have their coordinator. Cluster 0 is nobody: no store is asked. */
+/** Placeholder for the coordinator that other transactions have. Cluster 0 means none: no store is asked. */
 function togetherOf(sites: readonly StorePlace[]): StorePlace {
   const name = sites.map(site => site.name).join(', ')
   return { cluster: 0n, name: name.length > 60 ? `${sites.length} stores` : name, address: '', port: 0 }

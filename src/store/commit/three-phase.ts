@@ -1,9 +1,10 @@
 /**
- * Three-phase commit as lectures draw it: ask for conflicts, prepare, make it so. Whoever misses the coordinator elects another one among the sites
- * that it reaches, which finishes: it commits if somebody was prepared, and aborts if nobody was.
+ * Textbook three-phase commit: ask for conflicts, prepare, commit. A site that loses the coordinator elects another
+ * among the sites that it reaches, which finishes: it commits if any site was prepared, and aborts otherwise.
  *
- * Nobody ever waits, and that is its fault: it takes a site that does not answer for a dead one. If a link was cut instead, one side may commit while
- * the other one aborts. So this is for the lecture; `e3pc.ts` is for work. See Skeen, "Nonblocking commit protocols" (1981).
+ * It never blocks, and that is its flaw: it assumes that a site that does not answer is dead. If a link was cut
+ * instead, one side may commit while the other aborts. So this is for teaching; `e3pc.ts` is for real use. See Skeen,
+ * "Nonblocking commit protocols" (1981).
  */
 import { unreachable } from '../../base/assert.ts'
 import { allOf, type Envelope, has, type SiteSet, type Step, setOf, sitesOf, toAll } from './sites.ts'
@@ -25,29 +26,29 @@ export const MESSAGES = [
   'at prepared',
   'at committed',
   'at aborted',
-  // Of a site that was dead, and may only do what others did.
+  // Sent by a site that has restarted, and may only follow the decision of the others.
   'what happened?',
 ] as const
 export type Message = (typeof MESSAGES)[number]
 
-/** What a coordinator waits for: an answer of each site that it reaches. */
+/** The replies that a coordinator waits for: one from each reachable site. */
 interface Task {
   readonly wants: 'votes' | 'ready' | 'phases'
   readonly answered: SiteSet
-  /** Whether somebody was prepared. */
+  /** Whether any site was prepared. */
   readonly isPrepared: boolean
 }
 
 export interface Site {
   readonly self: number
   readonly count: number
-  /** Whether its part can be done: its vote. */
+  /** Its vote: whether its part can be done. */
   readonly isWilling: boolean
   readonly kept: Phase
   /** It died in the middle: what the others agree on meanwhile, it does not know. */
   readonly wasDead: boolean
   readonly reached: SiteSet
-  /** Whom it obeys. A later coordinator has a higher number. */
+  /** The coordinator that it follows. A later coordinator has a higher number. */
   readonly coordinator: number
   readonly task: Task | null
 }
@@ -103,7 +104,7 @@ function goOn(site: Site): Result {
       if (task.answered !== allOf(count)) return decide(site, 'aborted')
       return ask({ ...site, kept: 'prepared' }, 'ready', 'prepare')
     case 'ready':
-      // Who did not answer is dead, it thinks.
+      // Sites that did not answer are assumed dead.
       return decide(site, 'committed')
     case 'phases':
       if (!task.isPrepared) return decide(site, 'aborted')
@@ -146,14 +147,14 @@ export function receive(site: Site, { from, message }: Envelope<Message>): Resul
         ? stay(site)
         : decide(site, message === 'at committed' ? 'committed' : 'aborted')
     default:
-      // What an earlier coordinator said is void once a later one has asked.
+      // Ignore an earlier coordinator once a later one has asked.
       return from < site.coordinator ? stay(site) : obey({ ...site, coordinator: from }, from, message)
   }
 }
 
 function obey(site: Site, from: number, message: Message): Result {
   if (message === 'how far?') {
-    // Who has not voted yet says no.
+    // A site that has not voted yet votes no.
     const next: Site = site.kept === 'idle' ? { ...site, kept: 'aborted' } : site
     return reply(next, from, `at ${next.kept}`)
   }
@@ -166,7 +167,7 @@ function obey(site: Site, from: number, message: Message): Result {
     : reply({ ...site, kept: 'aborted' }, from, 'no')
 }
 
-/** It was found out who answers. The protocol takes all others for dead, and relies on it. */
+/** Updates the set of reachable sites. The protocol assumes that all others are dead, and relies on that. */
 export function notice(site: Site, reached: SiteSet): Result {
   const next = { ...site, reached }
   if (site.wasDead)
@@ -182,6 +183,6 @@ export function notice(site: Site, reached: SiteSet): Result {
 /** Its program starts again. */
 export function restart(site: Site): Step<Site, Message> {
   const next = { ...site, task: null, wasDead: true }
-  // Nobody has counted on it.
+  // A site that has not voted can abort: no other site relies on it.
   return stay(site.kept === 'idle' ? { ...next, kept: 'aborted' } : next)
 }

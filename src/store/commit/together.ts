@@ -12,8 +12,8 @@ import { UNDECIDED } from './store-sites.ts'
 export type Share = readonly [store: StoreClient, txn: Transaction]
 
 /**
- * Commits all or none. The first store decides; the others are told, or ask it.
- * @throws StackError `ERR_CONFLICT` somebody changed what was read: nothing is done, begin all again
+ * Commits all or none. The first store decides; the others are notified, or ask it.
+ * @throws StackError `ERR_CONFLICT` data that was read has changed: nothing is done, start over
  * @throws RpcError `unknown`: the first store could not be asked in time, and may have decided
  */
 export async function commitTogether(...shares: readonly [Share, ...Share[]]): Promise<void> {
@@ -27,11 +27,11 @@ export async function commitTogether(...shares: readonly [Share, ...Share[]]): P
 const PROTOCOLS = { e3pc: CommitProtocol.E3PC, 'three-phase': CommitProtocol.THREE_PHASE }
 
 /**
- * Commits all or none, as {@link commitTogether}, but no store decides alone: any majority of them does. So with three stores or more, one that is down
- * blocks nobody.
- * @param protocol - `three-phase` is for the lecture: under a partition, some stores may commit while others abort
- * @throws StackError `ERR_CONFLICT` a store could not do its part: nothing is done, begin all again. `ERR_TIMED_OUT` no majority is connected: the stores
- * decide later
+ * Commits all or none, like {@link commitTogether}, but any majority of the stores decides instead of a single one. So
+ * with three stores or more, one that is down does not block the others.
+ * @param protocol - `three-phase` is for teaching: under a partition, some stores may commit while others abort
+ * @throws StackError `ERR_CONFLICT` a store could not do its part: nothing is done, start over. `ERR_TIMED_OUT` no
+ * majority is connected: the stores decide later
  */
 export async function commitAmong(
   protocol: keyof typeof PROTOCOLS,

@@ -1,9 +1,10 @@
 /**
- * The state of a quorum device in a folder, which several machines may share. Each revision is a file of its own that never changes: `state-N`.
+ * The state of a quorum device in a folder, which several machines may share. Each revision is an immutable file of its
+ * own: `state-N`.
  *
- * Nobody holds a lock, since a holder may stand still and go on when somebody else has it. A new revision is written under another name, and made durable.
- * Then a link gives it its number, which only one can get. Whoever got none begins again with what is there. So does who got one: it may have stood
- * still until that number was free again.
+ * There is no lock, since a holder could stall and resume after another has taken it. A new revision is written under
+ * another name and made durable. Then a hard link gives it its number, which only one writer can get. A writer that
+ * loses starts over from the current state. So does the winner: it may have stalled until that number was free again.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
@@ -13,9 +14,9 @@ import type { QuorumDevice } from './device.ts'
 import { decide, type Found, NOTHING } from './rule.ts'
 import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness-types.ts'
 
-/** Each time somebody else was faster. */
+/** Most attempts; each retry means that another writer was faster. */
 const TRIES_MAX = 16
-/** Revisions that stay, for who reads an old one. */
+/** Number of revisions kept for readers of an old one. */
 const KEPT = 8
 const LOST: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
 const DIGITS = 16
@@ -52,7 +53,7 @@ export class DeviceFolder implements QuorumDevice {
       const decision = decide(found, ask)
       if ('next' in decision) await this.replace(decision.next)
       else {
-        // What it says may stand on a link that a loss of power would take back.
+        // The answer may rest on a link that a power failure would undo.
         await this.disk.syncFolder(this.folder)
         // A device that is needed one day has to work before: one that is full or read-only could give no vote.
         if (ask.question.kind === QuestionKind.LOOK) await this.tryToWrite()
@@ -117,13 +118,13 @@ export class DeviceFolder implements QuorumDevice {
     try {
       await disk.link(draft, `${folder}/${nameOf(next.revision)}`)
     } catch (error) {
-      // Somebody has that number, and may have removed this draft. Or this one has it, and the answer was lost on the way.
+      // Another writer has that number, and may have removed this draft. Or this writer has it, and the reply was lost.
       if (!(error instanceof StackError) || !LOST.includes(error.code)) throw error
     }
     await this.tidy(next.revision)
   }
 
-  /** Removes drafts, and revisions that nobody reads any more. What cannot be removed now goes next time. */
+  /** Removes drafts, and revisions that are no longer read. Files that cannot be removed now go next time. */
   private async tidy(revision: number): Promise<void> {
     const { disk, folder } = this
     const isOver = (name: string): boolean =>

@@ -19,7 +19,7 @@ export class DeviceLink {
   private readonly host: SocketHost
   private readonly disk: Disk
   private device: { readonly key: string; readonly open: Promise<QuorumDevice> } | null = null
-  /** Of the device that was asked last. */
+  /** Key of the device that was asked last. */
   private key = ''
   /** The latest revision of its state: an older one is a copy that came back. */
   private seen = 0

@@ -4,7 +4,7 @@ import type { QuorumDevice } from './device.ts'
 import { WitnessV1Client } from './witness-client.ts'
 import type { Answer, Ask } from './witness-types.ts'
 
-/** What comes later is no use to a candidate. */
+/** Timeout of a call: a later answer is of no use to a candidate. */
 const TIMEOUT_MS = 2_000
 
 export class RemoteWitness implements QuorumDevice {

@@ -1,9 +1,11 @@
 /**
- * What a quorum device answers, and what it is then: the witness of extended Raft (github.com/joshuazh-x/extended-raft-paper).
+ * The answers and state changes of a quorum device: the witness of extended Raft
+ * (github.com/joshuazh-x/extended-raft-paper).
  *
- * Half of the members and the device are a majority. They may go on only if that half has all acknowledged entries, which the device cannot see. So a
- * leader names those who will have them before it acknowledges anything without a majority of the members. The names hold for a subterm: as long as
- * they do, it need not tell the device anything more.
+ * Half of the members and the device are a majority. They may go on only if that half has all acknowledged entries,
+ * which the device cannot see. So before a leader acknowledges anything without a majority of the members, it names the
+ * members that will have those entries. The names hold for a subterm: during it, the leader need not contact the device
+ * again.
  */
 import { unreachable } from '../../base/assert.ts'
 import {
@@ -18,7 +20,7 @@ import {
   Verdict,
 } from './witness-types.ts'
 
-/** What is in its place: a revision without a state is one that nobody can read. */
+/** The stored state of a device. A revision without a state is unreadable. */
 export interface Found {
   readonly revision: number
   readonly state: DeviceState | null
@@ -26,11 +28,11 @@ export interface Found {
 
 export const NOTHING: Found = { revision: 0, state: null }
 
-/** A state to keep, if nobody has changed the old one meanwhile; or an answer. */
+/** A new state to store, provided that the old one is still unchanged; or an answer. */
 export type Decision = { readonly next: DeviceState } | { readonly answer: Answer }
 
 export function decide(found: Found, { cluster, number, seen, question }: Ask): Decision {
-  // An older state than one that was seen comes from a copy. What it has forgotten may be a vote, or an entry.
+  // A state older than one already seen was restored from a copy. It may lack a vote or an entry.
   const counts = found.revision >= seen && found.state?.number === number
   const state = counts ? found.state : null
   const judged = judge(state, question)

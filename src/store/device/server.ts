@@ -23,7 +23,7 @@ export class Witness {
   private readonly directory: string
   private readonly random: Random
   private readonly clusters = new Map<bigint, DeviceFolder>()
-  /** Under way, for all who ask meanwhile. */
+  /** The attempt in progress, shared by all callers that ask meanwhile. */
   private trying: Promise<void> | null = null
 
   constructor(disk: Disk, directory: string, random: Random) {

@@ -34,7 +34,7 @@ import { recoveryError } from './recover.ts'
 import type { SnapshotInfo } from './snapshot.ts'
 
 export interface Remains {
-  /** What tells this journal from others; null if no file has kept that. */
+  /** The value that distinguishes this journal from others; null if no file still has it. */
   readonly salt: number | null
   /** The latest that a file knows. There may have been a later one. */
   readonly term: number
@@ -89,13 +89,13 @@ export interface Beginning {
   readonly vote: Vote
   /** The one that stays; the log begins behind it. */
   readonly snapshot: SnapshotInfo | null
-  /** What the damaged log had, if that is known; null if not, and the vote has to say so. */
+  /** The end of the damaged log, if known; otherwise null, and the vote has to record that. */
   readonly had: LogEnd | null
   /** The damaged journal never got back what an earlier one had: that one stays aside, and this one goes. */
   readonly isUseless: boolean
 }
 
-/** Puts a damaged journal aside. Whoever calls this holds its lock. */
+/** Puts a damaged journal aside. The caller holds its lock. */
 export async function beginAnew(disk: Disk, folder: string, beginning: Beginning): Promise<void> {
   const { snapshot, had, isUseless, ...known } = beginning
   const names = await disk.list(folder)

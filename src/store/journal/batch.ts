@@ -7,10 +7,10 @@ import type { ChainEnd } from './scan.ts'
 
 /** Grows to what a flush needs. */
 const START_BYTES = 64 * 1024
-/** Of all that waits for one flush. */
+/** Most bytes that may wait for one flush. */
 export const BATCH_BYTES_MAX = 256 * 1024 * 1024
 
-/** What the log was before the first record. */
+/** State of the log before the first record. */
 export interface LogState {
   readonly index: number
   readonly term: number
@@ -21,15 +21,15 @@ export class Batch {
   bytes = new Uint8Array(START_BYTES)
   size = 0
   count = 0
-  /** Of the last record, in this flush or before. */
+  /** Sequence number and checksum of the last record, in this flush or before. */
   sequence: number
   crc: number
   /** The checksum of the record before the first. */
   previous: number
   before: LogState
-  /** Resolves when it is durable; null while nobody waits for it. */
+  /** Resolves when the batch is durable; null while no caller waits for it. */
   done: Promise<void> | null = null
-  /** Resolves when somebody asks for it to be written. */
+  /** Resolves when a caller asks for the batch to be written. */
   started!: Promise<void>
   start!: () => void
   private readonly salt: number

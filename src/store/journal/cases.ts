@@ -1,8 +1,11 @@
-/** What a journal may find when it is opened. The ids stand in its events, in its tests and in docs/guarantees.md. */
+/**
+ * A condition that a journal may find when it is opened. The ids appear in its events, in its tests and in
+ * docs/guarantees.md.
+ */
 
 export interface RecoveryCase {
   readonly found: string
-  /** What becomes of the journal: it goes on, or it stays closed and untouched until somebody looks at it. */
+  /** Whether the journal goes on, or stays closed and untouched until an operator inspects it. */
   readonly outcome: 'goes on' | 'stops'
   readonly done: string
 }

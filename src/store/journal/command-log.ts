@@ -1,4 +1,4 @@
-/** What the commands of a state machine go through: the journal of one node, or a log that several members have. */
+/** The log for a state machine's commands: the journal of one node, or a log replicated among several members. */
 import { StackError } from '../../base/errors.ts'
 import type { Journal } from './journal.ts'
 
@@ -9,7 +9,10 @@ export interface CommandLog {
   readonly committedIndex: number
   /** Adds a command. Until it is committed, another one may take its place. @returns its index @throws LeaderLost */
   append(data: Uint8Array): number
-  /** Asks for what was appended to be decided soon. Whoever made the log hears when {@link committedIndex} has grown. */
+  /**
+   * Asks for the appended commands to be decided soon. The log's creator is notified when {@link committedIndex} has
+   * grown.
+   */
   decide(): void
   /**
    * Sends the commit index to the followers now. Otherwise it waits some milliseconds for a message that is sent anyway.
@@ -18,13 +21,20 @@ export interface CommandLog {
   announceCommit(caller?: string): void
   /** A committed command that came from another member; null if the entry is none. */
   commandAt(index: number): Uint8Array | null
-  /** Whether nobody else can lead now, as long as no two clocks drift apart by more than 1 %. Look at it after what depends on it. */
+  /**
+   * Whether no other member can lead now, provided that no two clocks drift apart by more than 1 %. Check it after the
+   * operation that depends on it.
+   */
   readonly isCertain: boolean
-  /** Makes sure that nobody was told more than this member knows. @returns null if that is certain @throws LeaderLost */
+  /**
+   * Confirms that no client has seen newer state than this member has.
+   * @returns null if that is already certain
+   * @throws LeaderLost
+   */
   confirm(): Promise<void> | null
-  /** All who have the log know the commands of this level. */
+  /** The command level that all members of the log support. */
   readonly level: number
-  /** Who had the log at an entry, for a snapshot; null if one node has it alone. */
+  /** The members of the log at an entry, for a snapshot; null if one node has it alone. */
   membersAt(index: number): Uint8Array | null
   /** Lets entries go that a snapshot holds, but for those that late members may need. */
   compact(): Promise<void>
@@ -53,7 +63,7 @@ export interface OwnLogEvents {
 export class OwnLog implements CommandLog {
   readonly journal: Journal
   readonly isCertain = true
-  /** Whoever wrote it reads it. */
+  /** No limit: only the node that writes this log reads it. */
   readonly level = Number.POSITIVE_INFINITY
   private readonly events: OwnLogEvents
   /** Commands of one turn share it. */

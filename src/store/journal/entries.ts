@@ -24,7 +24,7 @@ export interface Source {
   readonly last: () => number
 }
 
-/** What is read at once: where the records begin, and their data ends. */
+/** A range that is read at once, from the start of its records to the end of their data. */
 interface Window {
   readonly places: readonly EntryPlace[]
   readonly from: number
@@ -71,7 +71,7 @@ function windowFrom({ index, segments, last }: Source, first: number): Window | 
   if (places.length === 0) return null
   const bytes = new Uint8Array(places.at(-1)!.end - from)
   const read = segments.read(places[0]!.segment, bytes, from).then(() => bytes)
-  // Whoever waits for it hears of it.
+  // The caller that awaits it gets the error.
   read.catch(() => {})
   return { places, from, end: first + places.length, bytes: read }
 }

@@ -13,7 +13,7 @@ export const fileName = (kind: JournalFileKind, number: number): string =>
 export const isOfJournal = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
 /** The first segment of a log that takes the place of a damaged one, as long as that has its name. */
 export const ANEW = 'log-anew'
-/** What the log had when it was last quiet; and the one that takes its place together with {@link ANEW}. */
+/** File with the end of the log when it was last idle; and the file that replaces it together with {@link ANEW}. */
 export const MARK = 'mark'
 export const MARK_ANEW = 'mark-anew'
 /** How files end that were put aside. */
@@ -41,7 +41,10 @@ export async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {
   }
 }
 
-/** Removes what a failure left: on a full disk it would be in the way. If this fails too, whoever opens the journal next does it. */
+/**
+ * Removes the leftovers of a failure, which would waste space on a full disk. If this fails too, the next open removes
+ * them.
+ */
 export const removeRest = (disk: Disk, temporary: string): Promise<void> =>
   disk.remove(temporary).catch(() => {})
 

@@ -20,7 +20,7 @@ export const FORMAT_VERSION = 1
 const MAGIC = [0x70, 0x75, 0x74, 0x6e, 0x65, 0x78, 0x74, 0x6a]
 export const OWNER_BYTES_MAX = 255
 
-/** What a member promised in an election. 0n is nobody. */
+/** A member's vote in an election. Candidate 0n means none. */
 export interface Vote {
   readonly term: number
   readonly candidate: bigint
@@ -30,13 +30,13 @@ export interface FileHeader {
   /** Another number for each journal: its records are no others'. */
   readonly salt: number
   readonly owner: string
-  /** Of a segment: its number. Of a snapshot: 0. */
+  /** Number of the segment; 0 in a snapshot. */
   readonly segment: number
-  /** Of the last entry before this file's first, or the last in a snapshot. */
+  /** Index and term of the last entry before this file's first, or of the last entry in a snapshot. */
   readonly index: number
   readonly term: number
   readonly vote: Vote
-  /** Of the next record, and the checksum of the one before. */
+  /** Sequence number of the next record, and the checksum of the one before. */
   readonly sequence: number
   readonly previous: number
 }

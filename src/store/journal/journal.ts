@@ -1,6 +1,6 @@
 /**
- * The journal of one state machine: entries, votes and snapshots in a folder. While one flush is under way, what comes next is collected for the
- * following one, so that many callers share a sync. Nobody is told that an entry is durable before it is.
+ * The journal of one state machine: entries, votes and snapshots in a folder. While one flush is under way, new records
+ * are collected for the next, so that many callers share a sync. An entry is never reported as durable before it is.
  */
 import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
@@ -25,13 +25,13 @@ import { readSnapshot, type SnapshotInfo, type SnapshotParts, saveSnapshot } fro
 export interface JournalOptions {
   readonly disk: Disk
   readonly folder: string
-  /** Whose journal it is. Another name does not open it. */
+  /** Name of the journal's owner. It cannot be opened under another name. */
   readonly owner: string
-  /** Where a new journal takes the number from that tells its records from others'. */
+  /** Source of a new journal's salt, which distinguishes its records from those of other journals. */
   readonly random: Random
   /** Begins a new journal where the folder has none. */
   readonly found?: boolean
-  /** Of a new segment: 16 MiB by default. A larger flush gets a larger one. */
+  /** Size of a new segment: 16 MiB by default. A larger flush gets a larger one. */
   readonly segmentBytes?: number | undefined
   /** For the mark of a quiet log. Without them there is one only of a log that was closed in order. */
   readonly clock?: Clock | undefined
@@ -39,7 +39,7 @@ export interface JournalOptions {
 }
 
 const SEGMENT_BYTES = 16 * 1024 * 1024
-/** Of one entry, with room for a whole transaction. */
+/** Largest entry, with room for a whole transaction. */
 export const ENTRY_BYTES_MAX = 8 * 1024 * 1024
 
 export class Journal {
@@ -81,8 +81,8 @@ export class Journal {
 
   /**
    * Opens a journal, or begins one.
-   * @throws StackError `ERR_BUSY` another process has it; with the id of a case of `cases.ts`: `ERR_NOT_FOUND`, `ERR_DAMAGED`,
-   * `ERR_BAD_CONFIG` it is somebody else's, `ERR_NOT_SUPPORTED` a later version wrote it
+   * @throws StackError `ERR_BUSY` another process has it; with the id of a case of `cases.ts`: `ERR_NOT_FOUND`,
+   * `ERR_DAMAGED`, `ERR_BAD_CONFIG` it has another owner, `ERR_NOT_SUPPORTED` a later version wrote it
    */
   static async open(options: JournalOptions): Promise<Journal> {
     const { disk, folder, owner } = options
@@ -127,7 +127,7 @@ export class Journal {
     for (const name of await this.removeOld()) this.found.push({ id: 'J12', text: name })
   }
 
-  /** What was found when it was opened. */
+  /** Findings of the recovery when the journal was opened. */
   get findings(): readonly Finding[] {
     return this.found
   }
@@ -173,7 +173,8 @@ export class Journal {
   }
 
   /**
-   * Its last flush was cut when it was opened, now or before: it was not completed, or it rotted and this member has told others that it was durable.
+   * Whether the last flush was cut off on opening, now or earlier. Either it was incomplete, or it was corrupted after
+   * this member had reported it as durable.
    */
   get isCut(): boolean {
     return this.cut
@@ -256,12 +257,12 @@ export class Journal {
     return done
   }
 
-  /** As {@link flush}, but somebody else has to ask for one: for what nobody waits for. */
+  /** Like {@link flush}, but does not start one: for records that are not urgent. */
   flushed(): Promise<void> {
     const { batch } = this
     if (this.failure !== null) return Promise.reject(this.failure)
     if (batch.count === 0) return this.flushing ?? Promise.resolve()
-    // Those who call in one turn share a flush.
+    // Callers in the same turn share a flush.
     batch.done ??= batch.started.then(() => this.flushing).then(() => this.write(batch))
     return batch.done
   }
@@ -287,7 +288,7 @@ export class Journal {
             hint: 'open it anew: what is durable is found then',
           },
         )
-        // What waits for the next flush hears of it as well.
+        // Callers waiting for the next flush get the failure too.
         this.batch.start()
         throw this.failure
       },
@@ -327,7 +328,10 @@ export class Journal {
     return { index: this.lastIndex, term: this.termAt(this.lastIndex) ?? 0, vote: this.vote }
   }
 
-  /** Durable entries from `first` on, in order. @param isWhole - whoever stops before the end needs nothing that is read ahead */
+  /**
+   * Durable entries from `first` on, in order. @param isWhole - false if the caller may stop early and needs no
+   * read-ahead
+   */
   read(first = this.baseIndex + 1, isWhole = true): AsyncGenerator<Entry> {
     const { index, segments, salt } = this
     return readEntries({ index, segments, salt, last: () => this.durable }, first, isWhole)
@@ -340,8 +344,8 @@ export class Journal {
   }
 
   /**
-   * Stores a snapshot: our own, or one that another member sent. What the log has up to it can go then, see {@link compact}. One that is not newer
-   * than the last comes late, and is left alone.
+   * Stores a snapshot: our own, or one that another member sent. The log up to it can then be dropped, see
+   * {@link compact}. A snapshot that is not newer than the last is ignored.
    */
   async saveSnapshot(info: SnapshotInfo, parts: SnapshotParts): Promise<void> {
     if (info.index <= (this.latest?.index ?? 0)) return
@@ -353,7 +357,7 @@ export class Journal {
     await this.flush()
   }
 
-  /** Lets entries up to `index` go that a snapshot holds. Those behind it stay for members that are late. */
+  /** Drops entries up to `index`, which a snapshot holds. Later ones stay for lagging members. */
   async compact(index = this.latest?.index ?? 0): Promise<void> {
     assert(index <= (this.latest?.index ?? 0), 'what goes is in a snapshot')
     this.index.forget(index)

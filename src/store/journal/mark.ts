@@ -1,6 +1,6 @@
 /**
- * What a log had when it was last quiet, in a file of its own. So a last flush that rots is known from one that was not completed, and a
- * member that has lost entries knows which.
+ * The end of a log when it was last idle, in a file of its own. It distinguishes a corrupted last flush from an
+ * incomplete one, and shows a member which entries it has lost.
  */
 import type { Disk } from '../../machine/disk.ts'
 import { fileName, MARK, numbersOf, readWhole } from './files.ts'
@@ -48,7 +48,7 @@ export function markIn(bytes: Uint8Array): Mark | null {
   return { ...found.header, at: u64(bytes, record.start), isLost, isCut }
 }
 
-/** Whether the log was still quiet when it was damaged: nothing stands behind what it had. */
+/** Whether the log was still idle when it was damaged: nothing was written after the mark. */
 export async function isLatest(disk: Disk, folder: string, { segment, at }: Mark): Promise<boolean> {
   if (numbersOf('log', await disk.list(folder)).at(-1) !== segment) return false
   const bytes = await readWhole(disk, `${folder}/${fileName('log', segment)}`)

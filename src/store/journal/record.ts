@@ -18,7 +18,7 @@ import { crc32c } from '../../base/crc32c.ts'
 
 export const RECORD_HEADER_BYTES = 24
 export const RECORD_ALIGNMENT = 8
-/** Of one flush: the place in it has 24 bits. */
+/** Most records in one flush: the position field has 24 bits. */
 export const FLUSH_RECORDS_MAX = 2 ** 24 - 1
 
 /** The first record of every file. */
@@ -31,10 +31,10 @@ export const KIND_VOTE = 4
 export const KIND_SNAPSHOT = 5
 /** The journal was closed in order: everything before is durable. */
 export const KIND_CLOSED = 6
-/** Of a snapshot: a part of it, and its end. */
+/** Records of a snapshot: one of its parts, and its end. */
 export const KIND_PART = 7
 export const KIND_END = 8
-/** Of a mark: where the log ended. */
+/** Record of a mark: where the log ended. */
 export const KIND_MARK = 9
 /** Entries up to this one were here, and the disk has lost them. */
 export const KIND_LOST = 10

@@ -24,7 +24,7 @@ export interface Recovered {
   readonly at: number
   /** Behind that, in bytes: the rest of a flush that was not completed. */
   readonly torn: number
-  /** What is written again before the journal goes on: where it begins in the last segment. */
+  /** Bytes that are rewritten before the journal goes on, and their offset in the last segment. */
   readonly unsure: { readonly at: number; readonly bytes: Uint8Array } | null
   readonly snapshot: SnapshotInfo | null
   readonly mark: Mark | null
@@ -33,7 +33,7 @@ export interface Recovered {
 }
 
 /**
- * @param owner - whose it must be; null for anybody's
+ * @param owner - the expected owner; null for any
  * @throws StackError with the id of the case where the journal must not go on
  */
 export async function recover(disk: Disk, folder: string, owner: string | null): Promise<Recovered> {
@@ -100,7 +100,7 @@ class Recovery {
   private read(segment: number | undefined): Promise<Uint8Array> {
     if (segment === undefined) return Promise.resolve(new Uint8Array(0))
     const bytes = readWhole(this.disk, `${this.folder}/${fileName('log', segment)}`)
-    // Whoever waits for it hears of it.
+    // The caller that awaits it gets the error.
     bytes.catch(() => {})
     return bytes
   }

@@ -14,8 +14,8 @@ export interface Scan {
   readonly at: number
   readonly last: ChainEnd
   /**
-   * What stands behind it: nothing, remains of a flush that was not completed, or a broken record that must have been
-   * durable, since a later flush begins behind it.
+   * The data after the chain: nothing, remains of an incomplete flush, or a broken record that must have been durable,
+   * since a later flush begins after it.
    */
   readonly behind: 'nothing' | 'torn' | 'damage'
 }

@@ -14,7 +14,7 @@ import {
   u32,
 } from './record.ts'
 
-/** Of one part. */
+/** Largest size of one part. */
 export const PART_BYTES_MAX = 16 * 1024 * 1024
 /** The header of a file is shorter than this. */
 const HEAD_BYTES = 4_096

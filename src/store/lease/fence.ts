@@ -1,4 +1,4 @@
-/** For resources that are not in the store: lets nobody in whose lease is older than one that was shown. */
+/** For resources outside the store: rejects a holder whose lease is older than one already seen. */
 import { StackError } from '../../base/errors.ts'
 
 export class Fence {
@@ -10,9 +10,9 @@ export class Fence {
   }
 
   /**
-   * Called with each access, the first read of a new holder too.
-   * @param number - of the lease
-   * @throws StackError `ERR_PERMISSION` somebody had it since
+   * Call it on each access, including a new holder's first read.
+   * @param number - the lease's number
+   * @throws StackError `ERR_PERMISSION` the lease has had a later holder
    */
   admit(number: bigint): void {
     if (number < this.newest)

@@ -28,9 +28,9 @@ export class Lease {
   readonly name: string
   /** Larger for each holder of this name. Show it to resources that are not in the store, see `Fence`. */
   readonly number: bigint
-  /** The store that gave the lease. What is changed by this client is refused once the lease has ended. */
+  /** The store that granted the lease. Changes through this client are refused once the lease has ended. */
   readonly store: StoreClient
-  /** What {@link store} sends with each change. */
+  /** The holder's identity, which {@link store} sends with each change. */
   readonly holder: Holder
   private readonly kept: KeptLease
 
@@ -42,19 +42,19 @@ export class Lease {
     this.kept = kept
   }
 
-  /** Aborted when the lease ends, before anybody else can have it. Stop at once then. */
+  /** Aborted when the lease ends, before another holder can get it. Stop at once then. */
   get signal(): AbortSignal {
     return this.kept.signal
   }
 
-  /** What is left if it were not renewed; 0 if it has ended. */
+  /** Time left without a renewal; 0 if the lease has ended. */
   get remainingMs(): number {
     return this.kept.remainingMs
   }
 
   /**
-   * Call it right before what only the holder may do. A program that was stopped and goes on learns here that its lease has ended, before
-   * {@link signal} can tell it.
+   * Call it right before an action that only the holder may take. A program that was suspended learns here that its
+   * lease has ended, before {@link signal} is aborted.
    * @throws StackError `ERR_TIMED_OUT` it has ended
    */
   check(): void {

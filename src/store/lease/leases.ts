@@ -1,6 +1,6 @@
 /**
- * Leases by name. Who wants one gets in line: an entry in the store, which ends with its lease. Each watches only the entry before its own, so a
- * release wakes one waiter.
+ * Leases by name. A client that wants one joins a queue: an entry in the store, which ends with its lease. Each waiter
+ * watches only the entry before its own, so a release wakes one waiter.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -43,7 +43,7 @@ interface Entry {
   /** Where the line is. */
   readonly prefix: string
   readonly key: string
-  /** Larger for who came later. */
+  /** Position in the queue: larger for later arrivals. */
   readonly number: bigint
   readonly kept: KeptLease
 }
@@ -62,8 +62,8 @@ export class Leases {
   }
 
   /**
-   * Gets in line, and waits. If the store is down for so long that it forgets who waited, this gets in line again, at its end.
-   * @throws StackError `ERR_BUSY` somebody has it, and the time to wait is over
+   * Joins the queue, and waits. If the store is down for so long that it forgets the waiters, this rejoins at the end.
+   * @throws StackError `ERR_BUSY` another holder has it, and the time to wait is over
    */
   async acquire(name: string, options: LeaseOptions = {}): Promise<Lease> {
     need(typeof name === 'string' && name !== '', 'a lease needs a name', 'acquire("printer")')
@@ -97,8 +97,8 @@ export class Leases {
   }
 
   /**
-   * Does something under a lease, and releases it. If the lease ends meanwhile, nobody stops `act`: it has to look at `lease.signal`, or call
-   * `lease.check()`.
+   * Runs `act` under a lease, then releases it. If the lease ends meanwhile, `act` is not stopped: it has to watch
+   * `lease.signal`, or call `lease.check()`.
    */
   async hold<T>(name: string, act: (lease: Lease) => Promise<T>, options?: LeaseOptions): Promise<T> {
     need(typeof act === 'function', 'hold() needs a function', 'hold("printer", async lease => { ... })')

@@ -1,8 +1,10 @@
 /**
- * Which commands a version of this program knows. Members of one store may run different versions while they are upgraded. So a kind of command comes
- * into their log only when all of them know its level: the leader asks them, and writes the level beside their names.
+ * The commands that a version of this program knows. Members of one store may run different versions during an upgrade.
+ * So a kind of command enters their log only when all of them know its level: the leader asks them, and records the
+ * level beside their names.
  *
- * What a command does never changes: whatever is to be done otherwise is a new kind, with a level of its own. The same holds for parts of a snapshot.
+ * The effect of a command never changes: different behaviour needs a new kind, with a level of its own. The same holds
+ * for parts of a snapshot.
  */
 import { type Command, CommandKind, type Operation, OperationKind, type Txn } from './store-types.ts'
 

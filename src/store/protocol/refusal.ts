@@ -207,10 +207,10 @@ export class StoreRefusal extends StackError {
   readonly reason: string
   /** If it is `compacted`: what keys were before this revision is forgotten. Null for other reasons. */
   readonly revision: bigint | null
-  /** As stores tell each other and their clients. */
+  /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
 
-  /** @param told - as {@link told} */
+  /** @param told - in the form of {@link told} */
   constructor(told: string) {
     const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(told) as unknown as [string, string, string?]
     const [code, text] = Object.hasOwn(REFUSALS, reason)
@@ -223,7 +223,7 @@ export class StoreRefusal extends StackError {
     this.told = told
   }
 
-  /** Whether the change may have been done all the same, as `RpcError` has it. */
+  /** Whether the change may have been done all the same, as in `RpcError`. */
   get mayHaveRun(): boolean {
     return UNSURE.includes(this.reason)
   }
@@ -238,7 +238,7 @@ export function refuseCompacted(condition: boolean, compacted: bigint): void {
   if (condition) throw new StoreRefusal(`${'compacted' satisfies Refusal} ${compacted}`)
 }
 
-/** What something gives, or why it was refused, as a store tells it. */
+/** The result of `act`, or its refusal in the form that a store sends. */
 export async function refusalOr<T>(act: () => Promise<T>): Promise<T | string> {
   try {
     return await act()

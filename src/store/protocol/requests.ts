@@ -1,4 +1,4 @@
-/** What most requests have in common. */
+/** Defaults shared by most requests. */
 import { type Range, SortOrder, SortTarget } from './store-types.ts'
 
 /** A range without limits and filters, as of now. */

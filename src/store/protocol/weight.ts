@@ -2,7 +2,7 @@
 import type { KeyValue, TxnResult } from './store-types.ts'
 import { OperationKind } from './store-types.ts'
 
-/** Of a record, beside its key and value. */
+/** Bytes counted for a record, in addition to its key and value. */
 export const RECORD_BYTES = 64
 
 export const weightOf = ({ key, value }: Pick<KeyValue, 'key' | 'value'>, isKeyOnly = false): number =>

@@ -1,4 +1,4 @@
-/** Who has no leader asks first whether it would be elected, and only then for votes: so nobody's term goes up in vain. */
+/** A member without a leader holds a pre-vote before the real one, so that terms do not rise in vain. */
 import { type Answer, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
 import { reached } from './quorum.ts'
 import { RaftKind } from './raft-types.ts'
@@ -7,14 +7,14 @@ import type { Standing } from './standing.ts'
 export class Candidate {
   readonly role = 'candidate'
   readonly leader = null
-  /** Whether it asks for votes already. */
+  /** Whether this is the real vote, not the pre-vote. */
   readonly isReal: boolean
   private readonly self: Standing
   private readonly answers = new Map<bigint, boolean>()
   /** Only if others were asked in vain before. */
   private readonly mayAskDevice: boolean
   private asked: Question | null = null
-  /** Those whose votes make half of a group enough, as the quorum device has said. */
+  /** Members whose votes make half of a group sufficient, according to the quorum device. */
   private helped: readonly bigint[] = []
 
   constructor(self: Standing, isReal: boolean, mayAskDevice: boolean) {
@@ -30,7 +30,7 @@ export class Candidate {
     const ask = this.self.ask(isTransfer)
     for (const to of new Set([...voters, ...leaving])) {
       if (to === id) continue
-      // Who votes relies on our log and on our own vote: no crash may take them back.
+      // Voters rely on our log and on our own vote, so both must be durable first.
       if (this.isReal) this.self.sendAfterFlush(to, { kind: RaftKind.RAFT_VOTE, vote: ask })
       else outbox.send({ from: id, to, term: term + 1, body: { kind: RaftKind.RAFT_PRE_VOTE, preVote: ask } })
     }
@@ -59,7 +59,7 @@ export class Candidate {
     if (answer?.verdict === Verdict.YES) this.helped = question.vote.votes
   }
 
-  /** Who goes on with the quorum device; null if a majority does without it. */
+  /** The members that go on with the quorum device; null if there is a majority without it. */
   get there(): readonly bigint[] | null {
     return this.haveSaid(this.yes, []) ? null : this.helped
   }

@@ -26,7 +26,7 @@ export function changed(before: Members, change: MembersChange): Members {
   const witness = change.witness === undefined ? before.witness : begun(change.witness)
   const { level = before.level } = change
   const next = { all, voters, leaving: before.voters, removed: remove, witness, level }
-  // With a quorum device, one voter is enough for two majorities that have nobody in common.
+  // With a quorum device, changing even one voter can produce two disjoint majorities.
   const isFar = moved > 1 || (moved > 0 && (before.witness ?? witness) !== null)
   return isFar ? next : settled(next)
 }
@@ -48,7 +48,7 @@ export const settled = ({ all, voters, removed, witness, level }: Members): Memb
   level,
 })
 
-/** A quorum device hears of each members entry by its index. */
+/** A quorum device identifies each members entry by its index. */
 export function asOfEntry(members: Members, index: number): Members {
   const { witness } = members
   return witness === null

@@ -1,4 +1,4 @@
-/** What the core of Raft gets, and what it answers. It has no clock, no disk and no network: `member-log.ts` has them. */
+/** Inputs and outputs of the Raft core. It has no clock, no disk and no network: `member-log.ts` has them. */
 import type { Random } from '../../base/prng.ts'
 import type { Duration, Instant } from '../../base/time.ts'
 import type { Question } from '../device/witness-types.ts'
@@ -39,8 +39,9 @@ export interface RaftSettings {
   /** Between two signs of life of a leader. */
   readonly heartbeat: Duration
   /**
-   * So long after a sign of life a member elects nobody else, and its leader relies on it; the election timeout by default. If it is shorter, members
-   * look whether a silent leader is still there, and need not wait for the timeout if it has gone.
+   * Time after a heartbeat during which a member elects no other leader, which its leader relies on; the election
+   * timeout by default. If it is shorter, members probe a silent leader, and need not wait for the timeout if it is
+   * gone.
    */
   readonly loyalty?: Duration | undefined
 }
@@ -55,23 +56,29 @@ export interface RaftOptions {
   /** Never given to another member, also after this one has gone. */
   readonly id: bigint
   readonly log: RaftLog
-  /** As the latest snapshot has them, with its last entry. Without one: those who found the group, or nobody for who joins it, and 0. */
+  /**
+   * The members in the latest snapshot, with its last entry. Without a snapshot: the founders (none for a joining
+   * member), and 0.
+   */
   readonly members: MembersAt
-  /** What {@link readMembers} finds in the log, in order. */
+  /** The membership changes that {@link readMembers} finds in the log, in order. */
   readonly changes?: readonly MembersAt[]
   readonly settings: RaftSettings
   readonly random: Random
   readonly now: Instant
   /**
-   * It lost a part of its log, or its disk is new: it votes for nobody until a leader has brought it up to date. The log keeps that in mind, so it
-   * has to be said only once.
+   * The member lost part of its log, or its disk is new: it does not vote until a leader has brought it up to date. The
+   * log records this, so it has to be passed only once.
    */
   readonly mayHaveForgotten?: boolean
 }
 
 export type Role = 'follower' | 'candidate' | 'leader'
 
-/** What there is to do after events. The order is the runner's: send, make durable, send the rest, apply up to `commitIndex`, answer. */
+/**
+ * The work to do after events. The runner keeps the order: send, make durable, send the rest, apply up to
+ * `commitIndex`, answer.
+ */
 export interface RaftOutput {
   /** Wait for nothing: a leader's appends leave before its own flush. Members that get the same share one `body`. */
   readonly messages: readonly RaftMessage[]
@@ -87,7 +94,7 @@ export interface RaftOutput {
   readonly toDevice: readonly Question[]
 }
 
-/** What a read has to wait for. All reads of one turn share one. */
+/** The conditions that a read has to wait for. All reads of one turn share one. */
 export interface ReadPoint {
   readonly term: number
   /** Confirmed by a majority, it proves that no other member led when the read was asked for. */
@@ -96,7 +103,10 @@ export interface ReadPoint {
   readonly index: number
 }
 
-/** Who joins, gets or loses a vote, and leaves. Several voters change in two steps, with a majority of both groups in between. */
+/**
+ * Members that join, gain or lose a vote, or leave. Several voters change in two steps, with a majority of both groups
+ * in between.
+ */
 export interface MembersChange {
   /** They get the log, and have no vote yet. With a new address, a member that is there. */
   readonly add?: readonly Member[]

@@ -1,6 +1,6 @@
 /**
- * The core of Raft: one member of a replicated log. It calls its log at once, hears later what is durable, and says what to send. After any
- * calls, {@link Raft.take} has what there is to do.
+ * The core of Raft: one member of a replicated log. It calls its log synchronously, is notified later when entries are
+ * durable, and outputs the messages to send. After any calls, {@link Raft.take} returns the work to do.
  */
 import { assert, unreachable } from '../../base/assert.ts'
 import type { Instant } from '../../base/time.ts'
@@ -30,7 +30,7 @@ export class Raft {
 
   constructor({ id, log, members, changes = [], settings, random, now, mayHaveForgotten }: RaftOptions) {
     const membership = new Membership(members, changes)
-    // 0 stands for who has forgotten nothing.
+    // 0 is reserved for a member that has forgotten nothing.
     this.self = new Standing({
       id,
       log,
@@ -57,12 +57,15 @@ export class Raft {
     return this.self.term
   }
 
-  /** Of this term, as far as this member knows. */
+  /** The leader of this term, as far as this member knows. */
   get leader(): bigint | null {
     return this.part.leader
   }
 
-  /** Entries up to this one never change. Those that are no command ({@link isCommand}) are skipped when they are applied. */
+  /**
+   * Entries up to this one never change. Those that are not commands ({@link isCommand}) are skipped when they are
+   * applied.
+   */
   get commitIndex(): number {
     return this.self.commitIndex
   }
@@ -72,7 +75,7 @@ export class Raft {
     return this.self.membership.latest.members
   }
 
-  /** The entry that `members` is from. A change is done when it is committed and nobody is `leaving`. */
+  /** Index of the entry that `members` is from. A change is done when it is committed and `leaving` is empty. */
   get membersIndex(): number {
     return this.self.membership.latest.index
   }
@@ -91,7 +94,7 @@ export class Raft {
     return this.part.role === 'leader' && this.part.isDeviceSilent
   }
 
-  /** What a snapshot that ends with this entry has to say. */
+  /** The members to record in a snapshot that ends with this entry. */
   membersAsOf(index: number): Members {
     return this.self.membership.asOf(index)
   }
@@ -113,8 +116,9 @@ export class Raft {
   }
 
   /**
-   * A leader may answer reads from its state machine until then, if that has applied `commitIndex`, without asking anybody: as long as no two clocks
-   * drift apart by more than 1 %. Look at the clock after the read, not before. 0 for never.
+   * Until this time a leader may answer reads from its state machine without asking other members, if that has applied
+   * `commitIndex` and no two clocks drift apart by more than 1 %. Read the clock after the read, not before. 0 for
+   * never.
    */
   get mayServeUntil(): Instant {
     return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
@@ -201,16 +205,20 @@ export class Raft {
   }
 
   /**
-   * Who has no vote says nothing, unless it knows of a later term: a no would keep the quorum device from taking its place. Neither does who lacks
-   * entries itself that the candidate does not have: the device knows whether they matter.
-   * @param term - of the candidate
+   * Whether to stay silent. A member without a vote does, unless it knows a later term: a refusal would keep the quorum
+   * device from standing in for it. So does a member that has lost entries which the candidate lacks too: the device
+   * knows whether they matter.
+   * @param term - the candidate's term
    */
   private isAsMissing(term: number, ask: AskVote): boolean {
     const isSilent = this.hasForgotten || (this.self.lacksEntries && !this.self.isUpToDate(ask))
     return isSilent && term >= this.term
   }
 
-  /** Of two members with the same log that ask each other at the same time, one goes on: not the same one in each term. */
+  /**
+   * Tie-break between two candidates with the same log that ask each other at the same time. The winner alternates by
+   * term.
+   */
   private isAhead(from: bigint, ask: AskVote): boolean {
     return this.role === 'candidate' && this.self.isSameLog(ask) && from > this.id === (this.term % 2 === 0)
   }
@@ -271,12 +279,12 @@ export class Raft {
   private ask(now: Instant): void {
     this.clock.asked(now)
     if (!this.mayLead) return this.missLeader(now)
-    // Nobody said no, but not enough said yes: others may be missing.
+    // No member refused, but too few agreed: others may be missing.
     const isAgain = this.part.role === 'candidate' && !this.part.hasLost
     this.begin(new Candidate(this.self, false, isAgain), false, now)
   }
 
-  /** It elects nobody, but its clients have to hear that it is cut off. */
+  /** This member cannot start an election, but its clients must learn that it is cut off. */
   private missLeader(now: Instant): void {
     if (this.leader !== null && this.members.all.length > 0) this.follow(this.term, null, now)
   }
@@ -295,7 +303,7 @@ export class Raft {
   }
 
   private lead(candidate: Candidate, now: Instant): void {
-    // Whoever was elected has all that was committed.
+    // An elected member has all committed entries.
     this.self.log.healed?.()
     this.part = new Leader(this.self, now, candidate.there)
   }
@@ -340,9 +348,11 @@ export class Raft {
   }
 
   /**
-   * Changes who is in the group. Only one change at a time.
-   * @returns null if this member does not lead; the change is done when `membersIndex` is committed and nobody is `leaving`
-   * @throws StackError `ERR_BUSY` the change before is not done, the leader is too new, or a new voter does not have the log; `ERR_BAD_ARGUMENT`
+   * Changes the group's members. Only one change at a time.
+   * @returns null if this member does not lead; the change is done when `membersIndex` is committed and `leaving` is
+   * empty
+   * @throws StackError `ERR_BUSY` the previous change is not done, the leader is too new, or a new voter does not have
+   * the log; `ERR_BAD_ARGUMENT`
    */
   changeMembers(change: MembersChange, _now: Instant): number | null {
     return this.part.role === 'leader' ? this.part.changeMembers(change) : null
@@ -410,7 +420,7 @@ export class Raft {
     self.commitIndex = Math.max(self.commitIndex, snapshot.index)
   }
 
-  /** What there is to do since the last call. */
+  /** The work that has accumulated since the last call. */
   take(): RaftOutput {
     if (this.part.role !== 'candidate') this.part.act()
     return this.self.outbox.take()

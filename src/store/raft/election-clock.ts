@@ -7,13 +7,18 @@ const NEVER = Number.POSITIVE_INFINITY as Instant
 /** In times between two signs of life: silence before a member looks for the leader, and the first pause before it looks again. */
 const PROBE_WAIT = 1.25
 const PROBE_PAUSE = 0.5
-/** Of the time between two signs of life: members that miss the same leader do not ask for votes at the same time. */
+/**
+ * Longest random delay, in heartbeat intervals, so that members that lose the same leader do not ask for votes at the
+ * same time.
+ */
 const GONE_WAIT = 0.25
 
 export class ElectionClock {
   /** When this member asks whether it would be elected. Chance keeps members from asking at the same time. */
   electionAt: Instant
-  /** It heard of a leader, or may have before it started: reads of that leader rely on it. */
+  /**
+   * End of its loyalty to a leader that it heard from, or may have before it started. That leader's reads rely on it.
+   */
   private loyalUntil: Instant
   /** When to look whether a silent leader is still there; never, if members are loyal until they elect another one. */
   probeAt: Instant = NEVER
@@ -21,7 +26,7 @@ export class ElectionClock {
   private readonly loyalty: Duration
   private readonly random: Random
   private hasWaited = false
-  /** Since the leader was heard. */
+  /** Probes sent since the leader was last heard from. */
   private probes = 0
 
   constructor(settings: RaftSettings, random: Random, now: Instant) {
@@ -41,7 +46,10 @@ export class ElectionClock {
     this.probeIn(PROBE_WAIT, now)
   }
 
-  /** It looks again if the leader stays silent, ever more rarely: a machine that only stands still hears of it all later. */
+  /**
+   * Probes again if the leader stays silent, at growing intervals: a machine that is only stalled receives all the
+   * probes later.
+   */
   probed(now: Instant): void {
     this.probeIn(PROBE_PAUSE * 2 ** this.probes++, now)
   }
@@ -51,7 +59,7 @@ export class ElectionClock {
     if (loyalty !== undefined) this.probeAt = after(now, Math.ceil(signs * heartbeat) as Duration)
   }
 
-  /** The leader has gone: nobody has to wait for it, but for who relies on the loyalty of this member. */
+  /** The leader is gone, so the election need only wait for the end of this member's loyalty, which reads rely on. */
   gone(now: Instant): void {
     const soon = Math.ceil(this.random.unit() * this.settings.heartbeat * GONE_WAIT)
     this.hasWaited = true
@@ -62,7 +70,7 @@ export class ElectionClock {
     return now < this.loyalUntil
   }
 
-  /** Gives a leader, old or new, time to be heard of. */
+  /** Gives a leader, old or new, time to make contact. */
   rest(now: Instant): void {
     this.wait(now, 1, 2)
   }
@@ -72,7 +80,7 @@ export class ElectionClock {
     this.wait(now, 0.5, 1)
   }
 
-  /** Somebody else asked at the same time, or still had a leader. */
+  /** Another member asked at the same time, or still had a leader. */
   lost(now: Instant): void {
     this.wait(now, 0.1, 0.6, this.loyalty)
   }

@@ -1,4 +1,4 @@
-/** Who follows makes its log the leader's, and says what is durable of it. */
+/** A follower makes its log match the leader's, and reports how much of it is durable. */
 import { assert } from '../../base/assert.ts'
 import { readMembers } from './members.ts'
 import { type Append, type Entry, RaftKind } from './raft-types.ts'
@@ -6,12 +6,12 @@ import { lastOfTerm, type Standing } from './standing.ts'
 
 export class Follower {
   readonly role = 'follower'
-  /** Null as long as this member has not heard of one in this term. */
+  /** Null until this member learns of a leader in this term. */
   readonly leader: bigint | null
   private readonly self: Standing
   /** Up to here the log is the leader's. */
   private matched = 0
-  /** The latest round that was heard, and that was answered. */
+  /** The latest round received, and the latest answered. */
   private round = 0
   private answeredRound = 0
   private isAnswerDue = false
@@ -29,7 +29,7 @@ export class Follower {
     const last = previousIndex + entries.length
     this.matched = Math.max(this.matched, last)
     this.self.commitIndex = Math.max(this.self.commitIndex, Math.min(commit, last))
-    // What only says what is committed needs no answer.
+    // A message that only updates the commit index needs no answer.
     this.isAnswerDue ||= entries.length > 0 || round > this.answeredRound
   }
 

@@ -8,7 +8,7 @@ import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
 
 /** Less than a caller waits for any sign of life. */
 const HELD_MS = 100
-/** What waits for an answer is on its way already: of the rest, somebody would wait in vain. */
+/** Messages that may travel in the reply to a held call: only answers to requests that are already on their way. */
 const ANSWERS: ReadonlySet<RaftKind> = new Set([
   RaftKind.RAFT_PRE_VOTED,
   RaftKind.RAFT_VOTED,

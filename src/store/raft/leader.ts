@@ -1,4 +1,4 @@
-/** Who leads writes the log of all, and must know that it still leads. */
+/** A leader writes the log for all members, and must verify that it still leads. */
 import { StackError } from '../../base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../base/time.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
@@ -14,11 +14,11 @@ import { WitnessTalk } from './witness.ts'
 
 /** Two clocks drift apart by less than this. */
 const DRIFT = 0.01
-/** In election timeouts: who reaches no majority for so long leads no more. */
+/** Election timeouts after which a leader that reaches no majority steps down. */
 const QUIET_TIMEOUTS = 2
-/** Who has not answered for so long may be gone. */
+/** Election timeouts without an answer after which a member may be gone. */
 const ANSWER_TIMEOUTS = 0.5
-/** Who has not answered for so long is shown as silent: a busy machine is late at times. */
+/** Election timeouts without an answer after which a member is shown as silent: a busy machine is late at times. */
 const SILENT_TIMEOUTS = 1
 /** Longest wait for a message that takes the commit index along to the followers. */
 const COMMIT_NEWS: Duration = milliseconds(10)
@@ -35,7 +35,7 @@ interface Transfer {
 export class Leader {
   readonly role = 'leader'
   readonly leader: bigint
-  /** The first entry of its term. What was before is committed with it, and not by itself. */
+  /** The first entry of its term. Earlier entries are committed only together with it. */
   readonly firstIndex: number
   /** It has to step down: it was removed, or reaches no majority. */
   isOver = false
@@ -56,7 +56,7 @@ export class Leader {
   private readonly leadsSince: Instant
   private point: ReadPoint | null = null
 
-  /** @param there - who goes on with the quorum device, if that helped to elect this member */
+  /** @param there - the members that go on with the quorum device, if that helped to elect this member */
   constructor(self: Standing, now: Instant, there: readonly bigint[] | null = null) {
     this.self = self
     this.leader = self.id
@@ -99,7 +99,7 @@ export class Leader {
     this.witness.ask(now)
   }
 
-  /** Half of the voters with the quorum device; or nobody: a majority without it. */
+  /** Goes on with half of the voters and the quorum device; or, with no holders, with a majority and no device. */
   private goOnWith(holders: readonly bigint[]): void {
     const { members } = this.self.membership.latest
     if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
@@ -159,11 +159,11 @@ export class Leader {
   }
 
   /**
-   * A member that may have forgotten has all again when it has an entry that the others committed without it after it had come back: they would
-   * elect nobody without that entry, not even with a vote that the member has forgotten.
+   * A member that may have lost state has recovered once it has an entry that the others committed without it after its
+   * return. They would elect no candidate that lacks this entry, not even with a vote that the member has forgotten.
    */
   private heal({ id, match, wholeAt, forgot }: Peer): void {
-    // Who has its vote needs only what this leader has: all that was committed.
+    // A member that still has its vote needs only this leader's log, which has all committed entries.
     const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
     if (reached >= wholeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
   }
@@ -222,7 +222,7 @@ export class Leader {
     if (this.isChanging) throw busy('the members are changing, or this leader has not committed anything yet')
     if (this.transfer !== null) throw busy('another member is about to lead')
     const before = membership.latest.members
-    // It has to know of the change, which it cannot be told of if half of the voters are missing.
+    // The device must learn of the change, which is impossible while half of the voters are missing.
     if (change.witness !== undefined && (before.witness?.holders.length ?? 0) > 0)
       throw busy('the group needs its quorum device now')
     const members = changed(before, change)
@@ -284,7 +284,7 @@ export class Leader {
     return round <= this.rounds.confirmed
   }
 
-  /** Who answered a round is loyal for some time, unless this leader asked for another one. */
+  /** A member that answered a round stays loyal for some time, unless this leader has started a transfer. */
   get mayServeUntil(): Instant {
     if (this.self.commitIndex < this.firstIndex || this.hasTransferred) return 0 as Instant
     const { electionTimeout, loyalty = electionTimeout } = this.self.settings

@@ -29,14 +29,14 @@ const PIECE_TIMEOUT_MS = 30_000
 /** Messages to one member on their way: more are lost, and sent again later. */
 const CALLS_MAX = 256
 
-/** What somebody says in the place of a program that has ended, or of a node. */
+/** Errors that the host or network reports when a program or a node has ended. */
 const GONE: ReadonlySet<string> = new Set<ErrorCode>([
   'ERR_CONN_REFUSED',
   'ERR_HOST_UNREACHABLE',
   'ERR_NETWORK_UNREACHABLE',
 ])
 
-/** Of entries in one call, if it has several messages: one of them may be nearly as long as a call can be. */
+/** Most bytes of entries in a call with several messages: a single message may be nearly as long as a call can be. */
 const CALL_BYTES = 1024 * 1024
 const ENTRY_HEAD_BYTES = 16
 
@@ -62,17 +62,17 @@ function bytesOf({ body }: RaftMessage): number {
 }
 
 export interface LinksOptions {
-  /** Whose log it is; 0n while that is not known. */
+  /** Id of the cluster that owns the log; 0n while that is not known. */
   readonly cluster: () => bigint
   readonly journal: Journal
   readonly self: Member
   /** Where a quorum device may be a folder. */
   readonly disk: Disk
-  /** Members answered what they were told. */
+  /** Called with the answers of other members. */
   readonly onAnswers: (messages: readonly RaftMessage[]) => void
   /** The snapshot has rotted. */
   readonly onDamaged: () => void
-  /** What was sent may be lost. */
+  /** Called when messages sent to a member may have been lost. */
   readonly onUnreachable: (member: bigint) => void
 }
 
@@ -147,7 +147,7 @@ export class Links implements Others {
       if (said.heard !== Heard.HEARD) this.options.onUnreachable(member.id)
       else if (said.messages.length > 0) this.options.onAnswers(said.messages)
     } catch (error) {
-      // What cannot be sent at all is a mistake of this program, not of the network.
+      // A message that cannot be sent at all is a bug in this program, not a network fault.
       if (error instanceof RpcError && error.code === 'ERR_BAD_ARGUMENT')
         this.host.runtime.event('error', 'store.not-sent', error.message)
       if (link.client === client) link.isLost = true
@@ -158,7 +158,10 @@ export class Links implements Others {
     }
   }
 
-  /** Once: it was started with the wrong directory, and does nothing for this store until somebody mends that. */
+  /**
+   * Warns once: the member was started with the wrong directory, and is useless to this store until an operator fixes
+   * that.
+   */
   private tellStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
     if (isStranger && !link.isStranger) {
       const what = `${name} at ${address} has the data of another store, and does not take part in this one`

@@ -28,7 +28,7 @@ export interface Others {
   send(messages: readonly RaftMessage[], members: Members): void
   /** Sends the last snapshot. @returns the last entry that it has; null if it did not arrive */
   sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null>
-  /** @returns whether it is certain that nothing is there where a member was; false also if nobody knows */
+  /** @returns whether it is certain that nothing runs at the member's address; false also if that is unknown */
   isGone(member: bigint, members: Members): Promise<boolean>
   /** @returns null if the quorum device did not answer */
   askDevice(question: Question, members: Members): Promise<Answer | null>
@@ -37,10 +37,10 @@ export interface Others {
 export interface MemberLogOptions {
   readonly id: bigint
   readonly journal: Journal
-  /** As the last snapshot has them, with its last entry; without one, nobody and 0. */
+  /** The members in the last snapshot, with its last entry; without a snapshot, none and 0. */
   readonly members: MembersAt
   readonly settings: RaftSettings
-  /** Of entries that stay in memory, and in the log behind a snapshot, for members that are a little late. */
+  /** Bytes of entries kept in memory, and in the log despite a snapshot, for members that lag a little. */
   readonly keptBytes: number
   readonly random: Random
   readonly clock: Clock
@@ -48,7 +48,7 @@ export interface MemberLogOptions {
   readonly others: Others
   /** The state machine is to apply what is committed, or a part of it if that is much. @returns the last entry that it has */
   readonly onCommitted: () => number
-  /** Whether this member answers clients: it leads, and has applied all that was answered before. */
+  /** Reports whether this member answers clients: it leads, and has applied everything that was answered before. */
   readonly onLeads: (leads: boolean) => void
   /** Something has rotted on the disk that others need. This member still knows what it says. */
   readonly onDamaged: () => void
@@ -60,8 +60,9 @@ export interface MemberLogOptions {
 const LOADED_BYTES = 1024 * 1024
 
 /**
- * A flush that was not completed looks like one that was, and rotted. So a member that cut its last one lets those vote and lead first that have
- * their whole log, as long as somebody may come who has: for a few seconds, or until a leader sends it what it lacks.
+ * An incomplete flush looks like a complete one that was corrupted. So a member that cut off its last flush lets
+ * members with a whole log vote and lead first, as long as one may still appear: for a few seconds, or until a leader
+ * sends it the missing entries.
  */
 const NO_VOTE_MS = 3_000
 const NO_CANDIDACY_MS = 5_000
@@ -89,7 +90,7 @@ function waiterFor<T>(what: T): Waiter<T> {
     resolve = yes
     reject = no
   })
-  // Whoever waits hears of it.
+  // Callers that await it get the error.
   done.catch(() => {})
   return { for: what, done, resolve, reject }
 }
@@ -100,7 +101,7 @@ export class MemberLog implements CommandLog {
   private readonly log: RecentLog
   private readonly options: MemberLogOptions
   private readonly timer = new Timer(() => this.event(now => this.tick(now)))
-  /** Those who wait until an entry is committed, in order; all of one turn share one. */
+  /** Waiters for the commit of an entry, in order; all callers of one turn share one. */
   private readonly commits: Waiter<number>[] = []
   private nextCommit: Waiter<number> | null = null
   private readonly reads: Waiter<ReadPoint>[] = []
@@ -243,7 +244,7 @@ export class MemberLog implements CommandLog {
     return !this.isWary || now >= after(this.startedAt, milliseconds(NO_CANDIDACY_MS))
   }
 
-  /** It has cut its last flush, and nobody has brought it up to date yet. */
+  /** It has cut off its last flush, and no leader has brought it up to date yet. */
   private get isWary(): boolean {
     return this.journal.isCut
   }
@@ -277,7 +278,7 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
-  /** What happens in one turn is done together. */
+  /** Batches the work of one turn. */
   private soon(): void {
     if (this.isDue || this.isClosed) return
     this.isDue = true
@@ -331,7 +332,7 @@ export class MemberLog implements CommandLog {
     this.event(now => this.core.deviceSaid(question, answer, now))
   }
 
-  /** Tells of what is committed, and who leads now. @returns whether all that is committed is applied */
+  /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
   private settle(): boolean {
     const { core, log, options } = this
     const { commitIndex, term } = core

@@ -1,8 +1,11 @@
-/** Who belongs to a group, as an entry of the log says. It counts as soon as a member has the entry, committed or not. */
+/**
+ * The members of a group, as a log entry records them. They take effect as soon as a member has the entry, committed or
+ * not.
+ */
 import type { MembersAt } from './core-types.ts'
 import type { Member, Members, Witness } from './raft-types.ts'
 
-/** How entries begin that say who is a member. No command does, and the first entry of a leader is empty. */
+/** First byte of a members entry. No command begins with it, and the first entry of a leader is empty. */
 export const MEMBERS_MARK = 255
 
 const encoder = new TextEncoder()
@@ -11,7 +14,7 @@ const decoder = new TextDecoder()
 /** Whether an entry is for the state machine. */
 export const isCommand = (data: Uint8Array): boolean => data.length > 0 && data[0] !== MEMBERS_MARK
 
-/** What JSON can say of them. */
+/** The members in their JSON form. */
 type Written = [
   (Omit<Member, 'id'> & { id: string })[],
   voters: string[],
@@ -32,7 +35,7 @@ export function writeMembers({ all, voters, leaving, removed, witness, level }: 
   return bytes
 }
 
-/** @returns null for an entry that does not say who is a member */
+/** @returns null for an entry that is not a members entry */
 export function readMembers(data: Uint8Array): Members | null {
   if (data[0] !== MEMBERS_MARK) return null
   const written = JSON.parse(decoder.decode(data.subarray(1))) as Written
@@ -70,7 +73,7 @@ export class Membership {
     return (this.history.findLast(one => one.index <= index) ?? this.history[0]!).members
   }
 
-  /** @param baseIndex - nobody asks for older ones any more */
+  /** @param baseIndex - members before this index are no longer needed */
   add(one: MembersAt, baseIndex: number): void {
     const kept = this.history.findLastIndex(({ index }) => index <= baseIndex)
     if (kept > 0) this.history.splice(0, kept)
@@ -88,15 +91,15 @@ export class Membership {
   }
 
   /**
-   * Whether a member may be elected. One that its latest entry removes may still be needed, until that entry is committed: perhaps nobody else has
-   * it (Ongaro's thesis, §4.2.2).
+   * Whether a member may be elected. One that its latest entry removes may still be needed until that entry is
+   * committed: perhaps no other member has it (Ongaro's thesis, §4.2.2).
    */
   mayLead(id: bigint, commitIndex: number): boolean {
     const { index, members } = this.latest
     return mayVote(members, id) || (index > commitIndex && mayVote(this.asOf(index - 1), id))
   }
 
-  /** Whether nobody else ever had a vote, as far as the log says. */
+  /** Whether no other member ever had a vote, as far as the log shows. */
   isAlone(id: bigint): boolean {
     return (
       this.history.every(({ members: { voters, leaving } }) =>

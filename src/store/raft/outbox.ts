@@ -1,4 +1,4 @@
-/** What a core wants done, until its runner takes it. */
+/** The core's output, held until its runner takes it. */
 import type { Question } from '../device/witness-types.ts'
 import type { RaftOutput } from './core-types.ts'
 import type { RaftMessage } from './raft-types.ts'

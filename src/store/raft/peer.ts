@@ -1,4 +1,4 @@
-/** What a leader knows of another member, and what is on its way there. */
+/** A leader's state for another member, including the messages in flight to it. */
 import { MessageWindow } from './message-window.ts'
 import type { Appended } from './raft-types.ts'
 import { hasVote } from './standing.ts'
@@ -20,7 +20,10 @@ export class Peer {
   /** The latest round that it answered. */
   answeredRound = 0
   toldCommit = 0
-  /** Not 0: it has lost entries, and perhaps votes. What it said before counts no more, until it has what we wrote after we heard of that. */
+  /**
+   * Not 0: the member has lost entries, and perhaps votes. Ignore its earlier acknowledgements until it has stored an
+   * entry written after we learned of the loss.
+   */
   forgot = 0
   wholeAt = 0
   /** The latest round then: what answers a later one was said after that. */
@@ -88,18 +91,21 @@ export class Peer {
     this.match = 0
   }
 
-  /** Whether this comes late: it has got back since what it said there that it lacks. */
+  /** Whether this message is stale: the member has since recovered from the loss that it reports. */
   isOutdated({ forgot }: Appended): boolean {
     return forgot !== 0 && forgot === this.healed
   }
 
-  /** Whether it has all again, or has started again with all. Others may be from before: they know nothing of what was written or asked later. */
+  /**
+   * Whether the member has recovered, or has restarted with its whole log. Other answers may predate the loss: they
+   * reflect no later entry or round.
+   */
   hasAll({ isAccepted, index, round }: Appended): boolean {
     return (isAccepted && index >= this.wholeAt) || (hasVote(this.forgot) && round > this.forgotRound)
   }
 
   remember(): void {
-    // What it answered before was worth nothing.
+    // Its earlier answers do not count.
     if (!hasVote(this.forgot)) this.answeredRound = 0
     this.healed = this.forgot
     this.forgot = 0

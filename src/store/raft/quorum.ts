@@ -1,6 +1,6 @@
 /**
- * What a majority has done. While one group of voters takes over from another, it needs a majority of each. Half of a group is one with the quorum
- * device, if all of that half are holders: see witness.ts.
+ * Computes the progress of a majority. While one group of voters takes over from another, a majority of each is needed.
+ * Half of a group plus the quorum device is a majority, if all of that half are holders: see witness.ts.
  */
 
 /** @returns the highest value that `count` of them have reached */
@@ -25,13 +25,13 @@ function reachedIn<T>(group: readonly T[], measure: (one: T) => number, holds: H
   const byMajority = reachedBy(half + 1, group, measure)
   if (holds === null || group.length % 2 === 1) return byMajority
   const holders = group.filter(holds)
-  // Two halves of the whole group may have nobody in common.
+  // Two halves of the whole group may be disjoint.
   return holders.length === group.length
     ? byMajority
     : Math.max(byMajority, reachedBy(half, holders, measure))
 }
 
-/** @param holds - who may go on with the quorum device; null without it */
+/** @param holds - selects the members that may go on with the quorum device; null without it */
 export const reached = <T>(
   voters: readonly T[],
   leaving: readonly T[],

@@ -17,7 +17,7 @@ export class RecentLog implements RaftLog {
   /** Members as the log says, behind its last snapshot, when it was opened. */
   readonly changes: readonly MembersAt[]
   private readonly recent: Entry[] = []
-  /** Of the first in `recent`. */
+  /** Index of the first entry in `recent`. */
   private first: number
   private bytes = 0
   private readonly keptBytes: number
@@ -116,7 +116,7 @@ export class RecentLog implements RaftLog {
     return this.first
   }
 
-  /** @param applied - up to this entry, nobody here needs them any more */
+  /** @param applied - entries up to this one are no longer needed locally */
   trim(applied: number): void {
     const { keptBytes } = this
     if (this.bytes <= keptBytes) return

@@ -4,9 +4,9 @@ import { reached } from './quorum.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
 import { hasVote, lastOfTerm, type Standing } from './standing.ts'
 
-/** Of one message, if its first entry is not larger. */
+/** Most bytes in one message, unless its first entry is larger. */
 const APPEND_BYTES = 256 * 1024
-/** Whoever lacks more would hold up the others, if they had to wait for it. */
+/** Most entries that a member may lack; with more it would hold up the others if they had to wait for it. */
 const LATE_ENTRIES = 1_000
 const NO_ENTRIES: readonly Entry[] = []
 
@@ -17,7 +17,7 @@ interface Shared {
   readonly bytes: number
 }
 
-/** Who may have forgotten votes counts for nothing. */
+/** A member that may have forgotten votes does not count. */
 const matchOf = (peer: Peer): number => (hasVote(peer.forgot) ? peer.match : 0)
 const roundOf = (peer: Peer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
 
@@ -28,7 +28,7 @@ export class Replication {
   private readonly peers = new Map<bigint, Peer>()
   private voters: readonly Peer[] = []
   private leaving: readonly Peer[] = []
-  /** Who may go on with the quorum device, which knows them. */
+  /** Members that may go on with the quorum device, and that the device knows. */
   holders: readonly bigint[] = []
   private round = 0
   private latest: Shared | null = null
@@ -82,18 +82,18 @@ export class Replication {
     return this.voters.every(peer => matchOf(peer) >= index)
   }
 
-  /** Whether a voter answers, and has nearly everything. */
+  /** Whether a voter answers, and has nearly caught up. */
   isThere(id: bigint, since: number): boolean {
     const peer = this.peers.get(id) ?? this.own
     return roundOf(peer) > since && matchOf(peer) + LATE_ENTRIES >= this.self.commitIndex
   }
 
-  /** The latest round that a majority answered; infinite if nobody else has a vote. */
+  /** The latest round that a majority answered; infinite if no other member has a vote. */
   get reachedRound(): number {
     return reached(this.voters, this.leaving, roundOf, ({ id }) => this.holders.includes(id))
   }
 
-  /** Sends what is new to each member, and at least a sign of life if everybody has to hear of a round, or of what is committed. */
+  /** Sends new entries to each member, and at least a heartbeat if all must learn of a new round or commit index. */
   send(round: number, isCommitNews: boolean): void {
     const isNewRound = round > this.round
     this.round = round

@@ -1,15 +1,16 @@
 /**
- * Proof that a member still leads. Its messages have the number of a round, and who answers says the latest that it heard. A round's number is the
- * leader's time at its beginning: so a majority's answers also say since when no other member can have been elected.
+ * Proof that a member still leads. Its messages carry the number of a round, and each answer carries the latest round
+ * received. A round's number is the leader's time at its beginning, so a majority's answers also show since when no
+ * other member can have been elected.
  */
 import type { Instant } from '../../base/time.ts'
 
 export class Rounds {
   /** The latest whose messages have left. */
   told = 0
-  /** A majority has answered it, or a later one. Infinite if nobody else has a vote. */
+  /** A majority has answered this round, or a later one. Infinite if no other member has a vote. */
   confirmed = 0
-  /** The next one, if somebody wants it. */
+  /** The next round, if one was requested. */
   private wanted: number | null = null
 
   /** For something that happened before: messages that have left already do not count. */
@@ -18,7 +19,7 @@ export class Rounds {
     return this.wanted
   }
 
-  /** Who is the only voter need not ask. */
+  /** A sole voter needs no new round. */
   beginForRead(now: Instant): number {
     return this.confirmed === Number.POSITIVE_INFINITY ? this.told : this.begin(now)
   }

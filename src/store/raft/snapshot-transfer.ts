@@ -31,7 +31,7 @@ export async function sendSnapshot(
   return heard === Heard.HEARD || heard === Heard.HAS_ALL ? snapshot.index : null
 }
 
-/** What a member receives of one: its parts, as soon as they are there. */
+/** A snapshot being received: it yields the parts as they arrive. */
 export class SnapshotIntake {
   readonly info: SnapshotInfo
   readonly from: bigint
@@ -41,7 +41,7 @@ export class SnapshotIntake {
   private part: Uint8Array | null = null
   private isOver = false
   private isGivenUp = false
-  /** Whoever waits for a part, or until the last one is taken. */
+  /** Wakes the side that is waiting for a part, or for the last one to be taken. */
   private wake: () => void = () => {}
 
   /** @param onLast - called when all of it is there */

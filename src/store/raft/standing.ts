@@ -1,15 +1,15 @@
-/** What a member is and has, whatever its role. */
+/** The state of a member that is independent of its role. */
 import type { RaftLog, RaftSettings } from './core-types.ts'
 import type { Membership } from './members.ts'
 import { Outbox } from './outbox.ts'
 import type { AskVote, RaftBody } from './raft-types.ts'
 
-/** Stands for a candidate in the vote of a member that may have forgotten whom it voted for. No member has this id. */
+/** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
 export const FORGOTTEN = 0x7fffffffffffffffn
 /** Added to the life of a member that knows what it had, and lacks some of that: its votes count, and its log does not. */
 const LOST = 2 ** 31
 
-/** Whether a member that said this still has its vote. */
+/** Whether a member that reported this value still has its vote. */
 export const hasVote = (forgot: number): boolean => forgot === 0 || forgot >= LOST
 
 export class Standing {
@@ -44,7 +44,7 @@ export class Standing {
     return this.log.lost != null
   }
 
-  /** What a leader has to know of it. 0 if it has all that it ever had. */
+  /** The loss that this member reports to a leader. 0 if it has lost nothing. */
   get forgot(): number {
     if (this.hasForgotten) return this.life
     return this.lacksEntries || this.log.isCut === true ? this.life + LOST : 0
@@ -54,12 +54,12 @@ export class Standing {
     return this.log.termAt(this.log.lastIndex) ?? 0
   }
 
-  /** What a voter has to know of this member's log. */
+  /** The facts about this member's log that a voter needs. */
   ask(isTransfer: boolean): AskVote {
     return { lastIndex: this.log.lastIndex, lastTerm: this.lastTerm, isTransfer }
   }
 
-  /** Whether a candidate's log has all that may be committed, as far as this one knows. */
+  /** Whether a candidate's log has all entries that may be committed, as far as this member knows. */
   isUpToDate({ lastIndex, lastTerm }: AskVote): boolean {
     const { index, term } = this.log.lost ?? { index: this.log.lastIndex, term: this.lastTerm }
     return lastTerm > term || (lastTerm === term && lastIndex >= index)
@@ -69,7 +69,7 @@ export class Standing {
     return lastTerm === this.lastTerm && lastIndex === this.log.lastIndex
   }
 
-  /** A later term began. Who may have forgotten its votes keeps that in mind. */
+  /** Enters a later term. A member that may have forgotten its votes keeps that mark. */
   enter(term: number, candidate = 0n): void {
     this.log.keepVote({ term, candidate: this.hasForgotten ? FORGOTTEN : candidate })
   }

@@ -26,7 +26,7 @@ export class WitnessTalk {
   private emptyAt: number | null = null
   private lookAt = 0
   private restUntil = 0
-  /** Of the device that all this is about. */
+  /** Number of the device that this state refers to. */
   private number: number | null = null
   /** The number of a device that did not answer. */
   private silent: number | null = null
@@ -47,8 +47,8 @@ export class WitnessTalk {
   }
 
   /**
-   * @param awakeSince - from when on silence counts
-   * @returns who shall go on, nobody for a majority of all; null if nothing changes
+   * @param awakeSince - the time from which silence counts
+   * @returns the members that shall go on, or an empty list for a majority of all; null if nothing changes
    */
   review(now: Instant, awakeSince: Instant): readonly bigint[] | null {
     const { voters, leaving, witness } = this.members
@@ -66,12 +66,18 @@ export class WitnessTalk {
     return isEnough(witness.holders) || !isEnough([...there]) ? null : [...there]
   }
 
-  /** An empty device hears only of an entry that is younger than our look at it: whoever has that entry was not elected by it meanwhile. */
+  /**
+   * An empty device is only sent an entry written after we found it empty: a member with that entry was not elected by
+   * the device meanwhile.
+   */
   private isToRenew({ since }: Witness): boolean {
     return this.emptyAt !== null && since <= this.emptyAt
   }
 
-  /** Another device is empty, and has no vote until it is found so. What the one before said, or is to say, does not concern it. */
+  /**
+   * A new device is empty, and has no vote until it is found so. Past and pending answers of the previous device do not
+   * apply to it.
+   */
   private begin(number: number): void {
     this.number = number
     this.asked = this.emptyAt = null
@@ -94,7 +100,7 @@ export class WitnessTalk {
     this.self.outbox.askDevice(this.asked)
   }
 
-  /** @returns what the device has to hear, as soon as those have it who go on */
+  /** @returns the update for the device, once the members that go on have the entry */
   private holding({ holders, since }: Witness): Holding | null {
     const { replication, self } = this
     const { voters, leaving } = this.members

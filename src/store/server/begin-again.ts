@@ -27,10 +27,11 @@ interface Place {
 }
 
 /**
- * Puts damaged files aside, and keeps the last snapshot if that is whole. The member stays who it is. If its log was quiet before, it knows what it
- * had, and votes only for those who have that, too. Else it has no vote until the others have committed something that it has as well.
+ * Puts damaged files aside, and keeps the last snapshot if that is intact. The member keeps its identity. If its log
+ * was idle before, it knows which entries it had, and votes only for candidates that have them too. Otherwise it has no
+ * vote until the others have committed an entry that it has as well.
  * @param error - why the store could not be opened
- * @throws the same, and nothing is changed, if it is no damage, or nothing shows that other members vote
+ * @throws the same error, with nothing changed, if it is not damage, or nothing shows that other members vote
  */
 export async function beginAgain({ disk, folder, name }: Place, error: unknown): Promise<void> {
   if (!isDamage(error)) throw error
@@ -43,7 +44,7 @@ export async function beginAgain({ disk, folder, name }: Place, error: unknown):
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
     // It may be the only one that still has something, as the last member of a store.
     const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
-    // Who began again before has others.
+    // A member that has begun again before must have other members.
     if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
       throw error
     const vote = latest?.vote ?? { term, candidate: FORGOTTEN }

@@ -1,4 +1,4 @@
-/** What is told of the past, in answers that are not too long. */
+/** Reports past changes, in answers of limited size. */
 
 import { refuseCompacted } from '../protocol/refusal.ts'
 import type { ChangesOfRevision, ChangesRequest, ChangesTold } from '../protocol/store-types.ts'
@@ -6,7 +6,7 @@ import { weightOf } from '../protocol/weight.ts'
 import { type Change, type History, owned } from '../state/history.ts'
 import { rangeTest } from './watches.ts'
 
-/** Of one answer, and then one change more. */
+/** Size limit of one answer; its last change may exceed it. */
 const ANSWER_BYTES = 256 * 1024
 /** Revisions that are looked through for one answer. */
 const LOOKED_AT_MAX = 100_000

@@ -1,6 +1,6 @@
 /**
- * What one client may ask of a store at a time, so that nobody takes the memory and the calls of others. A client is an address: connections cost nothing.
- * What was granted before a restart is counted again with its first renewal.
+ * Limits on what one client may ask of a store at a time, so that none uses up the memory and calls of others. A client
+ * is an address, since connections are cheap. A lease granted before a restart is counted again at its first renewal.
  */
 import type { Refusal } from '../protocol/refusal.ts'
 
@@ -39,7 +39,7 @@ type Held = Record<keyof ClientLimits, number>
 export class ClientQuotas {
   readonly limits: ClientLimits
   private readonly clients = new Map<string, Held>()
-  /** Who has a lease. */
+  /** The client that holds each lease. */
   private readonly holders = new Map<bigint, string>()
 
   constructor(limits: ClientLimits) {
@@ -91,7 +91,7 @@ export class ClientQuotas {
     this.holders.set(lease, client)
   }
 
-  /** A lease is renewed that was granted before the store started: whoever has it keeps it. */
+  /** Counts a renewed lease that was granted before the store started. Its holder always keeps it. */
   adopt(client: string, lease: bigint): void {
     const held = this.heldBy(client)
     held.leases++

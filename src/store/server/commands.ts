@@ -1,4 +1,4 @@
-/** The commands of a store on their way: into the log, and once they are committed, into its state, then to whoever waits. */
+/** The path of a store's commands: into the log, once committed into its state, then to the waiting caller. */
 import type { StackError } from '../../base/errors.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
@@ -13,7 +13,7 @@ import type { Applied, StoreState } from '../state/state.ts'
 
 type Answer<T> = (applied: Applied) => T
 
-/** Somebody waits for what a command does. */
+/** A command whose caller waits for the result. */
 interface Pending {
   readonly index: number
   readonly command: Command
@@ -31,7 +31,7 @@ export interface CommandsOptions {
   /** The last entry that the state has. */
   readonly applied: number
   readonly time: { readonly clock: Clock; readonly timers: Timers }
-  /** Of a command that was not refused. */
+  /** Called for each command that was not refused. */
   readonly onApplied: (command: Command, applied: Applied) => void
   /** @returns what comes instead of the refusal of a command whose caller is patient; null if nothing does */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
@@ -42,7 +42,10 @@ export interface CommandsOptions {
 /** Members send each other messages of 4 MiB, with one command at least. */
 const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
 
-/** A member that comes back has all that happened since its snapshot to apply: the others hear from it meanwhile. */
+/**
+ * Most bytes of other members' commands applied at once. A returning member has everything since its snapshot to apply,
+ * and must keep answering meanwhile.
+ */
 const OTHERS_BYTES_AT_ONCE = 64 * 1024
 
 const asItIs: Answer<Applied> = applied => applied
@@ -52,7 +55,7 @@ export class Commands {
   applied: number
   private readonly options: CommandsOptions
   private readonly xdr = new XdrBytes()
-  /** Those that came from here and are not applied yet, in the order of the log. */
+  /** Local commands that are not applied yet, in log order. */
   private readonly pending: Pending[] = []
   private readonly late = new Timer(() => this.hurry())
   private bytes = 0
@@ -78,7 +81,7 @@ export class Commands {
   changeEach(several: readonly Change[], written: Uint8Array | null): Promise<readonly TxnReply[]> {
     if (several.length === 0) return Promise.resolve([])
     if (this.options.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
-    // What it does is not one thing that could be told: see `applyOwn`.
+    // The result is a list of replies, not one `Applied`: see `applyOwn`.
     const replies = this.append({ kind: CommandKind.SEVERAL, several }, asItIs, false, written)
     this.options.log.decide()
     return replies as Promise<unknown> as Promise<readonly TxnReply[]>
@@ -135,7 +138,10 @@ export class Commands {
     }
   }
 
-  /** Does what is committed, and tells those who wait. Of what came from elsewhere, it does a part. @returns the last entry that the state has */
+  /**
+   * Applies committed commands, and answers their callers. Commands from other members are applied in portions.
+   * @returns the last entry that the state has
+   */
   apply(): number {
     const { committedIndex } = this.options.log
     if (this.applied >= committedIndex) return this.applied
@@ -178,7 +184,7 @@ export class Commands {
     applyOrRefuse(state, this.xdr.decode(commandXdr, data), onApplied)
   }
 
-  /** Nobody will hear here what becomes of the commands that wait: they may be done all the same. */
+  /** Rejects the pending commands, whose outcome will not be known here: they may still take effect. */
   fail(error: StackError): void {
     for (const { reject } of this.pending.splice(0)) reject(error)
   }

@@ -1,6 +1,6 @@
 /**
- * A store's parts in transactions over several stores, as its log has them: what it said yes to, what it decided, and what it has heard.
- * The folder `commit` decides.
+ * A store's parts in transactions over several stores, as its log records them: its yes votes, its own decisions, and
+ * the decisions it has received. The folder `commit` has the code that decides.
  */
 
 import {
@@ -17,7 +17,10 @@ import {
 import { type StoreState, txnName } from '../state/state.ts'
 import type { Commands } from './commands.ts'
 
-/** What no client waits for is written so much later, if nothing else is meanwhile: a decision of another store, and that all have heard of ours. */
+/**
+ * Delay before writing records that no client waits for, unless another write comes first: another store's decision,
+ * and the note that all have received ours.
+ */
 const DECIDED_MS = 10
 const FORGOTTEN_MS = 50
 
@@ -47,19 +50,19 @@ export class JointTxns {
     return this.state.committed.has(txnName(id))
   }
 
-  /** What another store decided. @returns null if this one has not heard it */
+  /** Another store's decision. @returns null if this store has not received it */
   heard(id: Uint8Array): boolean | null {
     return this.state.decisions.heard(txnName(id))
   }
 
-  /** What became of transactions of others. */
+  /** Outcomes of other stores' transactions. */
   get decided(): readonly Decided[] {
     return this.state.decisions.all()
   }
 
   /** Votes yes. @throws StoreRefusal no */
   async prepare(prepare: Prepare): Promise<void> {
-    // Who asks again has the answer of before, whatever has expired since.
+    // A repeated request gets the same answer, even if the lease has expired since.
     if (!this.state.prepared.has(txnName(prepare.id))) this.checkTime(prepare.change.holder)
     await this.commands.propose({ kind: CommandKind.PREPARE, prepare })
   }
@@ -96,7 +99,7 @@ export class JointTxns {
     return this.state.sites.get(txnName(id))
   }
 
-  /** What became of a transaction; undefined if it is not known any more, or not yet. */
+  /** The outcome of a transaction; undefined if it is no longer known, or not yet. */
   decisionOf(id: Uint8Array): Decided | undefined {
     return this.state.decisions.get(txnName(id))
   }

@@ -1,4 +1,4 @@
-/** Keys as people are told of them: some, and how many there are. */
+/** A summary of keys for display: some of them, and their total number. */
 import { KEY_TOLD_BYTES, KEYS_TOLD } from '../protocol/store-types.ts'
 
 export interface KeysTold {

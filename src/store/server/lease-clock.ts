@@ -1,4 +1,4 @@
-/** When leases expire, by the clock of whoever manages them, and no other. */
+/** When leases expire, solely by the clock of the member that manages them. */
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Grant } from '../protocol/store-types.ts'
@@ -18,7 +18,7 @@ export class LeaseClock {
   private readonly timers: Timers
   private readonly onExpired: (lease: bigint) => Promise<void>
 
-  /** @param onExpired - ends a lease that nobody renewed; called again if it fails, until {@link stop} */
+  /** @param onExpired - ends a lease that was not renewed; called again if it fails, until {@link stop} */
   constructor(clock: Clock, timers: Timers, onExpired: (lease: bigint) => Promise<void>) {
     this.clock = clock
     this.timers = timers
@@ -51,7 +51,7 @@ export class LeaseClock {
     return entry !== undefined && entry.deadline > this.clock.now()
   }
 
-  /** Until it ends, if nobody renews it. */
+  /** Time until the lease ends, unless it is renewed. */
   leftMs(lease: bigint): number {
     const { deadline } = this.entries.get(lease) ?? {}
     return deadline === undefined ? 0 : Math.max(0, Math.round((deadline - this.clock.now()) / 1_000))

@@ -1,10 +1,10 @@
-/** Leases by their number alone, for interfaces that know no cookies: whoever says the number holds the lease. */
+/** Leases by their number alone, for interfaces without cookies: any client that knows the number holds the lease. */
 
 import type { LeaseSeen } from '../protocol/store-types.ts'
 import type { Leases } from '../state/leases.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
-/** What the log says of a lease: each member knows that. */
+/** The facts about a lease that are in the log, and so known to every member. */
 export interface LeaseLogged {
   readonly ttlMs: number
   /** That end with it. */
@@ -12,7 +12,7 @@ export interface LeaseLogged {
 }
 
 export interface LeaseTimed extends LeaseLogged {
-  /** Until it ends, if nobody renews it. */
+  /** Time until the lease ends, unless it is renewed. */
   readonly leftMs: number
 }
 

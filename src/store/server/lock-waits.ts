@@ -1,4 +1,7 @@
-/** Those who wait for keys that a transaction over several stores has, until that is decided. They hold nothing meanwhile, so nobody waits in a circle. */
+/**
+ * Callers waiting for keys that a transaction over several stores has locked, until it is decided. They hold no locks
+ * meanwhile, so they cannot deadlock.
+ */
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
@@ -18,7 +21,7 @@ export class LockWaits {
   /** Transactions that were decided. */
   private wakes = 0
 
-  /** @param hurry - called when somebody begins to wait: decisions that came are not applied yet */
+  /** @param hurry - called when a caller begins to wait: received decisions may not be applied yet */
   constructor(time: LockWaits['time'], hurry: () => void) {
     this.time = time
     this.hurry = hurry

@@ -1,4 +1,4 @@
-/** Who has a store: what people ask about it, and how they change it. */
+/** The members of a store: queries about them, and changes to them. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
@@ -33,7 +33,7 @@ const refuse = (reason: Refusal): never => {
   throw new StoreRefusal(reason)
 }
 
-/** Of a store that one node has alone. */
+/** The membership of a store that one node has alone. */
 export function aloneWith(told: () => Pick<MembersTold, 'cluster' | 'name'>): Membership {
   const none = {
     self: 0n,
@@ -60,8 +60,9 @@ export class ReplicaMembership implements Membership {
   private raising: Promise<void> | null = null
 
   /**
-   * @param replica - throws StoreRefusal while it is opened anew
-   * @param ended - told when the journal ended while a store was founded, which a log without members does not notice; says what the client hears
+   * @param replica - throws StoreRefusal while the store is being reopened
+   * @param ended - called if the journal ended while a store was founded, which a log without members does not notice;
+   * returns the error for the client
    */
   constructor(host: SocketHost, replica: () => Replica, ended: (error: StackError) => StoreRefusal) {
     this.host = host
@@ -108,14 +109,17 @@ export class ReplicaMembership implements Membership {
       if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
       return this.enter(replica, { remove: [member.id] })
     }
-    // Whoever asks again may ask the one that took over.
+    // A retried request may reach the member that has taken over.
     if (member.id === self) return
     if (!members.voters.includes(member.id)) refuse('members-busy')
     if (replica.log.isSilent(member.id)) refuse('member-silent')
     replica.log.transferTo(member.id)
   }
 
-  /** Whether those that are left and answer are enough: else nobody could commit anything any more, this change neither. */
+  /**
+   * Whether enough responding members would remain. Otherwise nothing could be committed any more, not even this
+   * change.
+   */
   private goesOnWithout({ log: { core } }: Replica, id: bigint): boolean {
     const { voters, witness } = core.members
     if (!voters.includes(id)) return true
@@ -184,11 +188,14 @@ export class ReplicaMembership implements Membership {
       members.all.map(({ address, port }) => this.ask(address, port, rpc => new RaftV1Client(rpc).level())),
     )
     const level = Math.min(replica.level(), ...levels)
-    // Nobody has come meanwhile who was not asked.
+    // Only if no member has joined since they were asked.
     if (level > members.level && core.members === members) await replica.log.change({ level })
   }
 
-  /** Gives a vote to whoever has the log by now. A node that came back with a new disk makes its former self go. Called now and then. */
+  /**
+   * Gives a vote to members that have caught up. A node that came back with a new disk replaces its former identity.
+   * Called periodically.
+   */
   tend(): void {
     const { store, log, self } = this.replica()
     const { all, voters, leaving } = log.core.members

@@ -13,15 +13,15 @@ import { StoreService } from './service.ts'
 import { Store } from './store.ts'
 
 export interface OpenStoreOptions {
-  /** Whose store it is: another name does not open it. `store` by default. */
+  /** Name of the store's owner; it cannot be opened under another. `store` by default. */
   readonly name?: string
   /** This host by default. */
   readonly machine?: Machine
 }
 
 /**
- * Opens a store, or makes one where the folder has none. Close it when the program ends, or not: nothing that was acknowledged is lost.
- * @throws StackError `ERR_BUSY` another program has it; `ERR_DAMAGED`, `ERR_BAD_CONFIG` it is somebody else's
+ * Opens a store, or creates one if the folder has none. Closing it is optional: no acknowledged change is lost.
+ * @throws StackError `ERR_BUSY` another program has it; `ERR_DAMAGED`, `ERR_BAD_CONFIG` it has another owner
  */
 export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
   const { name = 'store', machine = new HostMachine() } = options

@@ -1,4 +1,4 @@
-/** Questions about changes: what happened since a revision is told at once; who is up to date waits for what comes. */
+/** Queries for changes: those since a revision are returned at once; a client that is up to date waits for the next. */
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -16,7 +16,7 @@ interface Told {
   readonly key: string
   readonly end: string
   readonly since: bigint
-  /** Of the store, then. */
+  /** The store's revision at that time. */
   readonly revision: bigint
   readonly told: ChangesTold
 }
@@ -24,7 +24,7 @@ interface Told {
 export class Questions {
   private readonly time: { readonly clock: Clock; readonly timers: Timers }
   private waiting = 0
-  /** What was told last: many wait for the same change. */
+  /** The last answer, cached because many clients wait for the same change. */
   private last: Told | null = null
 
   constructor(time: Questions['time']) {
@@ -55,7 +55,10 @@ export class Questions {
     return told
   }
 
-  /** @returns the revision of the first change from `since` on; null if there was none in time, or nobody waits any more */
+  /**
+   * @returns the revision of the first change from `since` on; null if there was none in time, or the caller has given
+   * up
+   */
   private change(
     store: Store,
     { key, end, since, waitMs }: ChangesRequest,
@@ -75,7 +78,7 @@ export class Questions {
         if (revision >= since) done(revision)
       }
       const onBehind = (revision: bigint): void => done(revision > since ? revision : since)
-      // Whoever is told that nothing has changed asks again, and then the store that was opened anew.
+      // A client that gets "no changes" asks again, and then reaches the reopened store.
       const stop = store.watch({ key, end, onChanges, onBehind, onEnd: leave })
       timers.arm(timer, after(clock.now(), milliseconds(Math.min(waitMs, WAIT_MS_MAX))))
       signal?.addEventListener('abort', leave)

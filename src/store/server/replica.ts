@@ -25,12 +25,15 @@ export interface ReplicaSettings {
   readonly port: number
   /** Without a sign of life from the leader for so long, or up to twice as long, the others elect another one; sooner if nothing is there any more. */
   readonly electionMs?: number | undefined
-  /** Of commands that it knows; a test of upgrades takes an older one. */
+  /** The level of commands that it knows; upgrade tests set an older one. */
   readonly level?: number | undefined
 }
 
 export const ELECTION_MS = 500
-/** Signs of life in an election timeout; and how often it is longer than members are loyal to a leader that they do not hear. */
+/**
+ * Heartbeats per election timeout; and the election timeout divided by the time that members stay loyal to a silent
+ * leader.
+ */
 const SIGNS = 25
 const LOYALTIES = 10
 const NOBODY: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
@@ -145,7 +148,7 @@ export class Replica implements RaftV1Service {
   }
 
   private leads(leads: boolean): void {
-    // Whoever waits for the first command hears if it fails.
+    // A caller that waits for the first command gets the error if it fails.
     if (leads) this.store.lead().catch(() => {})
     else this.store.follow()
     this.events.onLeads(leads)
@@ -161,7 +164,7 @@ export class Replica implements RaftV1Service {
       })
   }
 
-  /** It has no log yet, and nobody has asked it to join. */
+  /** It has no log yet, and has not been asked to join. */
   get isWaiting(): boolean {
     const { core } = this.log
     return core.members.all.length === 0 && core.leader === null && !core.hasLost

@@ -1,4 +1,4 @@
-/** What a store was when it was opened. */
+/** The state of a store when it was opened. */
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Journal } from '../journal/journal.ts'
 import { commandXdr, savedPartXdr } from '../protocol/store-codecs.ts'
@@ -10,7 +10,7 @@ export interface Restored {
   readonly state: StoreState
   /** The last entry that it has. */
   readonly applied: number
-  /** Who has the log, as a snapshot says; null if one node has it alone. */
+  /** The members of the log, from a snapshot; null if one node has it alone. */
   readonly members: Uint8Array | null
 }
 
@@ -28,7 +28,7 @@ export async function restore(journal: Journal): Promise<Restored> {
   return { state, members, applied: journal.snapshot?.index ?? 0 }
 }
 
-/** Whose log it is, as one of its first commands says; 0n if none does. */
+/** The cluster that owns the log, from one of its first commands; 0n if none names it. */
 export async function clusterIn(journal: Journal): Promise<bigint> {
   const xdr = new XdrBytes()
   for await (const { data } of journal.read(undefined, false)) {

@@ -1,6 +1,6 @@
 /**
- * Rereads what a store has on its disk, now and then and slowly. What has rotted there is found while the program still has it in memory: it is saved
- * anew. Otherwise the next start would find it, when nobody has it any more.
+ * Slowly rereads a store's files from time to time. Corruption is thus found while the data is still in memory and can
+ * be saved again. Otherwise only the next start would find it, when no copy is left.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'

@@ -18,7 +18,7 @@ import {
 import type { ClientLimits, ClientQuotas } from './client-limits.ts'
 import { StoreService } from './service.ts'
 
-/** Of an operation or a comparison, beside its key and value. */
+/** Bytes counted for an operation or a comparison, in addition to its key and value. */
 const ITEM_BYTES = 100
 
 interface Group {
@@ -32,7 +32,7 @@ export class ServedStore extends StoreService {
   private readonly underWay = new Map<bigint, Map<number, Promise<TxnReply>>>()
   /** The same of those that came together. */
   private readonly groups = new Set<Group>()
-  /** Whose call came last, and from where: mostly the next one is theirs, too. */
+  /** Peer and client of the last call, cached because the next call usually has the same. */
   private last = { peer: '', client: '' }
 
   constructor(quotas: ClientQuotas, ...more: ConstructorParameters<typeof StoreService>) {
@@ -96,7 +96,7 @@ export class ServedStore extends StoreService {
     }
   }
 
-  /** Of a change that came with others before, and is not answered. */
+  /** The pending reply to a change that arrived earlier as part of a group. */
   private inGroup(request: Request): Promise<TxnReply> | undefined {
     for (const { changes, replies } of this.groups) {
       // Their numbers go up.

@@ -31,16 +31,16 @@ const RESOLVE_MS = 1_000
 const CALLS_MAX = 65_536
 /** That other members have under way. */
 const MEMBER_CALLS = 4_096
-/** Those of a connection that are not counted for its client: questions of other stores. */
+/** Calls on a connection that are not counted for its client: queries from other stores. */
 const OTHER_CALLS = 256
 
 export interface StoreServerOptions {
   readonly disk: Disk
   readonly directory: string
-  /** Whose store it is. */
+  /** Name of the store's owner. */
   readonly name: string
   readonly port?: number
-  /** Of each client; see {@link CLIENT_LIMITS}. */
+  /** Limits for each client; see {@link CLIENT_LIMITS}. */
   readonly limits?: Partial<ClientLimits> | undefined
   readonly snapshotBytes?: number | undefined
   readonly segmentBytes?: number | undefined
@@ -137,7 +137,7 @@ export class StoreServer {
       const { requests, transactions } = quotas.limits
       server.server.add(storeV1Service(service), {
         concurrency: CALLS_MAX,
-        // So that whoever asks for too much is told of what.
+        // High enough that a client over its quota learns which limit it has hit.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
       })
       await server.listen(options.port ?? STORE_PORT)
@@ -185,12 +185,12 @@ export class StoreServer {
     return this.replica
   }
 
-  /** Of what is asked before the store is open again. */
+  /** The refusal for requests that arrive before the store is open again. */
   private refusal(): StoreRefusal {
     return new StoreRefusal(this.isFull ? 'disk-full' : 'reopening')
   }
 
-  /** Finds out about transactions that are not decided, and tells of those that are, now and then. */
+  /** Periodically asks about undecided transactions, and announces decided ones. */
   private resolve(): void {
     if (this.store?.isLeading === true) {
       this.membership?.tend()
@@ -210,12 +210,15 @@ export class StoreServer {
     return this.replicaSettings !== null
   }
 
-  /** Of a store that several nodes have. @throws StoreRefusal `disk-full`, `reopening` */
+  /** This node's id in a store that several nodes have. @throws StoreRefusal `disk-full`, `reopening` */
   get memberId(): bigint {
     return this.member().id
   }
 
-  /** Who has this store, as its node knows; null if it has the store alone. @throws StoreRefusal `disk-full`, `reopening` */
+  /**
+   * The store's members, as this node knows them; null if it has the store alone. @throws StoreRefusal `disk-full`,
+   * `reopening`
+   */
   members(): MembersTold | null {
     return this.membership?.members() ?? null
   }
@@ -227,13 +230,13 @@ export class StoreServer {
     return store
   }
 
-  /** What this node has of the store, whoever leads. @throws StoreRefusal `disk-full`, `reopening` */
+  /** This node's copy of the store, whether it leads or not. @throws StoreRefusal `disk-full`, `reopening` */
   own(): Store {
     if (this.store === null) throw this.refusal()
     return this.store
   }
 
-  /** What was durable is found again; what was under way may be, too. */
+  /** Reopening recovers the durable changes, and possibly some that were in progress. */
   private ended(error: StackError): void {
     this.tell('error', 'store.ended', error)
     this.isFull = isDiskFull(error)
@@ -241,7 +244,7 @@ export class StoreServer {
     this.arm(this.retry, REOPEN_MS)
   }
 
-  /** What its directory has now is another log. */
+  /** Reopens the store, because its directory now holds another log. */
   private anew(): void {
     this.shut()
     this.inTurn(() => this.reopen())

@@ -1,4 +1,4 @@
-/** What a store answers to its clients, in this process or over RPC: the same service for both. */
+/** A store's service for its clients, the same in this process and over RPC. */
 import { StackError } from '../../base/errors.ts'
 import type { Clock } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
@@ -225,7 +225,7 @@ export class StoreService implements StoreV1Service {
     return typeof told === 'string' ? { isTold: false, refusal: told } : { isTold: true, told }
   }
 
-  /** Of a member that does not lead: nothing but its name. */
+  /** A member that does not lead reports only its name. */
   status(): StoreStatus {
     const { name } = this
     try {

@@ -1,6 +1,6 @@
 /**
- * A store on one node: its state machine behind its journal. A command is made durable, then applied, then answered, and nobody reads
- * what is not durable.
+ * A store on one node: its state machine behind its journal. A command is made durable, then applied, then answered, so
+ * reads see only durable data.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
@@ -51,11 +51,11 @@ import { type Watch, Watches } from './watches.ts'
 export interface StoreOptions extends UpkeepOptions {
   readonly disk: Disk
   readonly folder: string
-  /** Whose store it is: another name does not open it. */
+  /** Name of the store's owner; it cannot be opened under another. */
   readonly name: string
   /** Begins a new store where the folder has none. */
   readonly found?: boolean
-  /** Nobody may guess what it gives: ids and cookies of leases come from it. */
+  /** Must be unpredictable: ids and cookies of leases come from it. */
   readonly random: Random
   readonly clock: Clock
   readonly timers: Timers
@@ -66,7 +66,7 @@ export interface StoreOptions extends UpkeepOptions {
   readonly segmentBytes?: number | undefined
 }
 
-/** Who only asked has changed nothing. */
+/** Refuses a read: this member does not lead. */
 function refuseToAnswer(): never {
   throw new StoreRefusal('not-leader')
 }
@@ -95,7 +95,7 @@ export class Store {
   private readonly clock: LeaseClock
   private readonly upkeep: Upkeep
   private isEnded = false
-  /** Only who leads knows the time of leases, and answers clients. */
+  /** Only the leader tracks lease times and answers clients. */
   private leads: boolean
   /** How often this member has begun to lead. */
   leadership = 0
@@ -164,7 +164,7 @@ export class Store {
       await store.found()
       return store
     } catch (error) {
-      // Else nobody could open it again while this program lives.
+      // Otherwise it could not be opened again while this program runs.
       await journal.abandon()
       throw error
     }
@@ -180,7 +180,9 @@ export class Store {
       await this.commands.propose({ kind: CommandKind.FOUND, cluster: this.newId() })
   }
 
-  /** This member answers clients from now on. A lease lasts its whole time again: nobody knows when it was renewed. */
+  /**
+   * This member answers clients from now on. Each lease gets its full time again, since its last renewal is unknown.
+   */
   async lead(): Promise<void> {
     this.leads = true
     this.leadership++
@@ -188,7 +190,7 @@ export class Store {
     await this.found()
   }
 
-  /** Another member leads. What was under way is in its hands. */
+  /** Another member leads, and decides the commands that were in progress. */
   follow(): void {
     this.leads = false
     this.commands.fail(new StoreRefusal('leader-lost'))
@@ -209,7 +211,7 @@ export class Store {
     return this.log.isCertain
   }
 
-  /** Who this store is, wherever it moves. */
+  /** Id of this store, which stays the same wherever it moves. */
   get cluster(): bigint {
     return this.state.cluster
   }
@@ -262,8 +264,8 @@ export class Store {
   }
 
   /**
-   * Does several changes, each by itself. Whoever is refused because keys are locked hears so at once.
-   * @param command - has them as the log is to have them; null if nobody has written it yet
+   * Applies several changes, each independently. A change that meets locked keys is refused at once.
+   * @param command - the changes encoded for the log; null if they are not encoded yet
    * @returns a reply for each
    */
   changeAll(changes: readonly Change[], command: Uint8Array | null = null): Promise<readonly TxnReply[]> {
@@ -301,7 +303,7 @@ export class Store {
     if (holder !== null) refuseIf(!this.clock.isRunning(holder.lease), 'lease-lost')
   }
 
-  /** @param id - chosen by the caller; else nobody has had it */
+  /** @param id - chosen by the caller; by default one that was never used */
   grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId()): Promise<Grant> {
     const { random } = this.options
     const cookie = Uint8Array.from({ length: COOKIE_BYTES }, () => random.below(256))
@@ -351,7 +353,10 @@ export class Store {
     await this.commands.propose({ kind: CommandKind.REVOKE, revoked: lease })
   }
 
-  /** Resolves when it is certain that this store still answers for all. @returns null if nobody else could @throws StoreRefusal `not-leader` */
+  /**
+   * Resolves when it is certain that this member still leads. @returns null if no other member could @throws
+   * StoreRefusal `not-leader`
+   */
   confirm(): Promise<void> | null {
     const confirmed = this.log.confirm()
     return confirmed?.catch(refuseToAnswer) ?? null
@@ -388,7 +393,7 @@ export class Store {
     return this.watches.add(watch)
   }
 
-  /** What happened from a revision on. @throws StoreRefusal `compacted` */
+  /** The changes from a revision on. @throws StoreRefusal `compacted` */
   changesFrom(place: ChangesPlace): ChangesTold {
     return changesFrom(this.state.history, place)
   }

@@ -17,11 +17,11 @@ export interface UpkeepOptions {
   readonly onUpkeepFailed?: ((error: Error) => void) | undefined
 }
 
-/** What it looks after. */
+/** The store that is maintained. */
 interface Kept {
   readonly log: CommandLog
   readonly state: StoreState
-  /** Who does not lead cannot forget revisions by itself: the leader's log says when. */
+  /** A follower cannot drop revisions by itself: the leader's log says when. */
   leads(): boolean
   /** The last entry that the state has. */
   applied(): { readonly index: number; readonly term: number }
@@ -35,7 +35,7 @@ interface Kept {
 const HISTORY_REVISIONS = 100_000
 /** Compaction begins at so many times that. */
 const HISTORY_SPARE = 1.1
-/** Of values that keys had before: with more, half of the revisions go. */
+/** Most bytes of the keys' earlier values; above this, half of the revisions are dropped. */
 const HISTORY_BYTES = 256 * 1024 * 1024
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024
 
@@ -64,7 +64,7 @@ export class Upkeep {
     this.snapshotBytes = snapshotBytes
   }
 
-  /** So many bytes came into the log. */
+  /** Counts bytes added to the log. */
   logged(bytes: number): void {
     this.loggedBytes += bytes
   }
@@ -82,7 +82,7 @@ export class Upkeep {
       this.begin('save', () => this.save())
   }
 
-  /** What fails here is tried again: by the next look, or when the log has grown as much again. */
+  /** A failed task is tried again: at the next check, or when the log has grown as much again. */
   private begin(what: 'compact' | 'save', act: () => Promise<void>): void {
     if (this.busy.has(what)) return
     this.busy.add(what)

@@ -1,4 +1,4 @@
-/** Who is told of which changes, as they happen. */
+/** Notifies watches of changes as they happen. */
 import { type Change, type History, rangeEnd } from '../state/history.ts'
 
 export interface Watch {
@@ -14,7 +14,7 @@ export interface Watch {
   readonly onBehind?: (revision: bigint) => void
   /** Nothing more comes: the store has ended, or this member leads no more. */
   readonly onEnd?: () => void
-  /** It goes on when another member leads: changes are told as this one has them. */
+  /** The watch continues when another member leads: changes are delivered as this member gets them. */
   readonly isOfMember?: boolean
 }
 
@@ -29,7 +29,7 @@ export class Watches {
     return this.ofRanges.size + this.ofKeys.size > 0
   }
 
-  /** Begins to tell of changes. @returns ends it */
+  /** Starts delivering changes. @returns a function that ends the watch */
   add(watch: Watch): () => void {
     const set = watch.end === '' ? this.setOf(watch.key) : this.ofRanges
     set.add(watch)

@@ -1,10 +1,13 @@
 /**
- * What became of the last transactions that this store took part in. A question or decision that comes late, or twice, finds it here and changes
- * nothing. What a person decided stays apart until the coordinator has said the same.
+ * Outcomes of the last transactions that this store took part in. A late or duplicate query or decision finds the
+ * outcome here and changes nothing. Manual decisions are kept apart until the coordinator confirms them.
  */
 import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
 
-/** A message later than so many further decisions is not told from a new one: by then, its coordinator has long given up. */
+/**
+ * Most decisions kept. A message that is later than this many is treated as new: by then its coordinator has long given
+ * up.
+ */
 const DECISIONS_MAX = 10_000
 
 export class Decisions {
@@ -20,7 +23,7 @@ export class Decisions {
     return this.byHand.get(name) ?? this.decided.get(name)
   }
 
-  /** What a person decided proves nothing to others. @returns null if the coordinator's decision is not known */
+  /** A manual decision proves nothing to others. @returns null if the coordinator's decision is not known */
   heard(name: string): boolean | null {
     const known = this.get(name)
     return known === undefined || known.byHand !== null ? null : known.isCommitted

@@ -25,17 +25,20 @@ import { checkRange, rangeInSteps, readRange } from './range.ts'
 
 /** Transactions within transactions. */
 const DEPTH_MAX = 16
-/** Bytes that a transaction answers if it changes something. Whether a longer answer can be sent would be known too late. */
+/**
+ * Largest answer of a transaction that changes something, in bytes. Whether a longer one can be sent would be known too
+ * late.
+ */
 const ANSWER_BYTES_MAX = 2 * 1024 * 1024
 
-/** What changes leases and what depends on them. */
+/** The lease bookkeeping that transactions use. */
 export interface LeaseBook {
   has(lease: bigint): boolean
   /** A key's lease changed. 0n is none. */
   move(key: string, from: bigint, to: bigint): void
   /** Whether {@link isClaimed} can be true for any key. */
   readonly hasClaims: boolean
-  /** Whether another lease than `by` may have to give this key back what it was. */
+  /** Whether a lease other than `by` may have to restore this key's earlier value. */
   isClaimed(key: string, by: bigint): boolean
 }
 
@@ -93,7 +96,7 @@ const PUT_DONE: TxnResult = {
   results: [{ kind: OperationKind.PUT, put: { previous: null } }],
 }
 
-/** What the general way does with it. */
+/** Fast path for a single put, with the same result as the general one. */
 function putOnly(history: History, leases: LeaseBook, request: Put, by: bigint): TxnResult {
   const { key, value, lease } = request
   checkPut(history, leases, request)

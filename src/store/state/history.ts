@@ -7,8 +7,8 @@ import { type Keyed, SortedKeys } from './sorted-keys.ts'
 import { NOWHERE, type Place, Versions } from './versions.ts'
 
 /**
- * One change of one key: what it is now, and what it was. `now.changes` is 0 for a deletion. Values are views of the store's memory: whoever keeps one
- * copies it, see {@link owned}.
+ * One change of one key: its new and its previous value. `now.changes` is 0 for a deletion. Values are views of the
+ * store's memory: copy one to keep it, see {@link owned}.
  */
 export interface Change {
   readonly now: KeyValue
@@ -25,7 +25,7 @@ const NOTHING = new Uint8Array(0)
 /** Versions that are read in one go while all values are taken. */
 const PORTION = 1_000
 
-/** What `end` means in a range: see store.x. */
+/** Interprets the `end` of a range: see store.x. */
 export function rangeEnd(key: string, end: string): string | null {
   if (end === '') return `${key}\0`
   return end === '\0' ? null : end
@@ -33,19 +33,19 @@ export function rangeEnd(key: string, end: string): string | null {
 
 export const exists = (value: KeyValue): boolean => value.changes > 0n
 
-/** The same for who keeps it. */
+/** A copy that the caller may keep. */
 export const owned = (value: KeyValue): KeyValue => ({ ...value, value: value.value.slice() })
 
 export class History {
-  /** Of the last change. An empty store is at 1, as in etcd. */
+  /** Revision of the last change. An empty store is at 1, as in etcd. */
   revision = 1n
   /** The same for what is counted here. */
   private last = 1
-  /** What keys were at older revisions is forgotten; what changed at this one is not. */
+  /** Values at revisions before this one are forgotten; the changes of this revision are not. */
   compacted = 0n
   /** Keys that exist. */
   count = 0
-  /** Of the values that keys had before. */
+  /** Bytes of the keys' earlier values. */
   pastBytes = 0
   private readonly keys = new SortedKeys<Key>()
   /** By their numbers. */
@@ -58,11 +58,11 @@ export class History {
   /** The compaction that has been carried out: it lags behind `compacted` while the history is held, or that takes several steps. */
   private forgotten = 0n
   private isForgetting = false
-  /** Runs the work of a compaction. No reader can tell how far that is, so a store spreads it over turns. */
+  /** Runs the work of a compaction. Its progress is invisible to readers, so a store spreads it over turns. */
   run: (steps: Steps<void>) => unknown = atOnce
   /** The key that was loaded last: its values come one after the other. */
   private loaded: Key | null = null
-  /** Of the transaction that is under way. */
+  /** Changes of the transaction in progress. */
   private changes: Place[] = []
 
   /** Memory of all versions. */
@@ -70,12 +70,12 @@ export class History {
     return this.versions.bytes
   }
 
-  /** What is done from here to {@link commit} is seen as of this revision. */
+  /** The revision at which changes from here to {@link commit} become visible. */
   get next(): bigint {
     return this.revision + 1n
   }
 
-  /** What a key is now. */
+  /** The current value of a key. */
   get(key: string): KeyValue | null {
     const found = this.keys.get(key)
     return found === undefined ? null : this.existing(found.latest)
@@ -144,8 +144,8 @@ export class History {
   }
 
   /**
-   * The latest change in a range, deletions too. Those before the last compaction are forgotten: where there may have been one, that
-   * revision is the answer.
+   * Revision of the latest change in a range, including deletions. Changes before the last compaction are forgotten: if
+   * there may have been one, this returns the compaction's revision.
    */
   lastChangeIn(key: string, end: string): bigint {
     const { versions } = this
@@ -246,12 +246,12 @@ export class History {
     return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
   }
 
-  /** What changed at a revision that is not compacted. */
+  /** The changes of a revision that is not compacted. */
   changesAt(revision: bigint): readonly Change[] {
     return this.placesAt(revision).map(place => this.changeOf(place))
   }
 
-  /** Forgets what keys were before `revision`. What they are at it stays. */
+  /** Forgets values from before `revision`. Those that are current at that revision stay. */
   compact(revision: bigint): void {
     assert(
       revision > this.compacted && revision <= this.revision,
@@ -375,7 +375,7 @@ export class History {
     }
   }
 
-  /** Of a revision that was loaded. */
+  /** Restores the order of the changes of a loaded revision. */
   arrange({ revision, places }: SavedOrder): void {
     const changes = this.placesAt(revision)
     const arranged = [...changes]

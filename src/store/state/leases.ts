@@ -1,4 +1,4 @@
-/** Leases, as the log knows them: who has which cookie, and what ends with it. Time is not known here. */
+/** Leases, as the log knows them: the cookie of each, and what ends with it. Time is not known here. */
 
 import { refuseIf } from '../protocol/refusal.ts'
 import type {
@@ -22,7 +22,7 @@ interface Lease {
   session: Session | null
 }
 
-/** What keeps a change that comes twice from being done twice. */
+/** State that keeps a duplicate change from being applied twice. */
 interface Session {
   /** Its client has finished with all numbers below, so their answers are gone. */
   settled: number
@@ -53,7 +53,7 @@ export class Leases implements LeaseBook {
     return this.leases.size
   }
 
-  /** Those that have keys. */
+  /** The leases that have keys. */
   *withKeys(): Generator<{ readonly grant: Grant; readonly keys: ReadonlySet<string> }> {
     for (const { grant, keys } of this.leases.values())
       if (keys !== null && keys.size > 0) yield { grant, keys }
@@ -105,7 +105,7 @@ export class Leases implements LeaseBook {
     if (lease !== undefined) (lease.keys ??= new Set()).add(key)
   }
 
-  /** Whether that lease is there, with that cookie. */
+  /** Whether the lease exists and has this cookie. */
   holds({ lease, cookie }: Holder): boolean {
     const found = this.leases.get(lease)
     return found !== undefined && isSame(found.grant.cookie, cookie)
@@ -127,7 +127,7 @@ export class Leases implements LeaseBook {
     return this.leases.get(lease)?.grant.savepoint === true
   }
 
-  /** What was changed under a lease that has a savepoint. */
+  /** Records changes made under a lease that has a savepoint. */
   note(lease: bigint, changes: readonly Change[]): void {
     const undo = (this.leases.get(lease)!.undo ??= new Map())
     for (const { now, before } of changes)
@@ -192,7 +192,7 @@ export class Leases implements LeaseBook {
     return Array.from(this.leases.values(), ({ grant }) => grant)
   }
 
-  /** Those that are more than the session of a client, which has its answers there. */
+  /** The leases other than client sessions, which hold a client's answers. */
   get plain(): bigint[] {
     return Array.from(this.leases.values())
       .filter(({ session }) => session === null)
@@ -207,7 +207,7 @@ export class Leases implements LeaseBook {
     }))
   }
 
-  /** Of all sessions. */
+  /** The `settled` number of each session. */
   settled(): SavedSettled[] {
     const settled: SavedSettled[] = []
     for (const [lease, { session }] of this.leases)
@@ -230,7 +230,7 @@ function sessionOf(lease: Lease): Session {
   return lease.session
 }
 
-/** Takes as long for any cookie, so that nobody finds one byte by byte. */
+/** Compares in constant time, so that a cookie cannot be guessed byte by byte. */
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length
   for (let i = 0; i < a.length; i++) difference |= a[i]! ^ b[i]!

@@ -1,4 +1,7 @@
-/** What prepared transactions read and write: until they are decided nobody changes the one, or looks at the other. */
+/**
+ * Locks of prepared transactions. Until these are decided, keys that they read cannot be changed, and keys that they
+ * write cannot be read.
+ */
 
 import { type Operation, OperationKind, type Txn } from '../protocol/store-types.ts'
 import { rangeEnd } from './history.ts'

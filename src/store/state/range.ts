@@ -76,7 +76,10 @@ export function* rangeInSteps(history: History, range: Range, present: bigint): 
 
 const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: NOTHING })
 
-/** Whether its values come in the order of their keys. Without an order, what is sorted by something else is ascending, as in etcd. */
+/**
+ * Whether a range's values come in key order. Without an explicit order, a sort by another field is ascending, as in
+ * etcd.
+ */
 export const isByKey = ({ order, target }: Range): boolean =>
   target === SortTarget.SORT_KEY && order !== SortOrder.SORT_DESCENDING
 

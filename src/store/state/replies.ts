@@ -1,10 +1,10 @@
-/** What became of a change, as a store tells it. */
+/** A store's replies to changes. */
 import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone, TxnReply } from '../protocol/store-types.ts'
 import { weightOfResult } from '../protocol/weight.ts'
 import type { Applied } from './state.ts'
 
-/** Of what is read, over RPC: a message has 4 MiB. */
+/** Largest answer to a read over RPC, where a message has at most 4 MiB. */
 const ANSWER_BYTES_MAX = 3 * 1024 * 1024
 const TOO_LONG = 'answer-too-long' satisfies Refusal
 

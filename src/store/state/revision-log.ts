@@ -10,7 +10,7 @@ interface Run {
   readonly revisions: Places[]
 }
 
-/** Of a revision of which nothing is loaded yet. */
+/** Placeholder for a revision of which nothing is loaded yet. */
 const NONE: Place[] = []
 
 export class RevisionLog {

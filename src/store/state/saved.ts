@@ -1,4 +1,4 @@
-/** What a store's state is made of, and the parts in which a snapshot has it. */
+/** The components of a store's state, and the parts in which a snapshot stores it. */
 import {
   type Answer,
   type Commit,
@@ -31,7 +31,7 @@ export interface SavedState extends SavedHead {
   readonly sites: readonly SiteState[]
 }
 
-/** @param members - who has the log; null if one node has it alone */
+/** @param members - the members of the log; null if one node has it alone */
 export function* partsOf(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
   const { cluster, revision, compacted } = saved
   yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }

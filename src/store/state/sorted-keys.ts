@@ -10,7 +10,10 @@ const CHUNK_MAX = 512
 export class SortedKeys<T extends Keyed> {
   /** None is empty, but for the first of an empty map. */
   private readonly chunks: T[][] = [[]]
-  /** Those that somebody has asked for: most keys of a large store are never asked for, and a map of all takes longer to make than the rest. */
+  /**
+   * Cache of the keys that were looked up. Most keys of a large store never are, and a map of all would take longer to
+   * build than the rest.
+   */
   private readonly found = new Map<string, T>()
   private count = 0
 

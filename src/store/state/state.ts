@@ -28,12 +28,12 @@ import type { SavedState } from './saved.ts'
 /** All but those that are several. */
 export type OneCommand = Exclude<Command, { readonly kind: typeof CommandKind.SEVERAL }>
 
-/** What a command did. */
+/** The result of a command. */
 export interface Applied {
   readonly revision: bigint
-  /** Of a transaction. */
+  /** The result, if the command was a transaction. */
   readonly txn: TxnResult | null
-  /** Whether keys changed; {@link History.changesAt} has how. */
+  /** Whether keys changed; {@link History.changesAt} has the details. */
   readonly hasChanged: boolean
 }
 
@@ -49,9 +49,9 @@ export class StoreState {
   readonly committed = new Map<string, Commit>()
   /** Transactions that this store decides with others, until all of them know what came of it. */
   readonly sites = new Map<string, SiteState>()
-  /** What became of those that are not in `prepared` any more. */
+  /** Outcomes of transactions that are no longer in `prepared`. */
   readonly decisions = new Decisions()
-  /** Who this store is, on whichever node; 0 before its first command. */
+  /** Id of this store, on whichever node; 0 before its first command. */
   cluster = 0n
   private readonly locks = new Locks()
   readonly history = new History()
@@ -112,7 +112,10 @@ export class StoreState {
     return applied
   }
 
-  /** @throws StoreRefusal the vote is no. Who meets another prepared transaction gives way, so nobody ever waits in a circle */
+  /**
+   * @throws StoreRefusal the vote is no. A transaction that conflicts with a prepared one is refused rather than
+   * queued, so there is no deadlock
+   */
   check({ txn, holder }: Change): void {
     if (holder !== null) this.leases.check(holder)
     refuseIf(this.locks.meets(txn), 'locked')
@@ -164,7 +167,7 @@ export class StoreState {
     const name = txnName(commit.id)
     if (commit.participants.length > 0) this.leases.checkShared(commit.change.holder)
     if (this.unlock(name) === null) this.check(commit.change)
-    // Nobody asks about it if only this store changes.
+    // If only this store changes, no other will ask for the outcome.
     if (commit.participants.length > 0) this.committed.set(name, commit)
     return this.doPart(commit.change)
   }

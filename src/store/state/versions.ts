@@ -1,6 +1,7 @@
 /**
- * What keys were, version by version, in pages of plain memory: a store has millions of versions, and a garbage collector that looked at each would
- * take longer than all else. A page is written once, from its start to its end; when none of its versions is needed any more, it goes as a whole.
+ * The versions of all keys, in pages of plain memory: a store has millions of versions, and a garbage collector that
+ * visited each would take longer than everything else. A page is written once, from start to end, and freed as a whole
+ * when none of its versions is needed any more.
  */
 
 import { assert } from '../../base/assert.ts'
@@ -11,7 +12,7 @@ import { unfilled } from '../../base/unfilled.ts'
 export type Place = number
 export const NOWHERE: Place = -1
 
-/** Of a page; a larger version has one of its own. Memory that is not touched costs nothing. */
+/** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
 const PAGE_BYTES = 256 * 1024
 const WORD = 8
 /** A place has the number of its page above these bits, and a word in it below. */
@@ -167,7 +168,7 @@ export class Versions {
     return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES) + 1]!
   }
 
-  /** @returns a view: nobody writes there, but who keeps it keeps the whole page */
+  /** @returns a view: it never changes, but holding it keeps the whole page alive */
   value(place: Place): Uint8Array {
     const start = ((place & IN_PAGE) + HEAD_WORDS) * WORD
     return this.pageOf(place).bytes.subarray(start, start + this.valueBytes(place))
@@ -197,7 +198,9 @@ export class Versions {
     }
   }
 
-  /** Moves what is still needed out of pages that are mostly empty. @param moved - told where each version was, and is */
+  /**
+   * Moves live versions out of pages that are mostly empty. @param moved - called with each version's old and new place
+   */
   *tidy(budget: Budget, moved: (from: Place, to: Place) => void): Steps<void> {
     for (const number of [...this.sparse]) {
       // It goes with its last version.

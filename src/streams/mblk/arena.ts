@@ -14,7 +14,7 @@ export const HEADER_BLOCK_BYTES = 256
 export const FRAME_BLOCK_BYTES = 2_048
 /** A 64 KiB super-segment with headroom and the virtio header. */
 export const SUPER_BLOCK_BYTES = 66_560
-/** What `allocb` callers leave in front of a payload for the headers of all layers below. */
+/** Bytes that `allocb` callers leave in front of a payload for the headers of all layers below. */
 export const HEADROOM_BYTES = 128
 
 const DEFAULT_ARENA_BYTES = 64 * 1024 * 1024
@@ -58,7 +58,7 @@ export interface ArenaOptions {
   readonly viewLimit?: number
 }
 
-/** A leak or a corruption, told by {@link Arena.assertWhole}. */
+/** A leak or a corruption, as reported by {@link Arena.assertWhole}. */
 export interface ArenaState {
   readonly blocksInUse: number
   readonly viewsInUse: number
@@ -162,14 +162,15 @@ export class Arena {
     return most | 0
   }
 
-  /** Whether more than three quarters of the blocks of some size are out. */
+  /** Whether more than three quarters of the blocks of some size are in use. */
   get isLow(): boolean {
     return this.fullness >= 75
   }
 
   /**
-   * Whether a program may have a block of `size` bytes. The last eighth of each size is for devices and protocols: without it
-   * nothing comes in any more, not even what would set blocks free (as BPRI_LO of allocb(9F)).
+   * Whether a program may have a block of `size` bytes. The last eighth of each size is reserved for devices and
+   * protocols: without it nothing could be received, not even the packets that would free blocks (as BPRI_LO of
+   * allocb(9F)).
    */
   spares(size: number): boolean {
     for (let i = 0; i < this.classes.length; i++) {
@@ -250,7 +251,7 @@ export class Arena {
     sizeClass.free = dblk
   }
 
-  /** What is out, and who has it. */
+  /** The blocks in use, and their holders. */
   state(): ArenaState {
     let blocksInUse = 0
     for (const sizeClass of this.classes) blocksInUse += sizeClass.inUse
@@ -272,8 +273,8 @@ export class Arena {
   }
 
   /**
-   * Who holds most blocks of the size that is nearest to its end, and how much of what is out. A pass over all views: for
-   * the rare report.
+   * The holder with the most blocks of the scarcest size, and its share of the blocks in use. Scans all views, so it is
+   * for rare reports only.
    */
   mainHolder(): { readonly name: string; readonly percent: number } {
     const share = ({ inUse, blockBytes, limit, base }: SizeClass): number =>

@@ -59,7 +59,7 @@ export const portableMemory: Memory = {
   sum: sumBytes,
 }
 
-/** What {@link copyBytes} needs of the stack: its counters and its way to move bytes. */
+/** The parts of the stack that {@link copyBytes} needs: its counters and its way to move bytes. */
 export interface CopyContext {
   readonly copies: CopyCounts
   readonly memory: Memory
@@ -81,7 +81,7 @@ export function copyBytes(
   context.memory.move(to, toOffset, from, fromOffset, length)
 }
 
-/** What encodes text: a `Buffer` over the memory of an arena. */
+/** The text encoder: a `Buffer` over the memory of an arena. */
 export interface TextBytes {
   write(text: string, offset: number, length: number, encoding: 'latin1' | 'utf8'): number
 }

@@ -26,10 +26,10 @@ export interface BorrowedMblk {
   readonly nextHop: number
 }
 
-/** A block that nobody else refers to: its bytes may be written, through `bytes()`. */
+/** A block with no other reference: its bytes may be written, through `bytes()`. */
 export type UniqueMblk = Mblk & { readonly [unique]: true }
 
-/** Who holds a message: a queue. Only its identity matters here. */
+/** The holder of a message: a queue. Only its identity matters here. */
 export interface Holder {
   readonly holderName: string
 }
@@ -48,7 +48,7 @@ export class Mblk implements BorrowedMblk {
   /** The next and previous message on a queue; `next` also links the pool. */
   next: Mblk | null = null
   prev: Mblk | null = null
-  /** Message type, `M_DATA` and so on. Of a chain, the first block's counts. */
+  /** Message type, `M_DATA` and so on. In a chain, the first block's type counts. */
   type = 0
   band = 0
   /** `MSG_*` flags: {@link MSG_MARK}. */
@@ -61,7 +61,10 @@ export class Mblk implements BorrowedMblk {
   csumOffset = 0
   /** Payload bytes of each segment of a super-segment or super-datagram; 0 if it is none. */
   gsoSize = 0
-  /** Whom a link with several neighbours sends the packet to: 0 for its own destination, {@link NEXT_HOP_ALL}, or a gateway's number. */
+  /**
+   * Next hop on a link with several neighbours: 0 for the packet's own destination, {@link NEXT_HOP_ALL}, or a
+   * gateway's number.
+   */
   nextHop = 0
   /** The queue whose procedure has the message in hand, or on which it waits. */
   at: Holder | null = null
@@ -93,7 +96,7 @@ export class Dblk {
   lim: number
   ref = 0
   freeRoutine: FreeRoutine | null = null
-  /** A number for whoever gave the memory. */
+  /** A number for use by the provider of the memory. */
   cookie = 0
   link: Dblk | null = null
 
@@ -107,7 +110,7 @@ export class Dblk {
   }
 }
 
-/** `nextHop`: everybody on the link. */
+/** `nextHop`: all hosts on the link. */
 export const NEXT_HOP_ALL = -1
 
 /** `flag`: the reader should see where this message ended (a `putmsg` boundary). */
@@ -124,7 +127,7 @@ export const OFFLOAD_GSO_UDP = 0x40
 export const OFFLOAD_GSO = OFFLOAD_GSO_TCP4 | OFFLOAD_GSO_TCP6 | OFFLOAD_GSO_UDP
 
 /**
- * The memory of a block that nobody shares, for writing from `rptr` to `wptr` and up to `lim`.
+ * The memory of an unshared block, for writing from `rptr` to `wptr` and up to `lim`.
  * @throws AssertionError if the data block is shared after all
  */
 export function bytes(mp: UniqueMblk): Uint8Array {
@@ -136,7 +139,7 @@ function shared(mp: BorrowedMblk): never {
   throw new AssertionError(`bytes(): data block has ${mp.dblk.ref} references; unshare() it first`)
 }
 
-/** Whether the first block's bytes belong to nobody else, so that they may be written. */
+/** Whether the first block's bytes are unshared, so that they may be written. */
 export function isUnique(mp: Mblk): mp is UniqueMblk {
   return mp.dblk.ref === 1
 }

@@ -180,7 +180,7 @@ function lastBlock(mp: Mblk): Mblk {
 }
 
 /**
- * Makes the first block writable: as it is when nobody shares it, a copy of it otherwise.
+ * Makes the first block writable: returns it as it is if it is unshared, a copy otherwise.
  * @param mp - consumed
  * @returns null when no block is left (`mp` is freed)
  */

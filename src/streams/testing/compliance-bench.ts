@@ -12,7 +12,7 @@ export interface ComplianceOptions {
   readonly open?: unknown
   /** Options that `open` (and `configure`, if there is one) must refuse with `ERR_BAD_CONFIG`. */
   readonly bad?: readonly unknown[]
-  /** An ordinary message that the module passes on, told apart by `index`; an IPv4 UDP packet by default. */
+  /** An ordinary message that the module passes on, distinguished by `index`; an IPv4 UDP packet by default. */
   readonly message?: (arena: Arena, index: number) => Mblk
   /** False for a module that changes, holds or drops ordinary messages: then only order, bounds and leaks are checked. */
   readonly transparent?: boolean

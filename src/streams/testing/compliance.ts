@@ -1,5 +1,5 @@
 /**
- * What every module owes the stream that it is pushed on, as cases that a test runner runs one by one. It knows no
+ * The rules that every module must follow on its stream, as cases that a test runner runs one by one. It depends on no
  * runner: `for (const { name, run } of moduleCompliance(() => hop)) it(name, run)`.
  */
 

@@ -1,4 +1,4 @@
-/** What every driver owes the stream that it ends, as cases like those of {@link moduleCompliance}. */
+/** The rules that every driver must follow on its stream, as cases like those of {@link moduleCompliance}. */
 import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
 import { type Duration, seconds } from '../../base/time.ts'

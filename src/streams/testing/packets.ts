@@ -1,4 +1,4 @@
-/** Packets for tests of modules: small, valid, and told apart by a number. */
+/** Packets for tests of modules: small, valid, and distinguished by a number. */
 import { sumBytes } from '../../base/checksum.ts'
 import { allocb } from '../mblk/alloc.ts'
 import type { Arena } from '../mblk/arena.ts'

@@ -48,7 +48,7 @@ export class Probe {
     return this.got.splice(0)
   }
 
-  /** Frees what arrived and tells how many messages those were. */
+  /** Frees the messages that arrived and returns their number. */
   discard(): number {
     const count = this.got.length
     for (const mp of this.take()) freemsg(mp)

@@ -1,4 +1,4 @@
-/** What tests of modules stand on: a runtime with a hand-moved clock, seeded randomness and a poisoned arena. */
+/** The base for tests of modules: a runtime with a manual clock, seeded randomness and a poisoned arena. */
 
 import type { Duration, ManualClock } from '../../base/time.ts'
 import { Lockstep } from '../lockstep.ts'
@@ -37,7 +37,7 @@ export function makeTestRuntime(options: TestRuntimeOptions = {}): TestRuntime {
     events,
     settle: () => time.settle(),
     advance: delay => {
-      // What was sent before was sent at that moment, and timers that it starts begin then.
+      // Settle first, so that earlier messages are handled, and their timers start, before the clock moves.
       time.settle()
       time.advance(delay)
     },

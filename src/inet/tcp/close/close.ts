@@ -72,14 +72,15 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
 }
 
 /**
- * The peer sent what nobody will read, and is to know. First it gets what was written for it, and the FIN if the program ended its
- * data: a peer throws away what a reset overtakes. It waits no longer than any orphan (`persist.ts`, `retransmit-timer.ts`).
+ * The peer sent data that will never be read, and must be reset. First it gets the data written for it, and the FIN if
+ * the program ended its data: a peer discards data that a reset overtakes. This waits no longer than any orphan
+ * (`persist.ts`, `retransmit-timer.ts`).
  */
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_RESET_LAST
   if (hasSaidAll(tcb)) return resetNow(tcp, tcb)
   releaseIntake(tcp, tcb, false)
-  // What comes now is thrown away: the window grows no more.
+  // Further data is discarded, so the window stops growing.
   tcb.rcvBuf = 0
   tcp.schedule(tcb)
 }
@@ -113,8 +114,9 @@ export function abort(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * It is over: out of all tables, what is to be sent freed, `host.closed` told (not of orphans, and not of what nobody accepted).
- * In-order data that was not taken stays to be taken with `takeData`, save after 'aborted' and 'no-memory', until `release`.
+ * Ends a connection: removes it from all tables, frees its send data, and calls `host.closed` (except for orphans and
+ * connections that were never accepted). Unread in-order data stays available to `takeData` until `release`, except
+ * after 'aborted' and 'no-memory'.
  */
 export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   const { state, flags } = tcb

@@ -1,4 +1,4 @@
-/** What recovery and output ask of the congestion control, whichever it is. */
+/** The interface that recovery and output use for any congestion control. */
 
 import { CONGESTION_CONTROLS } from '../../../transport/congestion/controls.ts'
 import { initialWindow } from '../open/start.ts'

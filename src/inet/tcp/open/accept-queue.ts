@@ -11,8 +11,8 @@ import { establish } from './establish.ts'
 import type { Listener } from './listener.ts'
 
 /**
- * What comes while the program does not accept is dropped, and the peer tries again.
- * @param proven - the peer has answered from where it says it is: an orphan gives way to it if the table is full
+ * While the program does not accept, new connections are dropped, and the peer tries again.
+ * @param proven - the peer has answered from the address it claims: an orphan gives way to it if the table is full
  */
 export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean {
   if (!listener.hasRoom) {

@@ -52,7 +52,7 @@ export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
 
 /**
  * An ACK that belongs to no connection may bring a cookie back.
- * @returns false if it does not: nobody has answered it yet
+ * @returns false if it does not: the segment is still unanswered
  */
 export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean {
   const mss = broughtBack(tcp, seg)
@@ -67,8 +67,8 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
 }
 
 /**
- * A half-open connection exists, but the ACK is none of its: a peer that was sent a cookie, and in whose name somebody has sent
- * another SYN since. What the peer proves counts more than what anybody can have said.
+ * A half-open connection exists, but the ACK does not match it: the peer was sent a cookie, and another SYN with its
+ * address has arrived since. The peer's proof outweighs a SYN that could be spoofed.
  * @returns false if there is no such proof: nothing has changed then
  */
 export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {

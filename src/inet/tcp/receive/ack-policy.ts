@@ -43,7 +43,10 @@ export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, l
   setTimer(tcp, tcb, T_DELAYED_ACK, (tcp.nowMs + Math.min(delayedAckMs, DELAYED_ACK_MAX_MS)) | 0)
 }
 
-/** What the peer's full segments carry, by what comes: the largest, and less when what is not pushed is smaller. */
+/**
+ * Estimates the peer's full segment size from received segments: the largest seen, lowered when segments without PSH
+ * are smaller.
+ */
 function measurePeer(tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
   const size = seg.gsoSize > 0 ? seg.gsoSize : length
   const { lastBytes } = intake

@@ -74,10 +74,10 @@ function peerError(tcp: Tcp, tcb: Tcb, code: number, mtu: number, quoted: number
   softErrorCame(tcp, tcb, code)
 }
 
-/** No route, no source address, too long for the link: nobody on the network said so. */
+/** A local error, not one from the network: no route, no source address, too long for the link. */
 function ownError(tcp: Tcp, tcb: Tcb, code: number, mtu: number): void {
   if (code === ERROR_TOO_BIG) return pathMtuChanged(tcp, tcb, mtu)
-  // The program hears at once that there is no way; one that is lost later may come back.
+  // A missing route fails the connect at once; a route that is lost later may come back.
   if (tcb.state === SYN_SENT && (tcb.flags & F_SYN_RETRANSMITTED) === 0) {
     tcb.softError = code
     return finish(tcp, tcb, 'unreachable')

@@ -1,4 +1,7 @@
-/** What one ACK said, gathered by `acknowledge.ts` and `sack.ts`, read by `rack.ts`, `undo.ts` and `recovery.ts`. One record serves all. */
+/**
+ * The information in one ACK, gathered by `acknowledge.ts` and `sack.ts`, read by `rack.ts`, `undo.ts` and
+ * `recovery.ts`. One record is reused for all.
+ */
 import type { Segment } from '../segment.ts'
 
 export class AckResult {
@@ -6,7 +9,7 @@ export class AckResult {
   advanced = 0
   /** Bytes of which this ACK is the first to say that they arrived (RFC 9937 "DeliveredData"). */
   delivered = 0
-  /** Of these, SACKed. */
+  /** The part of `delivered` that was SACKed. */
   sacked = 0
   /** Bytes newly taken for lost. */
   lost = 0
@@ -15,7 +18,10 @@ export class AckResult {
   newestUs = -1
   /** Something that was sent twice was acknowledged. */
   retransmittedAcked = false
-  /** Of that, the echoed timestamp is older than the last transmission: which one it answers, or how long it took, is unknown. */
+  /**
+   * For that data, the echoed timestamp is older than the last transmission: which one it answers, or how long it took,
+   * is unknown.
+   */
   ambiguous = false
   /** Something sent once, before the timeout, arrived (RFC 5682 §3.1). */
   originalDelivered = false

@@ -1,4 +1,4 @@
-/** What an acknowledgment says (RFC 9293 §3.10.7.4, fifth; RFC 5681, 6675, 8985). */
+/** Processing of an acknowledgment (RFC 9293 §3.10.7.4, fifth; RFC 5681, 6675, 8985). */
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED } from '../../../transport/states.ts'
@@ -83,8 +83,9 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 }
 
 /**
- * RFC 9293 §3.10.7.4, fifth; RFC 7323 §2.3. What acknowledges more than anything before was sent later than all of it, also if
- * its own data is older: sent again. Its window is the newest then (as Linux); otherwise the right edge would move on by what it acknowledges.
+ * RFC 9293 §3.10.7.4, fifth; RFC 7323 §2.3. A segment that acknowledges more than all earlier ones was sent after them,
+ * even if its own data is an older retransmission. So its window is the newest (as in Linux); otherwise the right edge
+ * would advance by the amount it acknowledges.
  * @returns 0: unchanged, 1: changed, 2: it opened
  */
 function updateWindow(tcb: Tcb, seg: Segment, advanced: number): number {
@@ -100,7 +101,9 @@ function updateWindow(tcb: Tcb, seg: Segment, advanced: number): number {
   return window > before ? 2 : 1
 }
 
-/** Whoever acknowledges what was never sent guesses (as Linux: RFC 5961 §5 would let such an ACK pass, with the data beside it). */
+/**
+ * An ACK for data that was never sent is a guess (as in Linux: RFC 5961 §5 would let such an ACK pass, with its data).
+ */
 function isBeforeFirst({ flags, firstAck }: Tcb, ack: number): boolean {
   return (flags & F_YOUNG) !== 0 && ((ack - firstAck) | 0) < 0
 }
@@ -181,7 +184,7 @@ function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
 
 /** RFC 6298 with Karn's rule: from what was sent once, or by the timestamp that the ACK echoes (RFC 7323 §4). */
 function takeSamples(tcp: Tcp, tcb: Tcb): void {
-  // What was sent once may have waited at the peer for what was sent again: no sample from an ACK of both.
+  // Data sent once may have waited at the peer for a retransmission, so an ACK that covers both gives no sample.
   if (result.oldestUs >= 0 && !result.retransmittedAcked) {
     sampleMinRtt(tcp, tcb, result.newestUs)
     sampleRtt(tcp, tcb, result.oldestUs)

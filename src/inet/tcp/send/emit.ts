@@ -49,8 +49,8 @@ const ECN_BITS = 3
 const blocks = new Int32Array(8)
 
 /**
- * Sends one segment, or a super-segment if `length` is more than `sndMss`. Carries the acknowledgment, the window and, where
- * they fit, SACK blocks; `ackSent` is told.
+ * Sends one segment, or a super-segment if `length` is more than `sndMss`. Carries the acknowledgment, the window and,
+ * where they fit, SACK blocks; calls `ackSent`.
  * @param control - header bits, and {@link ECT}
  * @param payload - consumed; exactly `length` bytes
  * @returns false if no block was left: nothing went out
@@ -157,8 +157,9 @@ function connectionRequest(tcp: Tcp, tcb: Tcb, control: number): UniqueMblk | nu
 }
 
 /**
- * Where a segment stands that carries no data: at SND.NXT, but not beyond the window, where its peer would not look at it. It may have
- * shut or shrunk the window since (MUST-34), or we probe it with a byte. What is only the rounding of a scaled window is no such thing.
+ * Sequence number of a segment without data: SND.NXT, but not beyond the window, where the peer would ignore it. The
+ * peer may have shut or shrunk the window since (MUST-34), or we may be probing it with a byte. The rounding of a
+ * scaled window does not count as that.
  */
 function bareSeq(tcb: Tcb): number {
   const { flight, sndNxt } = tcb

@@ -60,9 +60,9 @@ export class Connection implements ConnectionUser, ConnectionEnd {
   tcb: Tcb | null = null
   /** Why it is over; null while it lives. */
   reason: CloseReason | null = null
-  /** What its program was given will not all be read, though nothing waits here: it is in another process. */
+  /** Some data given to its program will never be read, though none waits here: it is in another process. */
   losesData = false
-  /** Nothing goes up any more: the program was told the end, or closed. */
+  /** Nothing goes up any more: the program was notified of the end, or has closed. */
   silent = false
 
   constructor(q: AnyQueue, transport: Transport) {
@@ -71,11 +71,14 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     q.stream.setReadLimits(HEAD_BYTES, HEAD_BYTES)
   }
 
-  /** What the program asked to connect, or accepted. @param reason - why it is over already; null if it is not */
+  /**
+   * Attaches the connection that the program opened or accepted. @param reason - why it is over already; null if it is
+   * not
+   */
   begin(tcb: Tcb, reason: CloseReason | null = null): void {
     this.tcb = tcb
     if (reason !== null) this.reason = reason
-    // What came before goes up when the stream is complete: modules may be pushed on it by then.
+    // Earlier input goes up once the stream is complete: modules may be pushed on it by then.
     if (reason !== null || tcb.intake !== null || (tcb.flags & F_FIN_RECEIVED) !== 0) qenable(this.q)
   }
 
@@ -89,7 +92,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     return false
   }
 
-  /** Bytes that went up and that the program has not read. Whoever counts them wants to know when it has. */
+  /** Bytes that went up and that the program has not read. Also asks to be enabled again when it has. */
   unread(): number {
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
@@ -172,12 +175,12 @@ export class Connection implements ConnectionUser, ConnectionEnd {
 
   connected(): void {
     const mp = makePrimitive(this.arena, CONN_CON)
-    // Whoever waits for it would wait for ever.
+    // The program would wait for ever for the confirmation.
     if (mp === null) abort(this.transport.tcp, this.tcb!)
     else this.up(mp)
   }
 
-  /** MUST-32: the program hears of it at once, whatever it has not read. */
+  /** MUST-32: the program is notified at once, even with data still unread. */
   urgent(): void {
     const mp = makePrimitive(this.arena, URGENT_IND)
     if (mp === null) return
@@ -199,7 +202,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     this.tcb = tcb
     this.reason = reason
     if (this.silent) return
-    // Nothing is sent any more: whoever waits for room may come and hear it.
+    // Nothing is sent any more: release writers that wait for room, so that they learn of the end.
     flushq(this.q.other, FLUSHALL)
     releaseq(this.q.other)
     this.pull()
@@ -222,7 +225,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
       this.holdIfFull(tcb)
       return
     }
-    // Whoever sends without asking for room.
+    // The writer did not check for room.
     putq(wq, mp)
     tcb.flags |= F_WANTS_ROOM
   }
@@ -282,7 +285,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
 
   // ---- the end
 
-  /** Resets it; the program hears of it as of any end. */
+  /** Resets the connection; the program is notified as for any other end. */
   abort(): void {
     if (this.reason !== null || this.tcb === null) return
     this.transport.touch()
@@ -300,7 +303,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     release(this.transport.tcp, tcb, this.losesData)
   }
 
-  /** What its end means for a program; null if it lives, or ended in order. */
+  /** The error that a program gets for its end; null if it is alive, or ended in order. */
   get error(): StackError | null {
     return this.reason === null ? null : closeError(this.reason, this.tcb?.softError ?? 0)
   }

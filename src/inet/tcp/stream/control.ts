@@ -1,6 +1,6 @@
 /**
- * What programs and people ask of TCP beside data: how a stream is opened, settings of a connection (`tcp.set`), its
- * snapshot (`tcp.info`), settings of the stack. Arguments come from outside and are checked here.
+ * TCP requests other than data: how a stream is opened, settings of a connection (`tcp.set`), its snapshot
+ * (`tcp.info`), settings of the stack. Arguments come from outside and are checked here.
  */
 
 import { destinationOf } from '../../../base/address.ts'

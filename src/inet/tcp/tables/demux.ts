@@ -1,7 +1,7 @@
 /**
- * Whose segment it is. Connections are found by their whole tuple, in chains of control blocks; listeners by port: one
- * bound to the address before one bound to any, of two alike one of IPv4 alone before one of both families, and the
- * one that came last, as Linux has it. A look-up allocates nothing.
+ * Finds the owner of a segment. Connections are found by their whole tuple, in chains of control blocks. Listeners are
+ * found by port, with Linux's preferences: bound to the address before bound to any, then IPv4 only before both
+ * families, then the newest. A lookup allocates nothing.
  */
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Listener } from '../open/listener.ts'
@@ -9,7 +9,7 @@ import type { Tcb } from '../tcb.ts'
 import { TUPLE_HASH_BITS, TupleHash } from './tuple-hash.ts'
 
 const BUCKETS_MIN = 64
-/** Nobody gets so long a chain by chance; another hash is taken then. */
+/** A chain this long does not arise by chance; the table then switches to another hash. */
 const CHAIN_MAX = 12
 
 /** A copy of the table's tuples that is kept elsewhere. */
@@ -27,7 +27,7 @@ export class ConnectionTable {
   /** Additions until another hash may be taken, so that it cannot be had taken all the time. */
   private untilRekey = 0
 
-  /** @param seed - random and secret, so that nobody can aim at one bucket */
+  /** @param seed - random and secret, so that an attacker cannot aim at one bucket */
   constructor(seed: number) {
     this.hash = new TupleHash(seed)
   }
@@ -237,7 +237,10 @@ export class ListenerTable {
     this.size--
   }
 
-  /** Whether `l`, whose port and address are set, would have an address and a port in common with another, and not both share. */
+  /**
+   * Whether `l`, whose port and address are set, would have an address and a port in common with another listener
+   * without both allowing that.
+   */
   conflicts(l: Listener): boolean {
     for (
       let other: Listener | null = this.byPort.get(l.port) ?? null;

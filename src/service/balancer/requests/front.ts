@@ -1,4 +1,6 @@
-/** What balances requests instead of packets: it listens at the virtual address, and talks to backends on connections of its own. */
+/**
+ * Balances requests instead of packets: listens at the virtual address, and talks to backends over its own connections.
+ */
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import type { SocketHost } from '../../../socket/host.ts'
@@ -88,7 +90,7 @@ export class Front<S extends Session> {
     if (this.sessions.size > 0) this.armTending()
   }
 
-  /** Another node answers now, or nobody: all connections end. */
+  /** This node no longer answers for the address: all connections end. */
   stop(): void {
     for (const listener of this.listeners) listener.close()
     this.listeners = []

@@ -26,7 +26,7 @@ export interface ResponseHead {
   readonly isStrict: boolean
 }
 
-/** What follows a head. */
+/** How the body after a head is delimited. */
 export type Framing =
   | { readonly kind: 'length'; readonly bytes: number }
   | { readonly kind: 'chunked' }
@@ -151,13 +151,13 @@ export function isKept(fields: readonly Field[], minor: number): boolean {
   return minor === 1 ? !options.includes('close') : options.includes('keep-alive')
 }
 
-/** What is to pass to the next connection: all but what concerns this one. */
+/** The fields to forward: all except the hop-by-hop ones. */
 export function passedOn(fields: readonly Field[]): Field[] {
   const named = listOf(fieldOf(fields, 'connection'))
   return fields.filter(({ name }) => !HOP_BY_HOP.has(name) && !isNamed(name, named))
 }
 
-/** A client may not take away what says where a message ends, or for whom it is. */
+/** A client may not use `Connection` to remove the framing fields or `Host`. */
 const isNamed = (name: string, named: readonly string[]): boolean =>
   named.includes(name) && !isFraming(name) && name !== 'host'
 

@@ -17,7 +17,7 @@ import {
 } from './http-head.ts'
 import type { Place } from './places.ts'
 
-/** Of a body, what is kept so that it can be sent again. */
+/** Most bytes of a body that are kept so that it can be resent. */
 const HELD_BYTES_MAX = 64 * 1024
 /** RFC 9110 §9.2.2: doing it twice is the same as doing it once. */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
@@ -49,7 +49,7 @@ export class HttpRequest {
   readonly isTunnel: boolean
   /** Backends that did not answer it. */
   readonly tried: Place[] = []
-  /** What of the body has gone out; null if that was too much to keep. */
+  /** The body sent so far; null if it was too large to keep. */
   held: Uint8Array[] | null = []
   private heldBytes = 0
 
@@ -97,12 +97,12 @@ export class HttpRequest {
     return new HttpRequest(head, new Body(framing, 'request'), out, upgrades, false)
   }
 
-  /** Whether it can be sent again, though a backend may have done it. */
+  /** Whether it can be resent even though a backend may have executed it. */
   get isRepeatable(): boolean {
     return this.held !== null && IDEMPOTENT.has(this.method)
   }
 
-  /** Whether what goes out of the body has to be kept. */
+  /** Whether the body has to be kept as it is sent. */
   get holds(): boolean {
     return this.isRepeatable
   }

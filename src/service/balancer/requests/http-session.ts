@@ -1,6 +1,6 @@
 /**
- * One client's connection of HTTP/1. Its requests are answered one after the other, each by the backend whose turn it is. What a backend does
- * not answer goes to another one, if nothing can have happened twice.
+ * One client's HTTP/1 connection. Its requests are answered one after the other, each by the backend whose turn it is.
+ * A request that a backend does not answer goes to another one, provided that nothing can take effect twice.
  */
 import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -27,7 +27,7 @@ const SILENT_MS = 100
 /** For a client to read why it was refused. */
 const LEAVING_MS = 2_000
 
-/** What the sessions of one farm share. */
+/** State shared by the sessions of one farm. */
 export interface HttpFarm {
   readonly places: Places
   readonly upstreams: Upstreams
@@ -53,9 +53,9 @@ export class HttpSession implements UpstreamUser {
   private readonly outlet: Outlet
   private request: HttpRequest | null = null
   private upstream: Upstream | null = null
-  /** Of the answer that the client is getting. */
+  /** Body of the response that the client is receiving. */
   private answer: Body | null = null
-  /** Whether the backend may have another request on its connection after this answer, and the client on its own. */
+  /** Whether the backend's connection, and the client's, may carry another request after this response. */
   private keepsUpstream = false
   private keepsClient = false
   private hasShut = false
@@ -187,7 +187,7 @@ export class HttpSession implements UpstreamUser {
       this.refuse({ status: '400 Bad Request', why: 'the body is not as its head says' })
       return false
     }
-    // To hear when the client goes away.
+    // Keep listening, to notice when the client goes away.
     if (request.body.isOver) this.inlet.listen()
     return true
   }
@@ -284,7 +284,7 @@ export class HttpSession implements UpstreamUser {
     this.refuse({ status: '502 Bad Gateway', why })
   }
 
-  /** A backend is dead, or did not answer somebody else. */
+  /** Called when a backend is dead, or did not answer another client. */
   troubled(place: Place): void {
     const { request, upstream } = this
     if (upstream?.place !== place || request === null) return
@@ -343,7 +343,7 @@ export class HttpSession implements UpstreamUser {
     this.leave()
   }
 
-  /** What was written still goes out. */
+  /** Ends the session; data already written still goes out. */
   private leave(): void {
     this.phase = 'leaving'
     this.movedAt = this.farm.now

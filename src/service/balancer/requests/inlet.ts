@@ -1,4 +1,7 @@
-/** Reads a connection of HTTP/1: heads as text, bodies as the blocks that they came in. What is not taken stays where it is, and closes the window. */
+/**
+ * Reads an HTTP/1 connection: heads as text, bodies as the blocks they arrived in. Unread data stays queued, and closes
+ * the window.
+ */
 import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -7,17 +10,17 @@ import { readMessage } from '../../../streams/mblk/pullup.ts'
 import { putbq, qenable } from '../../../streams/queue.ts'
 import type { Body } from './http-body.ts'
 
-/** Of a head, with its empty line. */
+/** Largest head in bytes, including its empty line. */
 export const HEAD_BYTES_MAX = 32 * 1024
-/** What is looked at in one go, of any connection. */
+/** Scratch buffer for the bytes examined at one time, shared by all connections. */
 const piece = Buffer.allocUnsafeSlow(2_048)
-/** An empty line behind another one. Whether lines may end so is for those to say who read the head. */
+/** The empty line that ends a head. The head's parser decides whether such line endings are allowed. */
 const END = /\n\r?\n/g
 /** Empty lines in front of a request are passed over (RFC 9112 §2.2). */
 const EMPTY_LINES = /^(?:\r?\n)+/
 
 export class Inlet {
-  /** Of a head that has begun. */
+  /** Text of an incomplete head. */
   private begun = ''
   private readonly tcp: TcpConnection
 
@@ -25,7 +28,7 @@ export class Inlet {
     this.tcp = tcp
   }
 
-  /** Whether a part of a head is there. */
+  /** Whether part of a head has arrived. */
   get hasBegun(): boolean {
     return this.begun !== ''
   }
@@ -86,7 +89,7 @@ export class Inlet {
     return this.tcp.getmsg()
   }
 
-  /** The end of a connection stands behind its data: it is told when somebody asks. */
+  /** The end of a connection is queued behind its data, and is reported only on request. */
   listen(): void {
     qenable(this.tcp.stream.top)
   }

@@ -1,4 +1,7 @@
-/** Writes to a connection, in order. What does not go out at once waits here; whoever asks for {@link Outlet.hasRoom} before keeps that small. */
+/**
+ * Writes to a connection, in order. Data that cannot be sent at once is queued here; callers keep the queue small by
+ * checking {@link Outlet.hasRoom} first.
+ */
 import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'

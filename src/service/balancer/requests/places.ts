@@ -1,4 +1,4 @@
-/** The backends of one farm, as requests have to know them: who is next, and how much each one has in hand. */
+/** The backends of one farm, for balancing requests: which one is next, and how many requests each has pending. */
 import type { PacketMember, PacketMemberView, PacketService } from '../packets.ts'
 
 export interface Place {
@@ -14,7 +14,7 @@ export interface Place {
   busy: number
   /** Requests that it has answered. */
   answered: number
-  /** Requests that it did not answer, and that another one got, or nobody. */
+  /** Requests that it did not answer, whether or not another backend got them. */
   unanswered: number
   /** Rises with each request, the more the smaller its weight: of those that are equally busy, the lowest is next. */
   turn: number
@@ -37,7 +37,7 @@ export class Places implements PacketService {
         ...{ busy: 0, answered: 0, unanswered: 0, turn },
       }
       const isWorse = (isDead && !place.isDead) || (isDoubted && !place.isDoubted)
-      // Who comes back does not catch up.
+      // A backend that comes back does not make up for missed turns.
       if (place.weight === 0) place.turn = Math.max(place.turn, turn)
       Object.assign(place, { weight: weight * share, isDead, isDoubted })
       if (isWorse) troubled.push(place)
@@ -52,8 +52,10 @@ export class Places implements PacketService {
   }
 
   /**
-   * Who gets the next request: the one with the least in hand for its weight, and of equals the one whose turn it is.
-   * @param may - false for who had it already; @returns null if there is nobody else
+   * Chooses the backend for the next request: the one with the fewest pending requests for its weight, and among equals
+   * the one whose turn it is.
+   * @param may - false for a backend that was already tried
+   * @returns null if no backend is left
    */
   next(may: (place: Place) => boolean): Place | null {
     let best: Place | null = null
@@ -69,12 +71,12 @@ export class Places implements PacketService {
     return best
   }
 
-  /** Somebody who may still answer, also if it gets nothing new. */
+  /** A backend that may still answer, even if it gets no new requests. */
   living(may: (place: Place) => boolean): Place | null {
     return this.all.find(place => !place.isDead && may(place)) ?? null
   }
 
-  /** Whether {@link next} would find somebody. */
+  /** Whether {@link next} would find a backend. */
   hasNext(may: (place: Place) => boolean): boolean {
     return this.all.some(place => place.weight > 0 && may(place))
   }
@@ -88,5 +90,5 @@ export class Places implements PacketService {
   }
 }
 
-/** What a backend is asked on. */
+/** The port at which a backend is contacted. */
 export const portOf = ({ port }: Place, asked: number): number => port || asked

@@ -1,4 +1,4 @@
-/** What a farm sees of the part that balances its requests. */
+/** A farm's interface to the part that balances its requests. */
 import type { Places } from './places.ts'
 
 export interface RequestFront {

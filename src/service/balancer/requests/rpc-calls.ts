@@ -1,4 +1,7 @@
-/** What a balancer has to know of records of RPC: which call it is, whose session it belongs to, and what an answer says of both. */
+/**
+ * The parts of RPC records that a balancer needs: which call it is, which session it belongs to, and what a reply says
+ * about both.
+ */
 import { AUTH_SHORT, type OpaqueAuth } from '../../../rpc/auth.ts'
 import {
   CallHeader,
@@ -28,7 +31,7 @@ export interface Call {
   readonly xid: number
   /** Which life of a server has its session; null if it has none. */
   readonly life: string | null
-  /** Whether another backend may have it, though one may have run it. */
+  /** Whether it may go to another backend even though one may have run it. */
   readonly isIdempotent: boolean
   /** To be sent again; null if it must not be, or is too large to keep. */
   record: Mblk | null
@@ -53,7 +56,7 @@ export class RpcReader {
     this.encoder = new XdrEncoder(arena)
   }
 
-  /** Fills {@link call}. @returns false if nobody could answer it */
+  /** Fills {@link call}. @returns false if the message cannot be answered at all */
   readCall(mp: BorrowedMblk): boolean {
     this.decoder.start(mp)
     const fault = readCall(this.decoder, this.call)
@@ -86,14 +89,14 @@ export class RpcReader {
     return reply === MSG_DENIED && status === AUTH_ERROR && isAboutSession
   }
 
-  /** What a server answers that has started anew. @throws XdrError `xdr-no-buffers` */
+  /** The reply of a server that has restarted. @throws XdrError `xdr-no-buffers` */
   sessionIsGone(xid: number): Mblk {
     this.encoder.start()
     writeAuthError(this.encoder, xid, AUTH_REJECTEDCRED)
     return this.encoder.finish()
   }
 
-  /** What a server answers that cannot. @throws XdrError `xdr-no-buffers` */
+  /** The reply of a server that cannot run the call. @throws XdrError `xdr-no-buffers` */
   nobodyIsWell(xid: number): Mblk {
     this.encoder.start()
     writeAccepted(this.encoder, xid, SYSTEM_ERR)

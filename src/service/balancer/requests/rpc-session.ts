@@ -17,17 +17,17 @@ import { RpcUpstream } from './rpc-upstream.ts'
 const CALLS_MAX = 1_024
 /** Backends that one client is connected to. */
 const UPSTREAMS_MAX = 16
-/** Of a call that may be sent again. */
+/** Largest call that is kept so that it can be resent, in bytes. */
 const HELD_BYTES_MAX = 64 * 1024
 /** Backends that one call is sent to. */
 const TRIES_MAX = 5
-/** A backend that owes an answer for so long may be dead: somebody should ask it. */
+/** A backend whose reply is pending for this long, in ms, may be dead and should be checked. */
 const SILENT_MS = 100
 /** When calls are lost, the others of their client have so long until its connection ends. */
 const LEAVING_MS = 1_000
 const NULL_PROCEDURE = 0
 
-/** What the sessions of one farm share. */
+/** State shared by the sessions of one farm. */
 export interface RpcFarm {
   readonly host: SocketHost
   readonly places: Places
@@ -117,7 +117,7 @@ export class RpcSession implements Session {
     const { lives, places } = this.farm
     const known = life === null ? undefined : lives.get(life)
     if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
-    // Who does not know a session says so, and has not run the call.
+    // A backend that does not know the session says so, and does not run the call.
     if (life !== null) return places.living(each => !tried.includes(each))
     const isFull = this.upstreams.size >= UPSTREAMS_MAX
     return places.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
@@ -141,7 +141,7 @@ export class RpcSession implements Session {
     }
   }
 
-  /** Nobody has it, and nobody has run it. */
+  /** Refuses a call that no backend has or has run. */
   private refuse(call: Call): void {
     const { reader } = this.farm
     freeRecord(call)
@@ -184,7 +184,7 @@ export class RpcSession implements Session {
     this.tell(mp)
   }
 
-  /** @returns false if there is nobody else */
+  /** @returns false if there is no other backend */
   private askAnother(call: Call, place: Place): boolean {
     call.tried.push(place)
     const mp = call.record === null || this.placeOf(call) === null ? null : dupmsg(call.record)
@@ -250,12 +250,15 @@ export class RpcSession implements Session {
     this.leave()
   }
 
-  /** Nobody knows whether a call has run. Its client learns so when its connection ends; other calls may finish before. */
+  /**
+   * It is unknown whether a call has run. Its client learns that when its connection ends; other calls may finish
+   * first.
+   */
   private leave(): void {
     if (this.leavingSince < 0) this.leavingSince = this.farm.now
   }
 
-  /** A backend is dead, or did not answer somebody else. */
+  /** Called when a backend is dead, or did not answer another client. */
   troubled(place: Place): void {
     const upstream = this.upstreams.get(place)
     if (upstream === undefined) return

@@ -16,7 +16,7 @@ export class RpcUpstream {
   /** Since when it owes an answer, in milliseconds. */
   askedAt = 0
   wasReported = false
-  /** What it does not take yet. */
+  /** Calls that the connection has not accepted yet. */
   private waiting: Mblk | null = null
 
   /** @throws StackError as `TcpConnection.connect` */

@@ -8,12 +8,12 @@ import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
 import { type Place, portOf } from './places.ts'
 
-/** Of one backend, connections that wait for a request. */
+/** Most idle connections to one backend. */
 const IDLE_MAX = 64
 /** A connection that waited longer is not used again. Servers wait for some seconds at least: a request must not meet their end. */
 const IDLE_MS = 2_000
 
-/** Whose request a connection has. */
+/** The owner of the request that a connection is carrying. */
 export interface UpstreamUser {
   /** Something can be read or written. */
   move(): void
@@ -94,7 +94,7 @@ export class Upstreams {
   giveBack(upstream: Upstream): void {
     const { place } = upstream
     const waiting = this.idle.get(place) ?? []
-    // What it says beyond its answer must not answer the next request.
+    // Extra bytes after the response must not be taken for the response to the next request.
     const more = upstream.inlet.rest()
     if (more !== null) freemsg(more)
     if (more !== null || waiting.length >= IDLE_MAX || place.isDead) return upstream.abort()
@@ -112,7 +112,7 @@ export class Upstreams {
     timers.arm(this.cleaning, after(clock.now(), milliseconds(IDLE_MS / 2)))
   }
 
-  /** It ended, or said something that nobody asked for. */
+  /** Drops an idle connection that ended or sent unsolicited data. */
   private forget(upstream: Upstream): void {
     const waiting = this.idle.get(upstream.place) ?? []
     const at = waiting.indexOf(upstream)

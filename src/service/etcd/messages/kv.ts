@@ -126,7 +126,7 @@ export interface TxnResponse {
   readonly responses: readonly ResponseOp[]
 }
 
-/** What it compares with stands in the field that `target` names; one that is not given counts as nothing. */
+/** The operand is in the field that `target` names; an absent one counts as zero or empty. */
 export const compare = messageType('etcdserverpb.Compare', {
   result: enumeration(1, ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL']),
   target: enumeration(2, ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE']),

@@ -5,7 +5,7 @@ import type { MessageType } from '../../protobuf/fields.ts'
 export type Streaming = 'none' | 'responses' | 'both'
 
 export interface Method<Q, A> {
-  /** Of a call over gRPC. */
+  /** Path of the call over gRPC. */
   readonly path: string
   readonly request: MessageType<Q>
   readonly response: MessageType<A>

@@ -1,6 +1,6 @@
 /**
- * Answers queries from bytes to bytes. What was asked before is answered from a prepared message, which costs a hash, a comparison and a copy, and makes nothing.
- * A change of the zone throws all of them away.
+ * Answers queries from bytes to bytes. A repeated query is answered from a prepared message, which costs a hash, a
+ * comparison and a copy, and allocates nothing. A change of the zone discards all prepared messages.
  */
 import { type CopyContext, copyBytes } from '../../../streams/mblk/copy.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
@@ -13,7 +13,7 @@ import type { Found, Zone } from './zone.ts'
 /** Names and types that are prepared at the same time: about a megabyte. */
 const PREPARED_MAX = 4_096
 
-/** What {@link DnsAnswers.answer} returns if there is nothing to send. */
+/** The result of {@link DnsAnswers.answer} if there is nothing to send. */
 export const DROP = 0
 /** Others may know. */
 export const ELSEWHERE = -1
@@ -21,7 +21,7 @@ export const ELSEWHERE = -1
 interface Prepared {
   /** Name in lower case, type and class. */
   readonly question: Uint8Array
-  /** The whole message, and without what nobody asked for. */
+  /** The whole message, and a short form without the records that were not asked for. */
   readonly whole: Uint8Array
   readonly short: Uint8Array
   /** Addresses begin with another one each time: their records have so many bytes each. 0 if there is one at the most. */
@@ -37,7 +37,7 @@ const ADDRESS_RECORD_BYTES: Readonly<Record<number, number>> = { [TYPE.A]: 16, [
 export class DnsAnswers {
   private readonly zone: Zone
   private readonly copies: CopyContext
-  /** Whether others are asked what is not here. */
+  /** Whether queries for other names are forwarded. */
   private readonly forwards: boolean
   private readonly prepared = new Map<number, Prepared>()
   readonly question = new Question()
@@ -144,7 +144,7 @@ export class DnsAnswers {
     return this.finish(query, at, into, to, HEADER_BYTES + end - nameAt, rcode >> 4)
   }
 
-  /** RFC 2181 §9: who gets nothing but this asks again over TCP. */
+  /** RFC 2181 §9: a client that gets only this asks again over TCP. */
   private truncate(query: Uint8Array, at: number, into: Uint8Array, to: number): number {
     this.header(query, at, into, to, RCODE.NOERROR)
     into[to + 2] = into[to + 2]! | ((FLAG.TC | FLAG.AA) >> 8)
@@ -170,7 +170,7 @@ export class DnsAnswers {
       ...{ recordCount, recordBytes: recordCount > 1 ? (ADDRESS_RECORD_BYTES[type] ?? 0) : 0 },
       ...{ first: 0, next: this.prepared.get(hash) ?? null },
     }
-    // Names that are not there are as many as somebody likes.
+    // Do not cache failures: a client can ask for any number of nonexistent names.
     if (found.rcode !== RCODE.NOERROR) return made
     if (this.prepared.size >= PREPARED_MAX) this.prepared.clear()
     this.prepared.set(hash, made)

@@ -1,12 +1,12 @@
 /** Numbers of DNS: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
 export const DNS_PORT = 53
 export const HEADER_BYTES = 12
-/** Of a name, with the lengths of its labels. */
+/** Longest name in bytes, including the lengths of its labels. */
 export const NAME_BYTES_MAX = 255
 export const LABEL_BYTES_MAX = 63
-/** What any client takes over UDP. */
+/** Message size that every client accepts over UDP, in bytes. */
 export const UDP_BYTES_MIN = 512
-/** What passes every path without fragments. */
+/** Message size that passes every path without fragmentation, in bytes. */
 export const UDP_BYTES = 1_232
 export const MESSAGE_BYTES_MAX = 65_535
 

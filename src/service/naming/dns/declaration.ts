@@ -9,7 +9,7 @@ import { isDnsName } from './names-text.ts'
 import type { DnsConfig } from './start.ts'
 
 const DOMAIN = 'lan'
-/** Changes are told to nobody, so answers are not kept for long. */
+/** Clients are not notified of changes, so answers must not be cached for long. */
 const TTL_SECONDS = 5
 const TTL_SECONDS_MAX = 86_400
 const FORWARD_MAX = 8

@@ -80,7 +80,7 @@ async function exchange(
   return isCut ? overTcp(host, server, asked, timeoutMs) : answer
 }
 
-/** Whether it answers this question: a forged one has to know the number, the port and the capitals. */
+/** Whether it answers this question: a forged answer has to match the id, the port and the letter case. */
 function isAnswer(answer: Uint8Array, asked: Uint8Array): boolean {
   if (answer.length < HEADER_BYTES || u16(answer, 0) !== u16(asked, 0)) return false
   if ((u16(answer, 2) & FLAG.QR) === 0) return false

@@ -1,4 +1,7 @@
-/** Names of DNS as text: lower case, without the last dot. What is no plain character becomes `\DDD`, and matches nothing that we have. */
+/**
+ * DNS names as text: lower case, without the last dot. Any other than a plain character becomes `\DDD`, and matches
+ * none of our names.
+ */
 import { LABEL_BYTES_MAX, NAME_BYTES_MAX } from './constants.ts'
 import { LOWER } from './question.ts'
 
@@ -51,7 +54,7 @@ function labelText(bytes: Uint8Array, at: number, length: number): string {
   return text
 }
 
-/** Whether text can be asked for as a name. */
+/** Whether text is a name that can be queried. */
 export function isDnsName(name: string): boolean {
   const labels = name.replace(/\.$/, '').split('.')
   const isEach = labels.every(label => /^[!-[\]-~]{1,63}$/.test(label))
@@ -60,7 +63,7 @@ export function isDnsName(name: string): boolean {
 
 const V6_WORDS = 8
 
-/** What PTR is asked of. @param address - IPv4, or IPv6 as {@link formatAddress} has it */
+/** The name for a PTR query of an address. */
 export function reverseName(words: readonly number[], family: 4 | 6): string {
   if (family === 4) {
     const word = words[3]!

@@ -1,5 +1,6 @@
 /**
- * What a query asks, read in one pass without making anything: RFC 1035 §4.1, and the size and version of RFC 6891. One of these serves a whole server.
+ * Parses a query in one pass without allocating: RFC 1035 §4.1, and the size and version of RFC 6891. One object serves
+ * a whole server.
  */
 import {
   CLASS_IN,
@@ -29,17 +30,17 @@ export class Question {
   nameAt = 0
   end = 0
   type = 0
-  /** Of name and type; the same for capitals. */
+  /** Hash of name and type, ignoring case. */
   hash = 0
   hasEdns = false
   /** It wants signatures: said back, RFC 3225. */
   isSecure = false
-  /** What the asker takes over UDP. */
+  /** Largest answer that the client accepts over UDP, in bytes. */
   udpBytes = UDP_BYTES_MIN
 
   /**
    * Reads the bytes from `at` to `end`.
-   * @returns a code of {@link RCODE}; -1 if nobody may answer this, since it is no query
+   * @returns a code of {@link RCODE}; -1 if the message is not a query and must not be answered
    */
   read(bytes: Uint8Array, at: number, end: number): number {
     this.hasEdns = false
@@ -55,7 +56,7 @@ export class Question {
     const records = u16(bytes, at + 6) + u16(bytes, at + 8) + u16(bytes, at + 10)
     const rcode = records === 0 ? RCODE.NOERROR : this.readRecords(bytes, end, records)
     if (rcode !== RCODE.NOERROR) return rcode
-    // RFC 5936 §2.2.1: nobody gets the whole zone, and nobody else is asked for it.
+    // RFC 5936 §2.2.1: zone transfers are refused, and not forwarded.
     const isTransfer = this.type === TYPE.AXFR || this.type === TYPE.IXFR
     return u16(bytes, this.end - 2) === CLASS_IN && !isTransfer ? RCODE.NOERROR : RCODE.REFUSED
   }
@@ -101,7 +102,7 @@ export class Question {
     return version === 0 ? RCODE.NOERROR : RCODE.BADVERS
   }
 
-  /** What it takes of an answer beside EDNS. */
+  /** Bytes that the EDNS record takes in an answer; 0 without EDNS. */
   get ownBytes(): number {
     return this.hasEdns ? OPT_BYTES : 0
   }

@@ -10,7 +10,7 @@ import { skipName, u16 } from './question.ts'
 import { shortestTtl } from './ttl.ts'
 import { DnsWriter } from './writer.ts'
 
-/** Who knows names, and what short ones are in. */
+/** The name servers, and the search domains for short names. */
 export interface Known {
   readonly servers: readonly string[]
   readonly search: readonly string[]
@@ -33,16 +33,16 @@ export class Resolver {
   private readonly kept = new Map<string, Kept>()
   private readonly asked = new Map<string, Promise<Addresses | null>>()
 
-  /** @param known - asked each time: links may have been told of others */
+  /** @param known - called each time: links may have learned of other servers */
   constructor(host: SocketHost, known: () => Known) {
     this.host = host
     this.known = known
   }
 
   /**
-   * Looks in the table of hosts, and then asks the DNS servers, if there are some.
+   * Looks in the table of hosts, and then queries the DNS servers, if there are any.
    * @param family - 0 for both
-   * @returns none if there is no such name; null if nobody answers
+   * @returns an empty list if there is no such name; null if no server answers
    */
   async find(name: string, family: 0 | 4 | 6 = 0): Promise<Addresses | null> {
     const known = this.inTable(name).filter(
@@ -120,7 +120,7 @@ function queryFor(name: string, type: number): Uint8Array {
   return writer.take()
 }
 
-/** Of a name, or of what it stands for. */
+/** The addresses of a name in an answer, following aliases. */
 export function addressesIn(answer: Uint8Array, name: string, type: number): string[] {
   const aliases = new Map<string, string>()
   const addresses = new Map<string, string[]>()

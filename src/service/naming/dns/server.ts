@@ -1,4 +1,4 @@
-/** The DNS server of a node, on UDP and TCP. What arrives on UDP is answered in the same turn, unless others are asked. */
+/** The DNS server of a node, on UDP and TCP. A UDP query is answered in the same turn, unless it is forwarded. */
 import { type Counters, makeCounters } from '../../../base/counters.ts'
 import { UdpEndpoint } from '../../../socket/endpoint.ts'
 import type { SocketHost } from '../../../socket/host.ts'
@@ -18,7 +18,7 @@ import type { Zone } from './zone.ts'
 export interface DnsServerOptions {
   readonly zone: Zone
   readonly port: number
-  /** Who is asked for all other names. */
+  /** Servers to which queries for all other names are forwarded. */
   readonly forward: readonly ServerAddress[]
 }
 
@@ -120,7 +120,7 @@ export class DnsServer {
     return answer
   }
 
-  /** @returns null: nobody may answer that */
+  /** @returns null if the message must not be answered */
   private async answerStream(query: Uint8Array): Promise<Uint8Array | null> {
     const into = new Uint8Array(MESSAGE_BYTES_MAX)
     const length = this.answers.answer(query, 0, query.length, into, 0, into.length, true)

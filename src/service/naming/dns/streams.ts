@@ -60,7 +60,7 @@ class Connection {
   private readonly idle = new Timer(() => this.end())
   private readonly bytes = new Uint8Array(LENGTH_BYTES + QUERY_BYTES_MAX)
   private length = 0
-  /** Of answers that the connection did not take yet. */
+  /** Bytes of an answer that the connection has not accepted yet. */
   private rest: Uint8Array | null = null
   private isBusy = false
   private isOver = false

@@ -12,7 +12,7 @@ import { readName } from './names-text.ts'
 const FIRST_BYTES = 512
 const POINTER_MAX = 0x3fff
 
-/** RFC 1035 §2.3.4: a longer label would be read as something else, and nobody could read what follows. */
+/** RFC 1035 §2.3.4: a longer label would be misread, and would make the rest of the message unreadable. */
 function fits(name: string): boolean {
   const sizes = name.split('.').map(label => Buffer.byteLength(label))
   const isEach = sizes.every(size => size > 0 && size <= LABEL_BYTES_MAX)
@@ -25,7 +25,7 @@ export class DnsWriter {
   private readonly places = new Map<string, number>()
   /** Whether a name of the record that is being written does not fit. */
   private isRefused = false
-  /** Whether a record had no room any more. */
+  /** Whether a record did not fit into the message. */
   isFull = false
   length = HEADER_BYTES
 
@@ -76,7 +76,7 @@ export class DnsWriter {
     this.raw(bytes)
   }
 
-  /** @param isWhole - for a target of SRV, which nobody may compress: RFC 2782 */
+  /** @param isWhole - for the target of an SRV record, which must not be compressed: RFC 2782 */
   name(name: string, isWhole = false): void {
     if (!this.places.has(name) && !fits(name)) {
       this.isRefused = true

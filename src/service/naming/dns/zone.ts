@@ -1,4 +1,4 @@
-/** What the DNS server of a node knows: the services in its domain, and the hosts of the node. */
+/** The zone of a node's DNS server: the services in its domain, and the hosts of the node. */
 import { parseAddress } from '../../../base/address.ts'
 import { canonicalName } from '../../../base/hosts.ts'
 import type { Hosts } from '../../../socket/host.ts'
@@ -20,14 +20,14 @@ export interface ZoneOptions {
   readonly ttl: number
   readonly names: ServiceBook | null
   readonly hosts: () => Hosts
-  /** Of the server itself. */
+  /** Addresses of the server itself. */
   readonly addresses: () => readonly string[]
 }
 
 export interface Found {
   readonly rcode: number
   readonly answers: readonly DnsRecord[]
-  /** What whoever asked this asks next. */
+  /** Records that the client would ask for next. */
   readonly additional: readonly DnsRecord[]
 }
 
@@ -35,10 +35,10 @@ const NONE: readonly never[] = []
 /** RFC 6763 §9. */
 const BROWSING = '_services._dns-sd._udp'
 const HINFO_TTL = 3_600
-/** Of a zone: others are told of changes by nobody, so these matter to nobody. */
+/** The SOA timers of a zone. They are irrelevant, since no other server gets its changes. */
 const SOA_TIMES = [3_600, 600, 86_400] as const
 
-/** Those that get something new: only who is well, unless nobody is. */
+/** The instances that get new work: only healthy ones, unless there are none. */
 export function available(instances: readonly Instance[]): readonly Instance[] {
   const well = instances.filter(({ health }) => health === 'well')
   if (well.length > 0) return well
@@ -50,7 +50,7 @@ export function available(instances: readonly Instance[]): readonly Instance[] {
 const bestFirst = (instances: readonly Instance[]): readonly Instance[] =>
   instances.toSorted((a, b) => a.priority - b.priority || b.weight - a.weight)
 
-/** Those whose addresses are told without their priorities and weights. */
+/** The instances whose addresses go into answers that carry no priorities and weights. */
 function firstChoice(instances: readonly Instance[]): readonly Instance[] {
   const able = available(instances)
   const best = able.filter(({ priority }) => priority === able[0]?.priority)
@@ -58,14 +58,14 @@ function firstChoice(instances: readonly Instance[]): readonly Instance[] {
   return weighty.length > 0 ? weighty : best
 }
 
-/** Those whose texts differ: each record comes once. */
+/** One instance for each distinct text, so that no record is repeated. */
 const eachText = (instances: readonly Instance[]): readonly Instance[] => [
   ...new Map(instances.map(each => [JSON.stringify(each.text), each])).values(),
 ]
 
 export class Zone {
   private readonly options: ZoneOptions
-  /** By the name that PTR is asked of; null until somebody asks. */
+  /** Host names by the name of their PTR query; null until needed. */
   private owners: Map<string, string[]> | null = null
   /** In lower case. */
   private hosts = new Map<string, readonly string[]>()
@@ -79,7 +79,10 @@ export class Zone {
     this.forget()
   }
 
-  /** Whether hosts have changed, or services are known or unknown since {@link forget}. Services that change are told to whoever has this zone. */
+  /**
+   * Whether hosts have changed, or services have become known or unknown, since {@link forget}. Changes of services are
+   * reported to the owner of this zone.
+   */
   get isOld(): boolean {
     return this.hostsRead !== this.options.hosts() || this.wasValid !== this.isValid
   }
@@ -144,7 +147,7 @@ export class Zone {
     return name === domain || name.endsWith(`.${domain}`)
   }
 
-  /** Says until when who asked may believe that there is nothing. */
+  /** The SOA record, which sets how long a client may cache a negative answer. */
   get soa(): DnsRecord {
     const { domain: name, ttl } = this.options
     return {
@@ -162,14 +165,14 @@ export class Zone {
     return { name, type: TYPE.NS, ttl, write: writer => writer.name(`ns.${name}`) }
   }
 
-  /** Those of a name's records that are asked for. */
+  /** Selects a name's records of the requested type. */
   private some(
     name: string,
     type: number,
     records: readonly DnsRecord[],
     additional: readonly DnsRecord[] = NONE,
   ): Found {
-    // RFC 8482 §4.2: who asks for everything gets this instead.
+    // RFC 8482 §4.2: the answer to a query of type ANY.
     const hinfo: DnsRecord = {
       ...{ name, type: TYPE.HINFO, ttl: HINFO_TTL },
       write: writer => {
@@ -183,7 +186,7 @@ export class Zone {
     return { rcode: RCODE.NOERROR, answers, additional: more }
   }
 
-  /** Whether a host has the name of a service: it comes first. */
+  /** Whether a host has the name of a service; the host takes precedence. */
   hides(service: string): boolean {
     return this.hostAddresses(`${service}.${this.options.domain}`) !== null
   }

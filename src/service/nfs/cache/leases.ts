@@ -1,6 +1,6 @@
 /**
- * Who holds which file, so that nobody changes it before the holder knows (Gray and Cheriton, 1989). Every method takes the time; what has to wait is
- * asked again after {@link LeaseTable.onChange}.
+ * Tracks which client holds which file, so that no file changes before its holder is notified (Gray and Cheriton,
+ * 1989). Every method takes the time; an operation that has to wait is retried after {@link LeaseTable.onChange}.
  */
 import type { Instant } from '../../../base/time.ts'
 import type { Called, Handle } from './cache-types.ts'
@@ -16,9 +16,9 @@ export interface Session {
   readonly wanted: Set<string>
   /** The last answer, which is repeated until it is given back. */
   told: { readonly number: number; readonly keys: readonly string[] }
-  /** Wakes who listens. */
+  /** Wakes the listening call. */
   wake: () => void
-  /** Counts who listened: of two, the first one's connection has gone. */
+  /** Counts listening calls: if a second one arrives, the first one's connection is gone. */
   listeners: number
 }
 
@@ -71,14 +71,14 @@ export class LeaseTable {
     return this.sessions.keys()
   }
 
-  /** The client has put away what it was told last. */
+  /** The client has dropped the files of the last answer. */
   giveBack(session: Session): void {
     const { keys, number } = session.told
     session.told = { number, keys: [] }
     for (const key of keys) this.release(session, key)
   }
 
-  /** What a listener hears: files that others want, or those of the last answer again if that was lost. */
+  /** The answer to a listener: the files that others want, or those of the last answer again if that was lost. */
   call(session: Session, isNext: boolean): Called {
     if (isNext) {
       const keys = [...session.wanted].slice(0, FILES)
@@ -110,7 +110,7 @@ export class LeaseTable {
     for (const [id, { endsAt }] of this.sessions) if (endsAt <= now) this.end(id)
   }
 
-  /** Somebody begins to change files: nobody gets a lease of them until {@link changed}. */
+  /** A change of these files begins: no lease on them is granted until {@link changed}. */
   change(keys: readonly string[]): void {
     for (const key of keys) this.changing.set(key, (this.changing.get(key) ?? 0) + 1)
   }
@@ -123,7 +123,10 @@ export class LeaseTable {
     }
   }
 
-  /** Calls files back, also from who changes them. @returns whether nobody holds one any more */
+  /**
+   * Recalls the leases on files, even from the client that changes them.
+   * @returns whether none of them is held any more
+   */
   isFree(keys: readonly string[]): boolean {
     let isFree = true
     for (const key of keys)

@@ -1,4 +1,7 @@
-/** Leases for the caches of clients, beside the procedures of NFS: changes wait until those who hold a file know of them. */
+/**
+ * Leases for the caches of clients, alongside the NFS procedures: a change waits until the holders of the file know of
+ * it.
+ */
 import { randomBytes } from 'node:crypto'
 import type { Stats } from 'node:fs'
 import { stat, writeFile } from 'node:fs/promises'
@@ -18,7 +21,7 @@ import { type CacheV1Service, cacheV1Service } from './cache-server.ts'
 import type { Begun, Called, Handle } from './cache-types.ts'
 import { LeaseTable } from './leases.ts'
 
-/** What a change waits for at the most: a client that has gone. */
+/** Term of a lease in ms: the longest that a change waits for a client that has gone. */
 export const LEASE_MS = 6_000
 
 export class CacheLeases implements CacheV1Service {
@@ -29,7 +32,7 @@ export class CacheLeases implements CacheV1Service {
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly markedAt = new Map<Exported, Instant>()
   private waiting: (() => void)[] = []
-  /** Changes that nobody can get a lease against, since they began before there were any. */
+  /** Number of running changes that began before there were any leases; no lease can be granted against them. */
   private unnamed = 0
   private quietUntil: Instant
   private isClosed = false
@@ -101,7 +104,7 @@ export class CacheLeases implements CacheV1Service {
     return this.table.call(session, isGivenBack)
   }
 
-  /** Until somebody wants a file of this session, for a third of the term. */
+  /** Waits until a file of this session is wanted, at most for a third of the term. */
   private wanted(session: { wake: () => void }): Promise<void> {
     const { timers } = this.site.runtime
     return new Promise(resolve => {
@@ -122,7 +125,7 @@ export class CacheLeases implements CacheV1Service {
 
   // ---- changes
 
-  /** The same procedures, each of which waits before it changes what somebody holds. */
+  /** Wraps the procedures so that each waits before it changes a file that a client holds. */
   around(inner: NfsV3Service): NfsV3Service {
     return {
       ...inner,

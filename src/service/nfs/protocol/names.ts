@@ -10,7 +10,7 @@ export function fromWireName(name: string): string {
   return Buffer.from(name, 'latin1').toString('utf8')
 }
 
-/** What stands in programs for bytes that are no UTF-8, on the wire. */
+/** The wire form of the replacement character, which programs see for bytes that are not UTF-8. */
 const REPLACED = toWireName('\ufffd')
 
 /** Whether a name may stand for another one, which has bytes that programs cannot write. */
