@@ -44,6 +44,7 @@ export const STAGES = [
     command: [node, 'scripts/check-purity.mjs'],
   },
   { name: 'size', title: 'files stay readable', command: [node, 'scripts/check-size.mjs'] },
+  { name: 'words', title: 'comments name their subject', command: [node, 'scripts/check-words.mjs'] },
   { name: 'package', title: 'contents of the package', command: [node, 'scripts/check-package.mjs'] },
   { name: 'docs', title: 'what the documents name is there', command: [node, 'scripts/check-docs.mjs'] },
   {

@@ -10,7 +10,7 @@ import { putnext } from '../streams/putnext.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 
-/** Who works when the stream is served. */
+/** The object that does the work when the stream is served. */
 interface Served {
   serve(): void
   readonly counters: Readonly<Counters>

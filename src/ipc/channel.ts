@@ -1,4 +1,4 @@
-/** Frames from one process to another, in order, and who is told of those that come. */
+/** Frames from one process to another, in order, and the interface of their receiver. */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 
@@ -22,10 +22,10 @@ export const CHANNEL_LOWAT = 256 * 1024
 /** The same of blocks of text, for {@link Channel.isTextFull}. */
 export const TEXT_HIWAT = 1024 * 1024
 export const TEXT_LOWAT = 256 * 1024
-/** Frames that may wait: whoever lets more gather reads nothing at all. */
+/** Most frames that may wait: a receiver that lets more pile up is not reading at all. */
 export const WAITING_FRAMES_MAX = 65_536
 
-/** What ended a channel: the other process went, sent what is no frame, or read nothing for too long. */
+/** Why a channel ended: the other process is gone, sent an invalid frame, or read nothing for too long. */
 export type ChannelEnd = 'gone' | 'malformed' | 'overrun'
 
 export interface ChannelUser {
@@ -54,11 +54,13 @@ export interface Channel {
   send(stream: number, kind: number, detail: number, mp: Mblk | null): void
   /** Sends what waits and takes what came: the service procedure of the channel's stream. */
   serve(): void
-  /** Has {@link serve} look whether something came, or may go: for whoever cannot wait until the event loop tells. */
+  /** Makes {@link serve} check whether it can receive or send, for callers that cannot wait for the event loop. */
   look(): void
-  /** Takes nothing that comes while it is on: who sends has to wait. The end of the other process is noticed all the same. */
+  /**
+   * Receives nothing while it is on, so the sender has to wait. The end of the other process is noticed all the same.
+   */
   pause(on: boolean): void
-  /** Whether the process waits for it. */
+  /** Sets whether the channel keeps the process running. */
   ref(on: boolean): void
   /** Frees what waits. Frames that are in line are tried once. */
   close(): void

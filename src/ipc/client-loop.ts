@@ -1,4 +1,4 @@
-/** What drives a client's run queue: the event loop, when the port or a program asks for it, or a deadline is due. */
+/** Drives a client's run queue from the event loop, when the port or a program asks for it, or a deadline is due. */
 import { shimMemory } from '../driver/shim-memory.ts'
 import type { Shim } from '../host/shim.ts'
 import { HostMachine } from '../machine/host.ts'
@@ -9,7 +9,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 export class ClientLoop extends TickLoop {
   readonly arenaId: number
   private readonly shim: Shim
-  /** What keeps the program running: never the port by itself, unless it was told to. */
+  /** Holds that keep the program running. The port by itself does so only on request. */
   readonly holds = new ProgramHold()
   private held = false
   /** Called once, when it is closed. */

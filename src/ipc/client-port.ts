@@ -37,14 +37,14 @@ export interface RemoteStream {
   over(reason: CloseReason, error: StackError | null): void
 }
 
-/** What a node says of itself to a client that it takes. */
+/** A node's description of itself to a client that it accepts. */
 export interface Welcome {
   readonly version: number
   readonly name: string
   readonly nodeVersion: string
   readonly pid: number
   readonly settings: ConnectionSettings
-  /** Of the memory, for a mapped client. */
+  /** Layout of the memory, for a mapped client. */
   readonly mapped: MappedText | null
   /** Absent of a node that answers no questions about names. */
   readonly findsNames?: boolean
@@ -55,7 +55,7 @@ const RETRY = milliseconds(10)
 export class ClientPort implements ChannelUser {
   readonly runtime: Runtime
   channel: Channel | null = null
-  /** What connections begin with. */
+  /** Initial settings of connections. */
   settings: ConnectionSettings = CONNECTION_SETTINGS
   /** Told of the node's answer, and of the end. */
   onAnswer: ((answer: Welcome | StackError) => void) | null = null
@@ -128,14 +128,14 @@ export class ClientPort implements ChannelUser {
     this.send(stream, kind, detail, mp)
   }
 
-  /** Whether data should wait; the stream hears when it need not. */
+  /** Whether data should wait; the stream is notified when it need not. */
   isFull(stream: RemoteStream): boolean {
     if (this.channel?.isFull !== true) return false
     this.waiting.add(stream)
     return true
   }
 
-  // ---- what the channel tells
+  // ---- events from the channel
 
   frame(id: number, kind: number, detail: number, mp: Mblk | null): boolean {
     if (id !== 0) {

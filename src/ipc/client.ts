@@ -24,9 +24,12 @@ const ARENA_BYTES_MAX = 2 ** 31 - 1
 /** The bell of a mapped client moves nothing but wake-ups. */
 const BELL_ARENA_BYTES = 1024 * 1024
 const TIMEOUT_MS = 5_000
-/** Of a timer. */
+/** Longest delay of a timer. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff
-/** What connections may have under way beyond their first credit: part of the memory, and of what the node lends. */
+/**
+ * Budget for connections' data in flight beyond their first credit: a fraction of the memory, or of the memory that the
+ * node lends.
+ */
 const CREDITS_PART = 8
 const MAPPED_CREDITS_BYTES = 4 * 1024 * 1024
 
@@ -92,7 +95,7 @@ class Client implements IpcClient, Leaver {
     port.onDown = null
     this.closeStreams()
     this.loop.run()
-    // What streams that were closed in order have left goes as the node takes it.
+    // Data left by streams that were closed in order is sent as the node accepts it.
     for (const patience = new Patience(); patience.waits(this.left); this.loop.run())
       await new Promise(resolve => setTimeout(resolve, 1))
     detached(this)
@@ -136,9 +139,10 @@ function shut(loop: ClientLoop, port: ClientPort, channel: Channel | null): void
 
 /**
  * Attaches to a node's IPC port.
- * @param path - of the port: `putnext node run FILE --ipc PATH`
- * @throws StackError `ERR_BAD_ARGUMENT` an option is none; `ERR_NOT_FOUND` nobody listens, `ERR_ACCESS` another user's, `ERR_NOT_SUPPORTED` a node that maps nothing, `ERR_BUSY` too many
- * clients, `ERR_TIMED_OUT`, `ERR_PROTOCOL` no port of this version, `ERR_SHIM_MISSING`
+ * @param path - the port's path: `putnext node run FILE --ipc PATH`
+ * @throws StackError `ERR_BAD_ARGUMENT` an option is invalid; `ERR_NOT_FOUND` nothing listens, `ERR_ACCESS` another
+ * user's, `ERR_NOT_SUPPORTED` a node that maps nothing, `ERR_BUSY` too many clients, `ERR_TIMED_OUT`, `ERR_PROTOCOL` no
+ * port of this version, `ERR_SHIM_MISSING`
  */
 export async function attach(path: string, options: AttachOptions = {}): Promise<IpcClient> {
   assertOptions(path, options)

@@ -1,4 +1,4 @@
-/** What a mapped port copies: memory that the other process does not map. */
+/** Copying for a mapped port, of memory that the other process does not map. */
 import { allocb } from '../streams/mblk/alloc.ts'
 import { type Arena, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'

@@ -1,13 +1,13 @@
 /**
- * Credit for data, as its receiver gives it: a stream begins with a little and is given more while its data is taken, so that those that
- * nobody reads hold little of the memory that all streams of a port share.
+ * Credit for data, as its receiver grants it. A stream begins with a little and gets more while its data is consumed,
+ * so that unread streams hold little of the memory that all streams of a port share.
  */
 import { CREDIT_BYTES, FIRST_CREDIT_BYTES } from './protocol.ts'
 
 /** Credit is given back in parts of this share of what a stream may have under way. */
 const STEPS = 4
 
-/** What all streams of a port may have under way beyond their first credit. */
+/** The data that all streams of a port together may have in flight beyond their first credit. */
 export class CreditBudget {
   left: number
 
@@ -16,10 +16,10 @@ export class CreditBudget {
   }
 }
 
-/** Of one stream that is received. */
+/** Grants credit for one incoming stream. */
 export class CreditGiver {
   private readonly budget: CreditBudget
-  /** What may be under way. */
+  /** Bytes that may be in flight. */
   private window = FIRST_CREDIT_BYTES
   private taken = 0
 
@@ -28,9 +28,9 @@ export class CreditGiver {
   }
 
   /**
-   * @param cost - of data that was taken
-   * @param mayGrow - whoever it is for keeps up
-   * @returns credit to be given now; 0 if it is too little to be told
+   * @param cost - cost of the data that was consumed
+   * @param mayGrow - the reader keeps up
+   * @returns credit to be given now; 0 if it is too little to be worth sending
    */
   took(cost: number, mayGrow: boolean): number {
     this.taken += cost

@@ -41,7 +41,7 @@ export function unitdataOf(arena: Arena, mp: Mblk): Mblk | null {
 }
 
 /**
- * The same, with a control block that nobody else can write.
+ * The same, with an unshared control block.
  * @param mp - consumed
  * @returns null when no block is left
  */

@@ -14,9 +14,9 @@ export class FrameQueue {
   private bodies: (Mblk | null)[] = new Array(FIRST_CAPACITY).fill(null)
   private first = 0
   count = 0
-  /** Of bodies. */
+  /** Bytes of the bodies. */
   bytes = 0
-  /** Of the blocks that bodies lie in which are no data. */
+  /** Bytes of the blocks that hold bodies other than data. */
   textBytes = 0
 
   /** @param mp - consumed */
@@ -85,7 +85,7 @@ export class FrameQueue {
   }
 }
 
-/** What a body keeps others from having. */
+/** The memory that a body pins. */
 function blockBytes(mp: Mblk): number {
   let bytes = 0
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bytes += bp.dblk.lim - bp.dblk.base

@@ -22,7 +22,7 @@ export class FrameReader {
   private have = 0
   /** Bytes of the body that are still to come. */
   private need = 0
-  /** What came of the body. */
+  /** The part of the body received so far. */
   private body: Mblk | null = null
   private last: Mblk | null = null
   /** The body is copied: its own block. */

@@ -1,4 +1,4 @@
-/** What `putnext/ipc` promises to a program: a stack that lives in another process, behind a Unix socket. */
+/** The interface of `putnext/ipc`: a stack that lives in another process, behind a Unix socket. */
 import type { StackError } from '../base/errors.ts'
 import type { Shim } from '../host/shim.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
@@ -11,8 +11,8 @@ export interface AttachOptions {
    */
   readonly mapped?: boolean
   /**
-   * Bytes of this process's own memory for packets, 32 MiB by default, 1 MiB to 2 GiB; of no concern to a mapped client. What came and was
-   * not read yet lies there.
+   * Bytes of this process's own memory for packets, 32 MiB by default, 1 MiB to 2 GiB; irrelevant for a mapped client.
+   * It holds data that was received and not yet read.
    */
   readonly arenaBytes?: number
   /** How long the node may take to answer, in milliseconds; 5,000 by default. */
@@ -21,12 +21,14 @@ export interface AttachOptions {
   readonly shim?: Shim
 }
 
-/** What passed through the port so far, at this end. Bytes of copies are in `runtime.arena.copies` (`ipc`, `ipc-kernel`). */
+/**
+ * Traffic through the port so far, at this end. Bytes of copies are in `runtime.arena.copies` (`ipc`, `ipc-kernel`).
+ */
 export interface PortCounters {
   /** System calls that wrote, and that read; 0 of a mapped port. */
   readonly writes: number
   readonly reads: number
-  /** Of a mapped port: how often the other process had to be woken, a system call each. */
+  /** How often the other process had to be woken, a system call each; for a mapped port. */
   readonly wakes: number
   readonly 'frames-out': number
   readonly 'frames-in': number
@@ -46,15 +48,16 @@ export interface PortCounters {
 export interface IpcClient extends AsyncDisposable {
   readonly runtime: Runtime
   readonly mapped: boolean
-  /** Of the node, as it says. */
+  /** The node's identity, as it reports it. */
   readonly node: { readonly name: string; readonly version: string; readonly pid: number }
   readonly counters: PortCounters
   /**
-   * Finds the addresses of a name as the node does: in its table of hosts, or by its DNS servers. Sockets and clients of RPC use it.
-   * @returns none if there is no such name; null if nobody answers
+   * Finds the addresses of a name as the node does: in its table of hosts, or by its DNS servers. Sockets and clients
+   * of RPC use it.
+   * @returns none if there is no such name; null if there is no answer
    */
   findName?(name: string, family?: 0 | 4 | 6): Promise<readonly string[] | null>
-  /** Called once if the port breaks off: the node ended, or ended this client. Its streams hear it as `ERR_CONN_RESET`. */
+  /** Called once if the port breaks off: the node ended, or ended this client. Its streams get `ERR_CONN_RESET`. */
   onDown: ((error: StackError) => void) | null
   /** Counts sockets that keep the program running. */
   readonly keepalive: Keepalive

@@ -8,9 +8,12 @@ const STALL_MS = 1_000
 const LONGEST_MS = 30_000
 const LOOK_MS = 1
 
-/** What a client has to get rid of. */
+/** A client that still has data to hand over to its node. */
 export interface Leaver {
-  /** Closes what is open, and sends what goes now. For a process that exits: no event loop tells what came. */
+  /**
+   * Closes all streams, and sends as much as it can now. For a process that exits and has no event loop to report
+   * input.
+   */
   leave(): void
   /** Something that gets less as the node takes it; 0 when it has all. */
   readonly left: number

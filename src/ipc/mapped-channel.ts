@@ -1,6 +1,7 @@
 /**
- * The mapped channel: two rings of descriptors in memory that both processes map. What a descriptor means is the side's business
- * (`mapped-node.ts`, `mapped-client.ts`); here are order, room, sleep and waking. The Unix socket is the bell.
+ * The mapped channel: two rings of descriptors in memory that both processes map. Each side interprets the descriptors
+ * (`mapped-node.ts`, `mapped-client.ts`); this file handles order, room, sleeping and waking. The Unix socket is the
+ * bell.
  */
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -57,10 +58,11 @@ const RETRY = milliseconds(5)
 export interface BlockSide {
   /**
    * Describes the next block of a body at word `entry`.
-   * @param bp - a block alone, with bytes; consumed if the answer is all of them, otherwise what was described is cut off
-   * @param stream - that sends it
-   * @returns bytes described, which the entry does not tell: the other side can write it; 0 if it cannot now: it is tried
-   * again when blocks came back
+   * @param bp - a single block, not empty; consumed if all its bytes are described, otherwise the described part is cut
+   * off
+   * @param stream - the stream that sends it
+   * @returns bytes described (the entry is no source for this, since the other side can write it); 0 if it cannot now:
+   * it is tried again when blocks have come back
    */
   describe(bp: Mblk, entry: number, stream: number): number
   /** @returns the block that an entry describes; null if there is none such */
@@ -69,9 +71,9 @@ export interface BlockSide {
   returned(number: number): boolean
   /** Takes the next number to be given back to the other side; -1 if there is none. */
   nextReturn(): number
-  /** So many blocks are out that data should wait. */
+  /** Whether so many blocks are out that data should wait. */
   readonly isStrained: boolean
-  /** Whether blocks stay what they are when the other side is gone. */
+  /** Whether blocks stay valid when the other side is gone. */
   readonly mayReadOn: boolean
   close(): void
 }
@@ -101,7 +103,7 @@ export class MappedChannel implements Channel, ChannelUser {
   private restStream = 0
   private restKind = 0
   private restDetail = 0
-  /** What came of a body. */
+  /** The part of a body received so far. */
   private body: Mblk | null = null
   private last: Mblk | null = null
   private bodyBytes = 0
@@ -201,7 +203,7 @@ export class MappedChannel implements Channel, ChannelUser {
 
   // ---- service
 
-  /** Whether something came: for whoever looks without sleeping. */
+  /** Whether something has arrived; for callers that poll instead of sleeping. */
   poll(): boolean {
     if (this.closed || this.paused || this.reader.waiting === 0) return false
     qenable(this.q)
@@ -279,7 +281,7 @@ export class MappedChannel implements Channel, ChannelUser {
       else if (credits.count > 0) this.putCredit()
       else if (this.rest !== null) {
         if (this.putBlock(this.rest)) continue
-        // Nobody may say when there is a block: its memory is not this client's alone.
+        // A free block may not be signalled, since the memory is not this client's alone: retry by timer.
         timers.arm(this.retry, after(clock.now(), RETRY))
         break
       } else if (queue.count > 0) this.begin()
@@ -359,7 +361,7 @@ export class MappedChannel implements Channel, ChannelUser {
         return true
       }
       if (waiting === 0) return came
-      // Whoever writes as fast as this side reads has its turn, and no more.
+      // Limit the turn of a sender that writes as fast as this side reads.
       if (turn === READ_TURNS) {
         qenable(this.q)
         return true

@@ -7,12 +7,15 @@ import { type BlockSide, GRANTED, LENGTH, LENT, NUMBER, OFFSET, SPACE, TAG } fro
 import { TAGS_MAX } from './protocol.ts'
 import type { SendMemory } from './send-data.ts'
 
-/** What one connection may have of the large blocks: less than the node leaves where they are (`mapped-node.ts`), so that it copies nothing of a single one. */
+/**
+ * Share of the large blocks that one connection may hold. It is less than the node keeps in place (`mapped-node.ts`),
+ * so that a single connection's data is never copied.
+ */
 const SHARE = 1 / 2
 
 export class MappedClientSide implements BlockSide, SendMemory {
   private readonly arena: Arena
-  /** What the node has in hand, by tag. */
+  /** Blocks that the node holds, by tag. */
   private readonly sent: (Mblk | null)[] = []
   /** The stream that sent it, by tag. */
   private readonly senders: number[] = []

@@ -1,6 +1,6 @@
 /**
- * The node's account of a mapped client: which of its blocks the client has (lent, to be read), and which it may fill (granted).
- * What the client says is checked against it; when the client is gone, all of it comes home.
+ * The node's account of a mapped client: which of its blocks the client has (lent, to be read), and which it may fill
+ * (granted). The client's messages are checked against it; when the client is gone, all blocks are reclaimed.
  */
 import { allocb, dupb, freeb } from '../streams/mblk/alloc.ts'
 import {
@@ -27,12 +27,13 @@ const GRANTS = [
   { bytes: SUPER_BLOCK_BYTES, count: 32 },
 ] as const
 /**
- * Of each size, the part that the stack may keep: what comes beyond it is copied, and its block goes back at once. Otherwise connections whose
- * peers read nothing would have all of them, and a client that talks to itself would wait for itself.
+ * Share of the blocks of each size that the stack may keep. Beyond it, data is copied and its block is returned at
+ * once. Otherwise connections whose peers read nothing would hold all blocks, and a client that talks to itself would
+ * deadlock.
  */
 const KEPT_PART = 5 / 8
 
-/** What a client has to know of the memory. */
+/** The layout of the memory, as a client needs it. */
 export interface MappedText {
   readonly arenaBytes: number
   /** Byte offsets of the rings. */
@@ -55,7 +56,7 @@ export class MappedNodeSide implements BlockSide {
   private readonly freeSlots: number[] = []
   private lentCount = 0
   private lentBytes = 0
-  /** What each counts for, by slot. */
+  /** Cost of each lent block, by slot. */
   private readonly lentCosts: number[] = []
   /** Which grant a tag is a view of; -1: the tag is free. */
   private readonly tags = new Int16Array(TAGS_MAX).fill(-1)
@@ -219,7 +220,7 @@ export class MappedNodeSide implements BlockSide {
     return this.toReturn[this.returned_++]!
   }
 
-  /** The client is gone. What the stack still sends of it stays until it is sent. */
+  /** The client is gone. Its blocks that the stack is still sending stay until they are sent. */
   close(): void {
     if (this.closed) return
     this.closed = true
@@ -238,8 +239,8 @@ export class MappedNodeSide implements BlockSide {
 }
 
 /**
- * A block that only the client has is all its doing. Of one that others have as well, many views may be lent, each of a segment between two
- * programs of this node: they count by their bytes, or by a part of the block where they are tiny.
+ * A block that only the client has is charged in full. A shared block may be lent as many views, each a segment between
+ * two programs of this node: these are charged by their bytes, or by a fraction of the block if they are tiny.
  */
 function costOfLoan({ dblk, rptr, wptr }: Mblk): number {
   const whole = dblk.lim - dblk.base

@@ -1,14 +1,14 @@
-/** What a program asks of its node about names: the node looks in its table of hosts, and asks its DNS servers. */
+/** A program's name queries to its node: the node looks in its table of hosts, and asks its DNS servers. */
 import type { Keepalive } from '../streams/runtime.ts'
 import { FIND } from './protocol.ts'
 
-/** Of a name, and which of its addresses are wanted: 0 for all. */
+/** A name, and the family of the addresses wanted: 0 for all. */
 export interface NameQuestion {
   readonly name: string
   readonly family: 0 | 4 | 6
 }
 
-/** None if there is no such name; null if nobody answers. */
+/** None if there is no such name; null if there is no answer. */
 export type FoundAddresses = readonly string[] | null
 
 /** Questions of one program that a node has under way; it answers more with null. */
@@ -54,7 +54,7 @@ export class NameQuestions {
     told?.(found)
   }
 
-  /** Nobody answers any more. */
+  /** No more answers will come. */
   end(): void {
     for (const number of [...this.open.keys()]) this.answer(number, null)
   }

@@ -31,7 +31,7 @@ export function portDriver(port: ClientPort): DriverInfo<PortStream> {
   return {
     name: 'tcp',
     driver: true,
-    // What the node has no credit for waits here: full from its first byte on.
+    // Data without credit from the node waits here; the queue is full from its first byte on.
     hiwat: 1,
     lowat: 1,
     open: (q, options) => openStream(port, q, options as PortOpenOptions | undefined),

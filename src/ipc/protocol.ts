@@ -1,7 +1,7 @@
 /**
- * What passes between a node and a program that attached to it: frames of a header of four int32 words in the host's order
- * (stream, kind, length, detail) and a body. Stream 0 is the port itself; a client numbers what it opens with odd numbers, the node
- * what it accepts with even ones. All frames of a port are in order.
+ * The protocol between a node and an attached program: frames with a header of four int32 words in the host's order
+ * (stream, kind, length, detail) and a body. Stream 0 is the port itself; streams that a client opens have odd numbers,
+ * those that the node accepts even ones. All frames of a port are in order.
  */
 
 import { type ErrorCode, StackError } from '../base/errors.ts'
@@ -24,7 +24,7 @@ export const TEXT_BYTES_MAX = 64 * 1024
 export const FIRST_CREDIT_BYTES = 64 * 1024
 /** The same at most: what a stream is given beyond the first is its receiver's decision (`credit.ts`). */
 export const CREDIT_BYTES = 1024 * 1024
-/** What a message counts for beside its bytes, so that many small ones are bounded, too. */
+/** Cost of a message in addition to its bytes, so that many small ones are bounded, too. */
 export const MESSAGE_COST_BYTES = 256
 /** As {@link FIRST_CREDIT_BYTES}, of an endpoint of datagrams: what is beyond it is no stream's data and may be dropped. */
 export const DATAGRAM_CREDIT_BYTES = 128 * 1024
@@ -52,7 +52,7 @@ export const CLOSE = 22
 export const ABORT = 23
 export const SET = 24
 export const REQUEST = 25
-/** JSON: opens an endpoint of UDP. What it may be asked are REQUESTs. */
+/** JSON: opens a UDP endpoint. It is controlled by REQUESTs. */
 export const ENDPOINT = 26
 /** JSON, on stream 0: a `NameQuestion`; detail: its number. Only to a node whose WELCOME has `findsNames`. */
 export const FIND = 27
@@ -80,7 +80,10 @@ export const FOUND = 43
 /** JSON, as of OVER: the connection failed, so writes fail from now on. Data that came before, and OVER, follow as credit allows. */
 export const BROKEN = 44
 
-/** Of a mapped port: on the socket, wakes a sleeper; in a ring, gives the block with the number in the detail back. */
+/**
+ * For a mapped port. WAKE, on the socket, wakes a sleeper; RETURN, in a ring, gives back the block whose number is in
+ * the detail.
+ */
 export const WAKE = 48
 export const RETURN = 49
 /** Parts of blocks that a mapped client has sent and not back yet. */

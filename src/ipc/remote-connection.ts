@@ -89,7 +89,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   silent = false
   /** The program closed it with data unread. */
   losesData = false
-  /** What the program changed. */
+  /** Settings that the program has changed. */
   private readonly changed: Partial<ConnectionSettings> = {}
   /** Bytes that may be sent; below zero after a message that went over it. */
   private credit = FIRST_CREDIT_BYTES
@@ -103,7 +103,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   private urgentEnd = 0
   /** Frames that came before its stream was complete: modules may be pushed on it by then. */
   private readonly early: { kind: number; detail: number; mp: Mblk | null }[] = []
-  /** Primitives to be told behind the data. */
+  /** Primitives to be delivered after the data. */
   private readonly ends: number[] = []
   /** Closed by its program, with data that the node has no credit for yet. */
   private readonly leftover: Mblk[] = []
@@ -182,7 +182,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     if (mp !== null) freemsg(mp)
   }
 
-  /** The node says what it has; it said so before it heard what the program changed meanwhile. */
+  /** Applies the node's names and settings. They were sent before the node received the program's later changes. */
   private named({ local, remote, settings }: StreamNames): void {
     this.local = local
     this.remote = remote
@@ -209,7 +209,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     putnext(this.q, mp)
     if (this.isOver) return
     const { read } = this
-    // What the head took in is read only then.
+    // The credit may grow only if the program has read since, not just the stream head.
     const given = this.giver.took(cost, read !== this.readThen)
     if (given === 0) return
     this.readThen = read
@@ -294,7 +294,10 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.mayGoOn()
   }
 
-  /** Bytes that may go of a connection that its program has closed: whoever leaves waits for no credit, as far as the node holds more than it gave. */
+  /**
+   * Bytes that a connection closed by its program may still send. It waits for no credit, as far as the node can hold
+   * more than it granted.
+   */
   private get lastBytes(): number {
     return this.credit + LAST_BYTES
   }

@@ -1,7 +1,8 @@
 /**
- * A datagram endpoint whose UDP is in another process: the state of the queue pair of a client's driver `udp`. What the node has no
- * credit or the channel no room for waits on the write queue, which is full then. What comes is bounded by this side's credit: the rest waits
- * in the endpoint over there, and what finds no room in that is dropped and counted there (`receive-full`), as in any socket's buffer.
+ * A datagram endpoint whose UDP is in another process: the state of the queue pair of a client's driver `udp`.
+ * Datagrams without credit from the node, or room in the channel, wait on the write queue, which is full then. Incoming
+ * ones are bounded by this side's credit: the rest wait in the node's endpoint, or are dropped and counted there if it
+ * is full (`receive-full`), as in any socket's buffer.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
@@ -60,7 +61,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   private handedOn = 0
   private isOver = false
   private error: StackError | null = null
-  /** The program was not told yet that it is over: no block was left. */
+  /** The program has not been notified of the end yet: no block was left. */
   private untold = false
   private silent = false
 
@@ -195,7 +196,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     strip(request)
     this.credit -= costOf(messageBytes(request))
     this.port.send(this.id, DATAGRAM, 0, request)
-    // Whoever asks for room before it takes a block finds one then.
+    // This way a writer that checks for room before it allocates a block will find one.
     if (this.q.stream.runtime.arena.spares(FRAME_BLOCK_BYTES)) return null
     holdq(this.q.other)
     this.port.waitForBlocks(this)
@@ -246,7 +247,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     else this.requests.ask(mp)
   }
 
-  /** The program closed its stream. What waits for credit is gone, as with any socket's buffer. */
+  /** The program closed its stream. Datagrams that wait for credit are dropped, as with any socket's buffer. */
   close(): void {
     this.silent = true
     if (this.isOver) return

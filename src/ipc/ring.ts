@@ -1,6 +1,7 @@
 /**
- * A ring of descriptors in memory that two processes map: one writes, one reads, and neither asks the kernel. Eight int32 words an
- * entry. Whoever sleeps says so in the ring; the other then rings the bell, which is somebody else's business.
+ * A ring of descriptors in memory that two processes map: one writes, one reads, and neither calls the kernel. An entry
+ * has eight int32 words. A side that sleeps marks that in the ring; the other then rings the bell, which is not part of
+ * this file.
  */
 
 /** Entries; a power of two. */

@@ -4,7 +4,7 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
 import { BODY_BYTES_MAX, costOf } from './protocol.ts'
 
-/** What a process may send. */
+/** The memory from which a process may send. */
 export interface SendMemory {
   /** Whether the channel takes the block as it is. */
   takes(bp: Mblk): boolean
@@ -34,9 +34,9 @@ type CutResult = 'sent' | 'more' | 'no-block' | 'no-view'
 /** Cuts bodies off the front of messages; one serves a whole port. */
 export class Cutter {
   private readonly memory: SendMemory
-  /** What was cut off, the caller's; null unless the answer was `sent` or `more`. */
+  /** The part that was cut off, owned by the caller; null unless the answer was `sent` or `more`. */
   body: Mblk | null = null
-  /** What is left, the caller's. */
+  /** The remainder, owned by the caller. */
   rest: Mblk | null = null
 
   constructor(memory: SendMemory) {
@@ -52,7 +52,7 @@ export class Cutter {
     for (; end !== null && this.memory.takes(end); end = end.cont) last = end
     if (last === null) return this.copy(mp, most)
     if (end === null) return this.split(mp, most)
-    // What is behind is copied when its turn comes.
+    // The blocks after it are copied when their turn comes.
     last.cont = null
     end.type = mp.type
     const result = this.split(mp, most)
@@ -98,5 +98,5 @@ function joined(mp: Mblk, tail: Mblk): void {
   last.cont = tail
 }
 
-/** What a body costs of the credit. */
+/** The credit that a body costs. */
 export const bodyCost = (mp: Mblk): number => costOf(messageBytes(mp))

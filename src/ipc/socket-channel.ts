@@ -1,6 +1,7 @@
 /**
- * The plain channel: a Unix stream socket. One writev(2) takes the frames of a turn from where they lie, one readv(2) fills large
- * blocks; see `frame-reader.ts` for what becomes of them. What the socket copies is counted at the place `ipc-kernel`.
+ * The plain channel: a Unix stream socket. One writev(2) sends the frames of a turn from where they lie, one readv(2)
+ * fills large blocks; see `frame-reader.ts` for their parsing. The socket's copies are counted at the place
+ * `ipc-kernel`.
  */
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -45,7 +46,7 @@ const WRITE_FRAMES = FRAME_BLOCK_BYTES / HEADER_BYTES
 const AT = DESC_WORDS
 const RETRY = milliseconds(5)
 
-/** What a channel needs of its process. */
+/** Services that a channel needs from its process. */
 interface ChannelPlace {
   readonly shim: Shim
   /** The shim's number of the runtime's arena. */
@@ -61,7 +62,7 @@ export class SocketChannel implements Channel {
   private readonly runtime: Runtime
   private readonly run: () => void
   private readonly q: AnyQueue
-  /** Who is told: a mapped channel takes the port's place when its rings are there. */
+  /** The receiver of its events. A mapped channel takes the port's place once its rings exist. */
   user: ChannelUser
   private readonly port: number
   private readonly desc = new Int32Array(DESC_WORDS + 3 * STREAM_FRAGMENT_MAX)
@@ -84,7 +85,7 @@ export class SocketChannel implements Channel {
   private paused = false
   /** The other process sends nothing more: what it sent is taken, paused or not, up to its end. */
   private isLast = false
-  /** It closed its end: nothing reaches it, and no poll tells of what it left. */
+  /** The other process closed its end: nothing reaches it, and no poll reports the data that it left. */
   private isGone = false
   private wasFull = false
   isCut = false
@@ -152,7 +153,8 @@ export class SocketChannel implements Channel {
 
   private ready(status: number, events: number): void {
     if (this.closed) return
-    // The other process closed with something unread: the kernel has an error for that, beside the last data; libuv tells it once and looks no more.
+    // The other process closed with data unread. The kernel reports an error along with the last data; libuv reports it
+    // once and stops polling.
     if (status < 0) this.left()
     else if ((events & POLL_DISCONNECT) !== 0 && !this.isLast) {
       this.isLast = true
@@ -203,7 +205,7 @@ export class SocketChannel implements Channel {
     if (this.readable) {
       this.readable = false
       this.readAll()
-      // What it brought about leaves behind whoever was called for.
+      // Send the resulting output after the queues that this input has enabled have run.
       if (!this.closed && this.queue.count > 0 && !this.blocked) qenable(this.q)
       return
     }
@@ -312,7 +314,7 @@ export class SocketChannel implements Channel {
       if (got < offered && !this.isGone) return
       left -= got
     }
-    // The poll tells again that more is there, as long as there is one.
+    // While polling works, it reports further data. Once the other end is gone it does not, so wake ourselves.
     if (this.isGone && !this.closed) this.wake()
   }
 
@@ -340,7 +342,10 @@ export class SocketChannel implements Channel {
     this.blocks.push(block)
   }
 
-  /** Programs that read nothing may have all large blocks. What comes here may free them, or be a greeting: only data waits for the last small ones. */
+  /**
+   * Programs that read nothing may hold all large blocks. Input here may free them, or be a greeting, so only data
+   * waits for the last small ones.
+   */
   private offerSmall(): void {
     const { arena } = this.runtime
     if (this.reader.isInData && !arena.spares(FRAME_BLOCK_BYTES)) return
@@ -375,7 +380,8 @@ export class SocketChannel implements Channel {
     }
     const [first] = blocks
     if (first === undefined || first.dblk.ref > 1) return
-    // Nobody refers to it: from its beginning again, where its bytes are warm; a small one was a makeshift.
+    // The block is unreferenced: reuse it from the start, while it is still in the cache. A small one was only a
+    // stopgap.
     if (first.dblk.lim - first.dblk.base < SUPER_BLOCK_BYTES) freeb(blocks.shift()!)
     if (blocks.length > 0) this.fill = blocks[0]!.dblk.base
   }

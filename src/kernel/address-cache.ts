@@ -1,4 +1,7 @@
-/** Between addresses as Node tells them, in text, and the words of control blocks. Most datagrams come from where the one before came from. */
+/**
+ * Converts between Node's text addresses and the words of control blocks. Most datagrams have the same source as the
+ * one before.
+ */
 import {
   formatV4Word,
   formatV6Words,

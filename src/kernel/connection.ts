@@ -1,7 +1,7 @@
 /**
- * A connection of the kernel's TCP: the state of the queue pair of the driver `tcp`. What Node reads goes up as it lies, or waits on the
- * read queue while Node reads no more; what goes down in a turn is given to Node at its end, by one write, and its blocks stay in use
- * until the kernel has taken them.
+ * A connection of the kernel's TCP: the state of the queue pair of the driver `tcp`. Data that Node reads goes up
+ * without a copy, or waits on the read queue while Node stops reading. Data sent down during a turn is given to Node in
+ * one write at its end, and its blocks stay in use until the kernel has taken them.
  */
 import type { Socket } from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -67,7 +67,9 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private readonly sockets: KernelSockets
   private readonly socket: Socket
   private readonly outbox: KernelConnectionOutbox
-  /** What was read, and there was no block for: behind the read queue, and no more than Node had in hand. */
+  /**
+   * Data that was read when no block was free. It follows the read queue, and is limited to what Node had already read.
+   */
   private readonly unwrapped: Buffer[] = []
   private paused = false
   /** The write queue counts as full. */
@@ -79,7 +81,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private closing = false
   /** It did so with data unread. */
   losesData = false
-  /** Primitives to be told behind the data; 0 for the end. */
+  /** Primitives to be delivered after the data; 0 for the end. */
   private readonly ends: number[] = []
 
   constructor(
@@ -146,7 +148,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       putq(q, mp)
       this.pause()
     }
-    // Nobody reads until there is room: what the kernel holds closes the window.
+    // Stop reading until there is room: the data that the kernel then holds closes the window.
     if (!this.paused && !canputnext(q)) this.pause()
   }
 
@@ -231,7 +233,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.error = error
     this.stateName = 'CLOSED'
     if (this.closing) return
-    // Nothing is sent any more: whoever waits for room may come and hear it.
+    // Nothing is sent any more: release writers that wait for room, so that they learn of the end.
     flushq(this.q.other, FLUSHALL)
     this.release()
     this.tell(0)
@@ -342,7 +344,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private reset(): void {
     const { socket } = this
     if (socket.destroyed) return
-    // Of an opening nothing is to be reset: the kernel forgets it.
+    // A connection that is still opening needs no reset: the kernel forgets it.
     if (socket.connecting) socket.destroy()
     else resetSocket(socket)
     this.outbox.clear()

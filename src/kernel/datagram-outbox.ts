@@ -1,4 +1,4 @@
-/** What an endpoint sends: requests are checked and given to the socket of the address that they are to leave from. */
+/** An endpoint's output: requests are checked and given to the socket of their source address. */
 
 import type { IpAddress } from '../base/address.ts'
 import { MAPPED_WORD } from '../base/address.ts'
@@ -181,7 +181,7 @@ export class DatagramOutbox {
     words[at + KIND] = ERROR_IND
     words[at + ERROR_CODE] = code
     words[at + ERROR_MTU] = 0
-    // Of a port that nobody listens on the kernel tells with the next datagram; what it says came from the peer.
+    // The kernel reports an unreachable port on the next send; that error came from the peer.
     words[at + FLAGS] = code === ERROR_PORT_UNREACHABLE ? 0 : UD_REFUSED_HERE
     if (canputnext(q)) putnext(q, mp)
     else freemsg(mp)

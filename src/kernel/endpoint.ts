@@ -65,7 +65,7 @@ export class KernelEndpoint implements DatagramEnd {
   private main: DatagramLine
   /** Beside one of any address that others are to call. */
   private locals: LocalLines | null = null
-  /** What a call that is under way met. */
+  /** The error of the call in progress. */
   private met: Error | null = null
   private calling = false
   private closed = false
@@ -161,7 +161,10 @@ export class KernelEndpoint implements DatagramEnd {
     putnext(q, mp)
   }
 
-  /** Where something came to that came to no address with a socket: to the one that the machine has got since, as far as that can be told. */
+  /**
+   * The local address of a datagram that arrived at no address with its own socket: the one that the machine has gained
+   * since, if that can be determined.
+   */
   private calledAddress({ family }: IpAddress): IpAddress | null {
     if (this.remote !== null) return this.local
     const opened = this.locals?.follow().filter(({ local }) => local!.family === family)
@@ -191,7 +194,7 @@ export class KernelEndpoint implements DatagramEnd {
     return mp
   }
 
-  /** The kernel heard that something did not arrive: an ICMP error at a connected endpoint, for the most part. */
+  /** The kernel reports that a datagram did not arrive: usually an ICMP error at a connected endpoint. */
   private indicate(error: Error): void {
     if (this.closed || this.remote === null) return
     const mp = this.control(ERROR_IND, this.remote, this.remotePort, this.local)
@@ -243,7 +246,7 @@ export class KernelEndpoint implements DatagramEnd {
         if (isCalled && (address === null || isUnspecified(address))) this.bindLocals(text)
         break
       } catch (error) {
-        // Somebody took the port that the kernel chose for us, between two calls.
+        // Another socket took the port that the kernel chose for us, between two calls.
         if (port !== 0 || left === 0) throw error
       }
     }
@@ -296,16 +299,16 @@ export class KernelEndpoint implements DatagramEnd {
     this.checkFamily('connect', address)
     if (this.local === null) this.bind(null, 0)
     if (this.remote !== null) this.disconnect()
-    // What comes from the peer is to come here.
+    // The peer's datagrams must arrive at the main socket.
     this.locals?.close()
     this.call(() => this.main.socket.connect(port, this.textOf(address), ignore))
     if (!this.isConnected())
-      // Node tells why in a tick, too late for whoever opens an endpoint that is connected.
+      // Node reports the reason a tick later, too late for a caller that opens a connected endpoint.
       throw new StackError(
         'ERR_NETWORK_UNREACHABLE',
         `connect: no way to ${this.textOf(address)} port ${port}`,
       )
-    // The kernel says whom 0.0.0.0 and a link-local address without a zone mean.
+    // Let the kernel resolve 0.0.0.0 and a link-local address without a zone.
     const peer = this.main.socket.remoteAddress()
     this.remote = this.peers.parse(peer.address)
     this.remotePort = peer.port

@@ -1,4 +1,4 @@
-/** What the kernel's errors are called here. */
+/** Maps the kernel's errors to ours. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../base/errors.ts'
 import type { CloseReason } from '../transport/close-reason.ts'
 import {
@@ -21,7 +21,7 @@ const OWN: Readonly<Record<string, ErrorCode>> = {
   EMSGSIZE: 'ERR_MSG_TOO_LONG',
   ENFILE: 'ERR_NO_BUFFERS',
   ENOMEM: 'ERR_NO_BUFFERS',
-  // The peer reset it, and this side hears of it when it writes.
+  // The peer reset the connection, and this side finds out when it writes.
   EPIPE: 'ERR_CONN_RESET',
   EPROTO: 'ERR_PROTOCOL',
 }

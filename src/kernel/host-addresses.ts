@@ -10,7 +10,7 @@ export interface HostAddress {
   readonly key: string
 }
 
-/** Names of links that are up and have an address; none where the host does not tell. */
+/** Names of links that are up and have an address; none if the host does not report them. */
 export function hostLinks(): string[] {
   try {
     return Object.keys(networkInterfaces())
@@ -19,14 +19,14 @@ export function hostLinks(): string[] {
   }
 }
 
-/** Whether the zone of an address, as text, is a link of this machine, as far as the host tells. */
+/** Whether the zone of an address, as text, is a link of this machine, as far as the host reports its links. */
 export function isHostZone(text: string): boolean {
   const percent = text.indexOf('%')
   const links = hostLinks()
   return links.length === 0 || percent < 0 || links.includes(text.slice(percent + 1))
 }
 
-/** Addresses of links that are up. @returns none where the host does not tell */
+/** Addresses of links that are up. @returns none if the host does not report them */
 export function hostAddresses(): HostAddress[] {
   try {
     return Object.entries(networkInterfaces()).flatMap(([link, addresses = []]) =>

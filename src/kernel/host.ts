@@ -11,11 +11,11 @@ import { tcpDriver } from './tcp-driver.ts'
 import { udpDriver } from './udp-driver.ts'
 
 const ARENA_BYTES = 32 * 1024 * 1024
-/** Turns of the event loop in which programs hear that it ends. */
+/** Turns of the event loop allowed for programs to receive the hangup. */
 const HANGUP_TURNS = 16
 
 export interface KernelHostOptions {
-  /** Bytes of memory for what is written, 32 MiB by default. What comes in lies in Node's. */
+  /** Bytes of memory for outgoing data, 32 MiB by default. Incoming data is in Node's memory. */
   readonly arenaBytes?: number
   /** For tests: see `ArenaOptions.poison`. */
   readonly poison?: boolean
@@ -32,7 +32,10 @@ export interface KernelHost extends SocketHost, AsyncDisposable {
   /** As with handles of Node's: whether open streams keep the program running. They do at first; what `keepalive` counts does in any case. */
   ref(): void
   unref(): void
-  /** Closes all streams, whose programs are told (`ERR_HANGUP`); connections that were closed in order get a second for what was written, the others are reset. Twice is harmless. */
+  /**
+   * Closes all streams, whose programs get `ERR_HANGUP`. Connections that were closed in order get a second to send
+   * their data, the others are reset. Calling it twice is harmless.
+   */
   close(): Promise<void>
 }
 
@@ -85,11 +88,11 @@ class Host implements KernelHost {
       for (const stream of [...runtime.streams]) stream.close()
     })
     await sockets.close()
-    // Who has a deadline still hears of it.
+    // Keep the loop while deadlines are pending, so that they still fire.
     if (runtime.timers.idle) loop.close()
   }
 
-  /** Tells the programs of all streams that there is nobody any more: who waits for an answer does not wait for ever. */
+  /** Sends a hangup to the programs of all streams, so that none waits for ever for an answer. */
   private async hangUp(): Promise<void> {
     const { loop, runtime } = this
     loop.within(() => {

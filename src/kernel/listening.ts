@@ -62,7 +62,7 @@ export class KernelListening implements ListeningEnd {
   }
 
   private failed(error: StackError): void {
-    // Of one connection that could not be accepted: others may.
+    // This error concerns one connection that could not be accepted; others still may be.
     if (this.isOpen && this.server.listening) return
     this.error = error
     if (!this.isOpen) this.sockets.remove(this.server)
@@ -71,7 +71,7 @@ export class KernelListening implements ListeningEnd {
 
   private arrived(socket: Socket): void {
     const { counters } = this.sockets
-    // Before it has a stream nobody else hears of its end.
+    // Until it has a stream, there is no other listener for its errors.
     socket.on('error', ignore)
     if (this.closed || this.arrivals.count >= this.backlog) {
       counters['backlog-overflows']++
@@ -98,7 +98,7 @@ export class KernelListening implements ListeningEnd {
     return arrivals.hasNext
   }
 
-  /** Takes the next connection: its reader from now on hears of its end. */
+  /** Takes the next connection; from now on its reader is notified of its end. */
   take(): Socket | null {
     return this.hasNext ? this.arrivals.take() : null
   }

@@ -1,6 +1,7 @@
 /**
- * Beside a socket that is bound to any address, one for each address of the machine. Node tells of a datagram who sent it, not where it came
- * to, and a socket bound to any address answers from whichever the routes choose; so ntpd, BIND and rpcbind have a socket for each, too.
+ * In addition to a socket bound to any address, one for each address of the machine. Node reports a datagram's sender
+ * but not its destination, and a socket bound to any address answers from whichever the routes choose. ntpd, BIND and
+ * rpcbind have a socket for each address for the same reason.
  */
 
 import type { DatagramLine } from './datagram-line.ts'

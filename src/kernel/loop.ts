@@ -1,6 +1,6 @@
 /**
- * What drives the run queue above the kernel's sockets: the callbacks in which Node tells of them. What one of them brings is handed up,
- * answered and written before it ends; what programs do elsewhere goes when the promises that are due have run.
+ * Drives the run queue above the kernel's sockets from Node's callbacks for them. A callback's input is handed up,
+ * answered and written before it returns; work that programs start elsewhere runs after the pending promises.
  */
 import { HostMachine } from '../machine/host.ts'
 import { TICKS_MAX, TickLoop } from '../machine/tick-loop.ts'
@@ -12,7 +12,7 @@ export interface Gatherer {
   flush(): void
 }
 
-/** What the kernel's sockets need of the loop that drives their runtime. */
+/** The part of the loop that the kernel's sockets need. */
 export type SocketLoop = Pick<KernelLoop, 'runtime' | 'enter' | 'leave' | 'within' | 'gathers'>
 
 export class KernelLoop extends TickLoop {
@@ -33,7 +33,7 @@ export class KernelLoop extends TickLoop {
 
   leave(): void {
     if (--this.depth > 0) return
-    // Most often a callback says that something was written, and nobody waits for that.
+    // Most callbacks only report a completed write, and nothing waits for that.
     if (this.runtime.scheduler.idle && this.gatherers.length === 0) this.deadline.set()
     else if (this.ticks > TICKS_MAX) this.wake()
     else this.go()

@@ -1,4 +1,4 @@
-/** What a connection sends: messages of a turn, and those that Node has and the kernel has not taken yet. */
+/** A connection's output: the messages of a turn, and those that Node holds and the kernel has not taken yet. */
 import type { Socket } from 'node:net'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -56,7 +56,7 @@ export class KernelConnectionOutbox {
 
   private readonly onWritten = (error?: Error | null): void => {
     const { loop } = this.sockets
-    // What is left when the socket broke goes with it.
+    // If the socket broke, the remaining writes are freed with it.
     if (error || this.writes.length === 0) return
     loop.enter(true)
     try {

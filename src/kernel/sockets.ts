@@ -1,4 +1,4 @@
-/** What all sockets of one kernel host share: its loop, and who waits for memory. */
+/** State shared by all sockets of one kernel host: its loop, and the waiters for memory. */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
@@ -52,7 +52,7 @@ export class KernelSockets {
     this.retry = new Timer(() => this.feed())
   }
 
-  /** Its stream keeps the program running, or who uses that; by itself the socket does only while it writes. */
+  /** The socket's stream, or its user, keeps the program running; the socket itself does so only while it writes. */
   add(handle: Handle): void {
     this.open.add(handle)
     handle.unref()

@@ -29,7 +29,7 @@ export function tcpDriver(sockets: KernelSockets): DriverInfo<KernelStream> {
   return {
     name: 'tcp',
     driver: true,
-    // What Node has no room for waits here: full from its first byte on.
+    // Data that Node has no room for waits here; the queue is full from its first byte on.
     hiwat: 1,
     lowat: 1,
     open: (q, options) => openStream(sockets, q, options as OpenOptions | undefined),

@@ -33,7 +33,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'troubleReports',
 ])
 
-/** Probes of `keepAlive` as libuv has the kernel send them: whoever asks for just these has them. */
+/** The `keepAlive` probes that libuv has the kernel send. A request for exactly these values is satisfied. */
 const KEPT_ALIVE: Partial<ConnectionSettings> = { keepIntervalMs: 1_000, keepProbes: 10 }
 
 export interface KernelConnect {

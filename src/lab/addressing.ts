@@ -9,7 +9,7 @@ export interface Pool {
   readonly ipv6: string
 }
 
-/** What a lab takes where its file names no address. */
+/** Address pools for a lab whose file names no addresses. */
 export const DEFAULT_POOLS = {
   /** One /24 and one /64 for each node. */
   nodes: { ipv4: '10.77.0.0/16', ipv6: 'fd77::/16' },
@@ -103,7 +103,7 @@ export function readableV6Subnet(pool: string, n: number): string {
 
 /** A prefix as numbers: quick to compare with many others. */
 export interface NumberedPrefix {
-  /** Of an address: 32 or 128. */
+  /** Bits of an address: 32 or 128. */
   readonly bits: number
   readonly length: number
   /** Its first address. */

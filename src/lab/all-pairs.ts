@@ -1,4 +1,4 @@
-/** Who reaches whom in a lab that is up. */
+/** Checks which nodes reach each other in a lab that is up. */
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { netnsPath } from '../host/namespace.ts'
@@ -14,12 +14,12 @@ import { type LabNode, namespaceName, type Topology } from './topology.ts'
 import { Turns } from './turns.ts'
 
 const TIMEOUT_MS = 2_000
-/** A link may lose packets: who does not answer is asked so many times more, a little later each time. */
+/** Retries for a node that does not answer, each a little later, since a link may lose packets. */
 const TRIES_MORE = 8
 const TRY_EVERY_MS = 100
 /**
- * Nodes that ask at a time. Each has to find its neighbours, and all hear that: if hundreds did so at once, nobody would answer in
- * time.
+ * Nodes that ping at the same time. Each has to resolve its neighbours, and all nodes receive those requests: with
+ * hundreds at once, no answer would come in time.
  */
 const ASKERS = 4
 
@@ -32,7 +32,7 @@ export interface Reached {
   readonly milliseconds: number | null
   /** Pings without an answer. */
   readonly lost: number
-  /** Which of both does not run, so that nobody asked; null if both do. */
+  /** The one of the two that is not running, so that no ping was sent; null if both run. */
   readonly stopped: string | null
 }
 
@@ -63,7 +63,7 @@ export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise
     nodes.map(async (from, i) => {
       const targetsOf = (to: LabNode): Target[] =>
         to.addresses.map(address => ({ to: to.name, address: hostOf(address) }))
-      // First those behind it: who is asked learns the asker's hardware address, and need not ask all for it.
+      // Later nodes first: a pinged node learns the sender's hardware address, and need not broadcast for it.
       const targets = [...nodes.slice(i + 1), ...nodes.slice(0, i)].flatMap(targetsOf)
       const runs = ({ to }: Target): boolean => !stopped.has(from.name) && !stopped.has(to)
       const found = await turns.take(() => askPatiently(askerOf(lab, from, signal), targets.filter(runs)))
@@ -108,7 +108,7 @@ function askerOf({ topology, directory, site }: AskedLab, from: LabNode, signal?
     })
 }
 
-/** Whoever answers one ping is reached. */
+/** A target that answers one ping counts as reached. */
 async function askPatiently(
   ask: Ask,
   targets: readonly Target[],

@@ -1,7 +1,7 @@
 /** How the bridges of a segment are called in the lab's fabric: one for all, or one for each part of a lab that falls into parts. */
 import { createHash } from 'node:crypto'
 
-/** Of an interface of the kernel's. */
+/** Longest name of a kernel interface. */
 const NAME_MAX = 15
 
 /** @param part - 0 for the segment itself */

@@ -1,6 +1,6 @@
 /**
- * Makes a running lab like another topology: removes what is not in it, makes what is missing, and tells the nodes that go on. Each step looks into the journal for what is
- * there, so that a change that was cut short can be taken up again.
+ * Changes a running lab to match another topology: removes the surplus, makes the missing parts, and notifies the nodes
+ * that keep running. Each step checks the journal for what exists, so that an interrupted change can be resumed.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../node/control-client.ts'
@@ -156,7 +156,7 @@ async function removeGone(
   }
 }
 
-/** Of links that stay, while the nodes still have the topology of before. */
+/** Changes the impairments of links that stay, while the nodes still have the old topology. */
 async function changeImpairments(
   lab: RunningLab,
   topology: Topology,

@@ -56,7 +56,7 @@ export function placeAddresses(
     for (const end of addressedEnds(link, own, here, numbers, refuse)) ends.set(end.before, end.after)
   }
   const links = topology.links.map(link => {
-    // Of what switches join, one link has the subnets, perhaps one between two switches.
+    // Among links joined by switches, one has the subnets, perhaps one between two switches.
     const whole = routed.links.find(
       one =>
         one.ends.some(end => link.ends.includes(end)) ||

@@ -1,4 +1,4 @@
-/** What is wrong with a lab file, gathered so that its author hears of all of it at once. */
+/** Errors in a lab file, collected so that its author sees them all at once. */
 
 /** Where in the file something is, as the keys that lead to it. */
 export type FilePath = readonly (string | number)[]

@@ -1,7 +1,7 @@
 /** In which order nodes start and end. */
 import type { LabNode } from './topology.ts'
 
-/** @returns names along a circle, the first again at the end; null if nobody waits for himself */
+/** @returns the names along a cycle, the first again at the end; null if there is no cycle */
 export function dependencyCircle(nodes: readonly LabNode[]): string[] | null {
   const needs = new Map(nodes.map(node => [node.name, node.dependsOn.map(one => one.node)]))
   const done = new Set<string>()
@@ -22,7 +22,7 @@ export function dependencyCircle(nodes: readonly LabNode[]): string[] | null {
   return null
 }
 
-/** Nodes in groups: each group waits for nobody but members of earlier ones, and may start at once. */
+/** Nodes in groups: each group depends only on earlier groups, and its nodes may start together. */
 export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
   const waves: LabNode[][] = []
   const started = new Set<string>()
@@ -37,8 +37,8 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 }
 
 /**
- * When a node ends, the lowest number first. Who uses the store of another node takes back what he has there, as names, and services with their state: that
- * takes the store and the way to it.
+ * The order in which nodes end, lowest number first. A node that uses another node's store removes its entries there,
+ * such as names, and services with their state. That needs the store and the path to it.
  */
 export function endingTurn({ services }: Pick<LabNode, 'services'>): 0 | 1 | 2 {
   const usesStore = Object.values(services).some(

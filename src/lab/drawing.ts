@@ -19,7 +19,7 @@ interface Line {
 
 const STEPS = 400
 const DISTANCE = 200
-/** Whoever is further away, in squares of the picture's unit, pushes nobody. */
+/** Squared distance, in the picture's unit, beyond which dots do not repel each other. */
 const NEAR = (2 * DISTANCE) ** 2
 const [WIDTH, MARGIN] = [130, 30]
 const [NAME_HEIGHT, LINE_HEIGHT] = [28, 15]
@@ -66,7 +66,7 @@ function partsOf(topology: Topology): { dots: Dot[]; lines: Line[] } {
   const { nodes, links } = topology
   const dots = new Map<string, Dot>()
   const add = (name: string, kind: Dot['kind'], text: readonly string[]): Dot => {
-    // On a circle at first, so that nobody stands where another one does.
+    // Start on a circle, so that no two dots coincide.
     const angle = (dots.size * 2 * Math.PI) / (nodes.length + links.length)
     const radius = (DISTANCE * nodes.length) / 5
     const dot = { name, kind, text, x: radius * Math.cos(angle), y: radius * Math.sin(angle) }

@@ -12,10 +12,10 @@ import { routesOf } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
-/** The link on which a node's own addresses are: a wire of which nobody has the other end. */
+/** The link that has a node's own addresses: a wire whose other end is unused. */
 const SELF_LINK = 'self'
 
-/** Whose frames a stack spoils: options of `impair`. */
+/** Which frames a stack impairs: options of `impair`. */
 interface Spoiled {
   readonly direction: 'out' | 'both'
   readonly from?: readonly string[]

@@ -1,4 +1,4 @@
-/** What happens in a lab and when, as its file says it: `at 5s: cut n1--n2`. */
+/** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
@@ -11,7 +11,7 @@ const COUNT = { majority: /^no$/ }
 const WORK = { pieces: /^[1-9]\d{0,2}$/ }
 const BELIEVE = { times: /^[1-9]\d{0,4}$/ }
 
-/** What each action is done to, how many of them, and which options it takes; null for those of `impair`. */
+/** For each action: its kind of target, the number of targets, and its options (null for those of `impair`). */
 const ACTIONS = {
   cut: ['link', 1, ['from']],
   join: ['link', 1, []],
@@ -49,7 +49,7 @@ const ACTIONS = {
 /** Protocols of `commit`; the first one by default. */
 export const COMMIT_PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const
 
-/** What programs on nodes do. */
+/** Actions performed by programs on nodes. */
 const OF_PROGRAMS: readonly LabAction[] = [
   'ping',
   'call',
@@ -63,7 +63,7 @@ const OF_PROGRAMS: readonly LabAction[] = [
   'believe',
 ]
 
-/** What can last for a time: `for=`. Then it is undone, or over. */
+/** Actions that can have a duration, `for=`, after which they are undone or over. */
 const PASSING: readonly LabAction[] = [
   'cut',
   'impair',

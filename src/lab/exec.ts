@@ -13,7 +13,7 @@ export interface ExecOptions {
   readonly env?: Readonly<Record<string, string>>
 }
 
-/** What to say to somebody who looks for the network there; null where programs have it. */
+/** Advice for a user who looks for the network in that namespace; null if programs have it there. */
 export function kernelAdvice(lab: RunningLab, name: string): string | null {
   const { kind } = lab.node(name)
   if (lab.topology.ethernet !== true || kind === 'linux') return null

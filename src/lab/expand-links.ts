@@ -107,7 +107,7 @@ export function expandLinks(
 
 const nodeOfEnd = (text: string): string => text.split(':')[0]!
 
-/** Of a member of a segment: from 1. */
+/** The host number of a segment's member, from 1. */
 const hostNumber = (numbers: Numbers, segment: string, { node }: { readonly node: string }): number =>
   numbers.give(hostsOfSegment(segment), [node], 1)
 

@@ -219,7 +219,7 @@ interface Taken {
   readonly range: NumberedPrefix
   readonly subnet: string
   readonly owner: string
-  /** Of a node: its address there. */
+  /** For a node: its address in the subnet. */
   readonly host?: string
 }
 

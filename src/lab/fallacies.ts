@@ -1,4 +1,4 @@
-/** What the event `believe` of a lab can be about: the fallacies of distributed computing, each with the nodes of its story. */
+/** Subjects of a lab's event `believe`: the fallacies of distributed computing, each with the nodes of its story. */
 export const FALLACIES = {
   reliable: ['a client', 'a server'],
   latency: ['a client', 'a store'],

@@ -1,4 +1,4 @@
-/** Whether a node is there: its control port answers, and its addresses do. */
+/** Whether a node is healthy: its control port answers, and its addresses do. */
 import { existsSync } from 'node:fs'
 import { request } from 'node:http'
 import { StackError } from '../base/errors.ts'
@@ -9,15 +9,15 @@ import { unreachable } from './reach.ts'
 import { type LabNode, namespaceName } from './topology.ts'
 
 /**
- * How long one node may take from its own start. A node that ends is heard of at once, so this is for one that hangs, on a
- * machine that has much else to do.
+ * How long one node may take from its own start. A node that exits is noticed at once, so this is for one that hangs,
+ * on a busy machine.
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
 /** A hundred nodes that are asked at once need seconds, on a machine that has much else to do. */
 const CONTROL_TIMEOUT_MS = 10_000
 
-/** @returns whether anybody answers on a control socket */
+/** @returns whether a control socket answers */
 export function controlAnswers(socketPath: string): Promise<boolean> {
   // Asking costs more than looking, and a node that starts has no socket for most of the time.
   if (!existsSync(socketPath)) return Promise.resolve(false)
@@ -59,7 +59,7 @@ export async function untilHealthy(
     if (performance.now() > deadline) throw failed(place, node, 'does not answer on its control port')
     await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
-  // Its kernel does not hear it.
+  // On an Ethernet, the kernel of its namespace cannot reach the node.
   if (place.topology.ethernet === true) return
   const path = netnsPath(namespaceName(place.topology.name, node.name), place.site.directory)
   const missing = await unreachable(

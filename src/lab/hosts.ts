@@ -2,7 +2,7 @@
 import { hostOf } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
-/** As a node file has them: whoever knows the lab may name it, too. */
+/** The lab's hosts in the form of a node file. Each name may also be qualified with the lab's. */
 export function hostsOf({ name: lab, nodes }: Topology): Record<string, string[]> {
   const hosts: Record<string, string[]> = {}
   for (const { name, addresses } of nodes)

@@ -11,7 +11,7 @@ import type { LabLink, LabNode, Topology } from './topology.ts'
 /** In the journal: what a link was changed to while the lab ran stands under this, followed by its name. */
 export const IMPAIR_FAULT = 'impair '
 
-/** One instance of `impair`, with what the link's file said and whom it concerns. */
+/** One instance of `impair`, with the link's options from the file and the addresses that it applies to. */
 export interface ImpairModule {
   readonly link: string
   readonly direction: 'out' | 'in'
@@ -25,7 +25,7 @@ function kernelAddresses(topology: Topology, node: LabNode): string[] {
   return [...own, ...ends.flatMap(end => end.addresses)].map(asHostRoute)
 }
 
-/** Whom a stack reaches over a link, as prefixes: to send to, and kernels to hear from. */
+/** The prefixes that a stack reaches over a link: destinations to send to, and kernels to receive from. */
 export function behindLink(
   topology: Topology,
   node: LabNode,
@@ -40,7 +40,7 @@ export function behindLink(
   }
 }
 
-/** The modules for one link on a stack's TUN link; none if nobody is reached over it. */
+/** The modules for one link on a stack's TUN link; none if no node is reached over it. */
 function modulesForLink(
   topology: Topology,
   node: LabNode,

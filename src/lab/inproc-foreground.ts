@@ -29,8 +29,8 @@ export interface LabSite {
 }
 
 /**
- * Runs a lab until it is told to end.
- * @returns whether all memory came home
+ * Runs a lab until it is asked to end.
+ * @returns whether all memory was freed
  * @throws StackError `ERR_ALREADY` if a lab of that name is up
  */
 export function runInForeground(topology: Topology, options: ForegroundOptions): Promise<boolean> {

@@ -40,7 +40,7 @@ export interface InprocOptions {
 class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
-  /** Whether all memory came home, of every node that ended. */
+  /** Whether every node that ended freed all its memory. */
   isWhole = true
 
   async start(config: NodeConfig): Promise<Node> {
@@ -128,7 +128,7 @@ export class InprocLab implements LiveLab {
     return found.node
   }
 
-  /** Of the nodes that run. */
+  /** Names of the running nodes. */
   get names(): readonly string[] {
     return [...this.running.keys()]
   }
@@ -209,7 +209,7 @@ export class InprocLab implements LiveLab {
     return this.endNode(name, () => this.place.stop(name))
   }
 
-  /** Ends one node without warning. It has no guard here, so its peers hear nothing. */
+  /** Ends one node without warning. It has no guard here, so its peers are not notified. */
   killNode(name: string): Promise<void> {
     return this.endNode(name, () => this.place.kill(name))
   }

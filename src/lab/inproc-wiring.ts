@@ -17,10 +17,10 @@ export interface PlannedWire {
   readonly nodes: readonly [string, string]
 }
 
-/** The link on which a node's own addresses are: a wire of which nobody has the other end. */
+/** The link that has a node's own addresses: a wire whose other end is unused. */
 const SELF_LINK = 'self'
 
-/** Memory for the packets of all nodes, and the least and the most that one has: nobody can use up what is another's. */
+/** Memory for the packets of all nodes, and the least and the most for one. No node can use up another's. */
 const ARENAS_BYTES = 512 * 1024 * 1024
 const ARENA_BYTES_MIN = 8 * 1024 * 1024
 const ARENA_BYTES_MAX = 64 * 1024 * 1024
@@ -39,7 +39,7 @@ export function wiresOf(topology: Topology): PlannedWire[] {
 }
 
 /**
- * What a node calls a wire: by the interface of the lab file, numbered where a segment needs several.
+ * A node's name for a wire: the interface of the lab file, numbered where a segment needs several.
  * @param wires - the node's, or all
  */
 export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, node: string): string {

@@ -1,7 +1,7 @@
 /**
- * The journal of a lab: what is about to be made, written before it is made. Whoever finds a lab half made, or
- * left by a command that was killed, learns from it where to look; what is found there is removed only if it also
- * bears the lab's mark (`marks.ts`).
+ * The journal of a lab: each thing is recorded before it is made. A command that finds a lab half made, or left by a
+ * killed command, learns from it where to look. Anything found there is removed only if it also bears the lab's mark
+ * (`marks.ts`).
  */
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { endsOf, keyOf, type Piece } from './pieces.ts'
@@ -46,10 +46,10 @@ export type JournalEntry =
   | { readonly kind: 'stopped'; readonly node: string }
   /** All is there. */
   | { readonly kind: 'up' }
-  /** A link was cut or joined on purpose, a node paused, an impairment changed: what `lab status` tells. */
+  /** A link was cut or joined on purpose, a node paused, an impairment changed. Shown by `lab status`. */
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown }
 
-/** What a node is started with: other changes reach it while it runs. */
+/** The settings that a node is started with; other changes reach it while it runs. */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
 
 /** Called after an entry is written: where a test kills the command. */
@@ -112,11 +112,11 @@ export function readJournal(path: string): JournalEntry[] {
 
 export interface ProcessRecord {
   readonly pid: number
-  /** Field 22 of `/proc/PID/stat`: tells a process from a later one with the same number. */
+  /** Field 22 of `/proc/PID/stat`: distinguishes a process from a later one with the same number. */
   readonly startTime: string
 }
 
-/** What the entries say, taken together. */
+/** The state that results from all entries. */
 export interface JournalSummary {
   readonly id: string | null
   /** The command that brings the lab up. */
@@ -124,15 +124,15 @@ export interface JournalSummary {
   readonly holder: ProcessRecord | null
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
-  /** What is there, by its key. */
+  /** The existing pieces, by key. */
   readonly pieces: ReadonlyMap<string, Piece>
   /** Links that were announced after the last piece was whole. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
-  /** Of links, the numbers of their memory. */
+  /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>
-  /** What nodes were started with. */
+  /** The settings that each node was started with. */
   readonly started: ReadonlyMap<string, NodeStart>
-  /** Of nodes, interfaces that were made after the node has last heard of its links. */
+  /** For each node, the interfaces that were made since it was last notified of its links. */
   readonly newInterfaces: ReadonlyMap<string, ReadonlySet<string>>
   /** The command that makes the lab like a changed file now. */
   readonly changer: ProcessRecord | null

@@ -35,7 +35,7 @@ function withSource(route: PlannedRoute, node: LabNode): PlannedRoute & { readon
   return own === undefined ? route : { ...route, source: hostOf(own) }
 }
 
-/** Removes routes over links of the lab to where nobody is any more: somebody else may get their addresses. */
+/** Removes routes over the lab's links to destinations that are gone: another node may get their addresses. */
 export function removeStaleRoutes(site: NamespaceSite, topology: Topology, node: LabNode): void {
   if (!isOfKernel(topology, node)) return
   const wanted = new Set(routesOf(topology, node).map(({ to }) => subnetOf(to)))

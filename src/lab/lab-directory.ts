@@ -1,4 +1,4 @@
-/** What is kept of a lab while it lives: `STATE/LAB/` with the journal, the topology, node files, logs, sockets. */
+/** The files of a live lab: `STATE/LAB/` with the journal, the topology, node files, logs, sockets. */
 import { createHash } from 'node:crypto'
 import {
   existsSync,
@@ -105,7 +105,10 @@ export class LabDirectory {
     }
   }
 
-  /** What programs in a node's namespace have as /etc/hosts, and as /etc/resolv.conf if the node names DNS servers. */
+  /**
+   * The files that programs in a node's namespace see as /etc/hosts, and as /etc/resolv.conf if the node names DNS
+   * servers.
+   */
   namesOf(node: string): { readonly hosts: string; readonly resolv: string } {
     return { hosts: join(this.path, HOSTS), resolv: join(this.path, `${node}.resolv`) }
   }
@@ -135,21 +138,21 @@ export class LabDirectory {
     return join(MEMORY_DIRECTORY, `putnext-lab-${name}`)
   }
 
-  /** Makes the folder, empty. Where nobody can, nodes do without. */
+  /** Makes the folder, empty. If that fails, nodes do without. */
   makeMemory(): void {
     try {
       rmSync(this.memory, { recursive: true, force: true })
-      // Fails if somebody else's folder is still there.
+      // Fails if another user's folder is still there.
       mkdirSync(this.memory, { mode: 0o700 })
     } catch {}
   }
 
-  /** Of a link that is gone. */
+  /** Removes the memory files of a link that is gone. */
   removeMemory(link: number): void {
     for (const file of [2 * link, 2 * link + 1]) rmSync(join(this.memory, String(file)), { force: true })
   }
 
-  /** Of a node that is gone. */
+  /** Removes the files of a node that is gone. */
   removeNode(node: string): void {
     const { control, ipc } = this.sockets(node)
     const { resolv } = this.namesOf(node)

@@ -1,4 +1,4 @@
-/** Reads a lab file: YAML, shape, meaning; what is wrong is told with line and column. */
+/** Reads a lab file: YAML, shape, meaning. Errors are reported with line and column. */
 
 import { isIP } from 'node:net'
 import { dirname } from 'node:path'
@@ -21,7 +21,7 @@ export interface LabFileOptions {
   readonly mode?: string
   /** Instead of the file's own seed. */
   readonly seed?: number
-  /** What paths in the file are relative to; the working directory by default. */
+  /** Base directory for paths in the file; the working directory by default. */
   readonly directory?: string
   /** Finds the lab of that name that runs: what the file leaves to us stays as it is there. */
   readonly running?: (name: string) => Topology | null

@@ -10,10 +10,10 @@ import type { LabDirectory } from './lab-directory.ts'
 import type { Topology } from './topology.ts'
 import type { WireStatus } from './wire-faults.ts'
 
-/** What a lab in one process is to other commands. */
+/** The interface of a single-process lab for other commands. */
 export interface LiveLab {
   readonly topology: Topology
-  /** What its wires do to packets now. */
+  /** The current effect of its wires on packets. */
   linkStatus(): WireStatus
   /**
    * Lets something happen now.

@@ -10,7 +10,7 @@ import { FABRIC, type LabLink } from './topology.ts'
 export const LINK_FAULT = 'link '
 const PARTITION_FAULT = 'partition'
 
-/** What the journal says of links. */
+/** The faults of links that the journal records. */
 interface LinkFaults {
   readonly down: ReadonlySet<string>
   readonly partition: Partition | null
@@ -57,7 +57,7 @@ export function applyLinkFaults(lab: RunningLab): void {
     if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
     for (const end of link.ends) lab.links(end.node, control => control.setUp(end.interface, up))
   }
-  // A route goes with its link, and comes back only if somebody puts it there.
+  // A route disappears with its link, and has to be added again.
   for (const node of lab.topology.nodes) {
     const down = lab.topology.links.filter(link => isDown(link, faults))
     const devices = down.flatMap(link =>

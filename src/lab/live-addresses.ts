@@ -4,7 +4,7 @@ import { isReachable } from '../node/live-addresses.ts'
 import { hostOf, usualHost } from './addressing.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
 
-/** By node; none for those that nobody can ask. */
+/** Addresses by node; none for nodes that cannot be queried. */
 export type LiveAddresses = ReadonlyMap<string, readonly string[]>
 
 /** @returns null if the node does not answer */
@@ -13,7 +13,7 @@ export async function askAddresses(control: string): Promise<readonly string[] |
   return status?.links.flatMap(({ addresses }) => addresses.filter(isReachable).map(usualHost)) ?? null
 }
 
-/** What the file gives a node and it still has, then what it got from elsewhere. */
+/** A node's addresses: those from the file that it still has, then those that it got elsewhere. */
 export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAddresses): string[] {
   const now = live.get(node.name)
   if (now === undefined) return node.addresses.map(hostOf)
@@ -25,7 +25,7 @@ export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAd
   ]
 }
 
-/** Of each end. Without Ethernet a kernel has them. */
+/** The current addresses of each end. Without Ethernet a kernel has them. */
 export const linkAddressesNow = (
   { ethernet }: Topology,
   { ends }: LabLink,

@@ -93,17 +93,18 @@ async function changeEnds(lab: RunningLab, link: LabLink, impair: ImpairInput | 
   }
 }
 
-/** Whether a module of the lab file spoils packets for some addresses only, as the lab's own instances do. */
+/** Whether a module of the lab file impairs packets for some addresses only, as the lab's own instances do. */
 const isSelective = (module: LabModule): boolean =>
   typeof module === 'object' && (module[IMPAIR] as { readonly match?: unknown } | null)?.match !== undefined
 
-/** What is there from the end on. */
+/** Number of consecutive matching items at the end of a list. */
 const countLast = <T>(list: readonly T[], is: (one: T) => boolean): number =>
   list.length - 1 - list.findLastIndex(one => !is(one))
 
 /**
- * Gives a stack the impairments of another topology, or of links that do something else. Without Ethernet they name all whom a link leads to.
- * @param before - null if nobody knows what the node has
+ * Gives a stack the impairments of another topology, or of changed links. Without Ethernet they list all destinations
+ * behind a link.
+ * @param before - null if the node's current state is unknown
  */
 export async function matchImpairments(
   lab: RunningLab,

@@ -20,7 +20,7 @@ interface PlacedModules {
   readonly complaints: readonly Complaint[]
 }
 
-/** @returns what `find` does; if that is told to the reader of the file, `otherwise` */
+/** @returns the result of `find`; or `otherwise` if it fails, with the error added to the complaints */
 function attemptInto(complaints: Complaint[]) {
   return <T>(path: Complaint['path'], find: () => T, otherwise: T): T => {
     try {
@@ -121,7 +121,7 @@ function fileOf(name: string, directory: string): string {
 /** @param loads - whether files are loaded that may have a module of any name */
 function placed(push: LabModule, directory: string, loads: boolean): LabModule {
   const [name, ...more] = typeof push === 'string' ? [push] : Object.keys(push)
-  // What is no push of one module is told when the node's file is checked.
+  // Anything but the push of a single module is reported when the node's file is checked.
   if (name === undefined || more.length > 0 || name === ETHER || BUILTIN.has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null) return typeof push === 'string' ? file : { [file]: push[name] }

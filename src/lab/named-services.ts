@@ -6,7 +6,7 @@ import type { LabNode } from './topology.ts'
 /** For a store that does not answer. */
 const STORE_MS = 5_000
 
-/** @param nodes - that run, as do those with their stores. Who fails or is late keeps no other from anything. */
+/** @param nodes - running nodes, whose stores' nodes run too. One that fails or is late does not hold up the others. */
 export async function untilAnnounced(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
   const announcing = nodes.filter(
     ({ services: { names } }) => typeof names === 'object' && 'announce' in names,

@@ -32,8 +32,8 @@ export interface Seen {
 }
 
 /**
- * @returns the command that runs `command` with the node's view; `command` itself where unshare(1) is missing, or there is no
- * such program, so that spawning it tells
+ * @returns the command that runs `command` with the node's view; `command` itself if unshare(1) is missing, or if there
+ * is no such program, so that spawning it reports the error
  */
 export function withNodeView(
   { lab, node, hosts, resolv }: Seen,

@@ -28,7 +28,7 @@ export interface NamespaceSite {
   readonly mark: string
 }
 
-/** Packets between nodes pass through namespaces, and nobody waits for an address to be free. */
+/** Namespaces forward packets between nodes, and do not wait for duplicate address detection. */
 const SETTINGS: readonly (readonly [string, number])[] = [
   ['net.ipv4.ip_forward', 1],
   ['net.ipv4.conf.all.rp_filter', 0],
@@ -57,7 +57,7 @@ export function using<T>(site: NamespaceSite, name: string, act: (control: LinkC
   }
 }
 
-/** A folder of one's own is not made a mount: nobody outside of the user namespace would see it, nor could remove it. */
+/** A private folder is not made a mount: outside the user namespace it could be neither seen nor removed. */
 function create(site: NamespaceSite, name: string): string {
   if (site.directory === NETNS_DIRECTORY) return createNamespace(site.shim, name)
   mkdirSync(site.directory, { recursive: true, mode: 0o700 })
@@ -66,7 +66,7 @@ function create(site: NamespaceSite, name: string): string {
   return path
 }
 
-/** @throws StackError `ERR_ALREADY` if a namespace of that name is there, whoever made it */
+/** @throws StackError `ERR_ALREADY` if any namespace of that name exists */
 function makeNamespace(site: NamespaceSite, journal: Journal, name: string): void {
   if (namespaceExists(name, site.directory)) {
     throw new StackError(
@@ -194,9 +194,9 @@ export function namespacesOf(topology: Topology): string[] {
 }
 
 /**
- * Makes pieces of a lab, each thing announced in the journal before it is made. Gives way between the steps, so that an
- * interrupt is heard.
- * @throws StackError for what the host refuses; the journal says what was made until then
+ * Makes pieces of a lab, recording each in the journal before it is made. Yields between the steps, so that an
+ * interrupt is noticed.
+ * @throws StackError if the host refuses; the journal shows what was made until then
  */
 export async function makePieces(
   site: NamespaceSite,
@@ -211,11 +211,14 @@ export async function makePieces(
   for (const end of pieces.flatMap(endsOf)) if (end.isHost) detectDuplicates(site, end)
 }
 
-/** The addresses of the lab file are free, so nobody has waited for them. For those that a user adds later, a kernel host asks its neighbours. */
+/**
+ * The lab file's addresses are known to be free, so they skipped duplicate detection. A kernel host does run it for
+ * those that a user adds later.
+ */
 const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
 
-/** Lets an interrupt be heard. @throws the signal's reason */
+/** Yields, so that an interrupt is noticed. @throws the signal's reason */
 export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
   await new Promise(resolve => setImmediate(resolve))
   signal?.throwIfAborted()
@@ -232,7 +235,7 @@ export function removeLink(site: NamespaceSite, namespace: string, name: string)
   unlessGone(() => using(site, namespace, control => control.remove(name)))
 }
 
-/** Whose a namespace is, by the alias of its loopback. */
+/** The owner of a namespace, judged by the alias of its loopback. */
 type NamespaceOwner = 'ours' | 'unmarked' | 'not a namespace' | 'other' | 'gone'
 
 function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
@@ -242,7 +245,7 @@ function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
       const links = control.list()
       const alias = links.find(link => link.name === 'lo')?.alias ?? ''
       if (alias === site.mark) return 'ours'
-      // The command was killed between making and marking it: nobody has touched it since.
+      // The command was killed between making and marking it, and it is untouched since.
       const untouched = alias === '' && links.length === 1 && !links[0]!.up
       return untouched && namespacePids(name, site.directory).length === 0 ? 'unmarked' : 'other'
     })
@@ -258,7 +261,7 @@ export function ownNamespaces(site: NamespaceSite, names: readonly string[]): Re
   return new Set(own.flatMap(name => namespaceIdentity(netnsPath(name, site.directory)) ?? []))
 }
 
-/** What is gone already, another hand has removed, or the kernel with its other end. */
+/** Ignores things that are already gone: removed by another process, or by the kernel with their other end. */
 function unlessGone(act: () => void): void {
   try {
     act()
@@ -277,7 +280,7 @@ function removeLinks(site: NamespaceSite, name: string): void {
 /**
  * Removes a namespace that the journal names, with its links: those end at once, the namespace when the last process in
  * it has ended.
- * @returns false if it is somebody else's and stays
+ * @returns false if it is not this lab's and stays
  */
 export function removeNamespace(site: NamespaceSite, name: string): boolean {
   const owner = ownerOf(site, name)

@@ -1,4 +1,7 @@
-/** What a lab file says of a node must also make a node that starts; mistakes are told where they stand in the lab file. */
+/**
+ * Checks that a lab file's settings for a node make a node that starts. Errors are reported at their place in the lab
+ * file.
+ */
 
 import { TEXT_BYTES_MAX } from '../host/text-file.ts'
 import { ROUTES_MAX } from '../inet/ip/routes.ts'

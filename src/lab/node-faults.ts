@@ -28,7 +28,7 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
   await endProcesses(() => (isAlive(record) ? [record] : []), orderly ? 2_000 : 0)
 }
 
-/** Ends a node and its guard, as if its machine had died: no peer hears of it. Its files keep what was written. */
+/** Ends a node and its guard, as if its machine had died: no peer is notified. Its files keep what was written. */
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
   const node = lab.stackNode(name)
   const record = running(lab, node)
@@ -64,7 +64,7 @@ export function continueNode(lab: RunningLab, name: string): void {
   signalProcess(running(lab, lab.stackNode(name)), 'SIGCONT')
 }
 
-/** What a node's process is doing; `stopped` on purpose, `dead` by itself or by somebody else. */
+/** The state of a node's process; `stopped` on purpose, `dead` by itself or killed from outside. */
 export type ProcessState = 'running' | 'paused' | 'stopped' | 'dead'
 
 export function processState(lab: RunningLab, node: string): ProcessState {

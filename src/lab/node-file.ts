@@ -31,11 +31,14 @@ export function nodeSeed(topology: Topology, node: LabNode): number {
 /** Where a node's sockets are. */
 export interface NodeSockets {
   readonly control: string | false
-  /** Of the port for programs of other processes, where the lab file wants one. */
+  /** Path of the port for programs of other processes, if the lab file wants one. */
   readonly ipc: string
 }
 
-/** What a lab file says of a node in the words of a node file: what it loads and pushes by itself, and whom it asks for names. */
+/**
+ * A node's settings from the lab file in the form of a node file: the modules that it loads and pushes by itself, and
+ * its DNS servers.
+ */
 export function passedOn({
   load,
   autopush,

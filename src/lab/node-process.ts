@@ -24,12 +24,12 @@ import { type LabNode, namespaceName, type Topology } from './topology.ts'
 const EXEC_TIMEOUT_MS = 30_000
 const LOG_TAIL_LINES = 8
 
-/** What starting a process in a lab needs to know. */
+/** The context for starting a process in a lab. */
 export interface LabPlace {
   readonly site: NamespaceSite
   readonly directory: LabDirectory
   readonly topology: Topology
-  /** Of links, the numbers of their memory. */
+  /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>
 }
 
@@ -55,7 +55,7 @@ export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
   return config
 }
 
-/** What concerns a node's own start, and no other node. */
+/** The settings that concern a node's own start, and no other node. */
 export function startOf({ dependsOn: _, ...start }: LabNode): NodeStart {
   return start
 }
@@ -63,7 +63,7 @@ export function startOf({ dependsOn: _, ...start }: LabNode): NodeStart {
 /** A node's process as its starter sees it. */
 export interface StartedNode {
   readonly record: ProcessRecord
-  /** What it ended with, null while it runs. */
+  /** How it ended; null while it runs. */
   ended(): string | null
 }
 
@@ -97,7 +97,7 @@ export function startNode(
   published: HostPorts['published'],
 ): StartedNode {
   const { directory } = place
-  // A node that was killed has left its sockets behind, and nobody listens there.
+  // A killed node leaves its socket files behind, with nothing listening.
   for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
   writeNodeFile(place, node)
   // Services of a user's own import the package: they and the node have to have the same one.

@@ -3,10 +3,10 @@
  * what a running lab has keeps its numbers when something is added in the middle.
  */
 
-/** By what is counted, and for whom: `{ nodes: { n1: 1, n2: 2 } }`. */
+/** Numbers by category and name: `{ nodes: { n1: 1, n2: 2 } }`. */
 export type GivenNumbers = Readonly<Record<string, Readonly<Record<string, number>>>>
 
-/** What hosts of a segment are counted under. */
+/** The category under which a segment's hosts are numbered. */
 export const hostsOfSegment = (name: string): string => `hosts of ${name}`
 
 const always = (): boolean => true
@@ -21,15 +21,15 @@ export class Numbers {
   /** Below it, no number is free any more. */
   private readonly next = new Map<string, number>()
 
-  /** @param kept - those that are in use, and go to nobody else */
+  /** @param kept - numbers that are in use, and are not given out again */
   constructor(kept: GivenNumbers = {}) {
     this.kept = kept
   }
 
   /**
    * The number that one of the names has, or else the first free one.
-   * @param names - of one and the same thing
-   * @param isFree - whether nobody else has it by the file's own words
+   * @param names - names of one and the same thing
+   * @param isFree - whether the file does not explicitly give the number to something else
    */
   give(
     what: string,
@@ -53,13 +53,13 @@ export class Numbers {
     return number
   }
 
-  /** What was given already. */
+  /** A number that was already given. */
   of(what: string, name: string): number {
     return this.given[what]![name]!
   }
 }
 
-/** Of those that were given before, the ones for what is still there. */
+/** The numbers given before, limited to things that still exist. */
 export function stillNeeded(before: GivenNumbers, now: GivenNumbers): GivenNumbers {
   const kept = Object.entries(before).map(([what, numbers]) => {
     const needed = Object.entries(numbers).filter(([name]) => read(now, what, name) !== undefined)

@@ -2,11 +2,11 @@
 import { hostOf } from './addressing.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
 
-/** Those that are on no link. */
+/** A node's addresses that are on no link. */
 export const ownAddresses = ({ addresses, onLinks = [] }: LabNode): readonly string[] =>
   addresses.filter(address => !onLinks.includes(address))
 
-/** Of its links, the interface with the first address there, as `eth0 10.78.1.1`. */
+/** For each of a node's links, the interface and its first address, as `eth0 10.78.1.1`. */
 export const linkAddresses = (topology: Topology, name: string): string[] =>
   linksOf(topology, name).flatMap(({ ends }) =>
     ends

@@ -2,7 +2,7 @@
 import { StackError } from '../base/errors.ts'
 import type { Topology } from './topology.ts'
 
-/** Groups of nodes that cannot reach each other; within a group all is well. */
+/** Groups of nodes that cannot reach each other; nodes within a group can. */
 export type Partition = readonly (readonly string[])[]
 
 /** Which group a node is in: nodes that are not named are one more group together. */

@@ -1,6 +1,6 @@
 /**
- * What the kernel holds of a lab, as plain values in the order in which it is made: namespaces, and the cables between them. When the file of a lab has changed,
- * pieces that are as they were stay, and what goes through them does not notice.
+ * The kernel's objects for a lab, as plain values in the order in which they are made: namespaces, and the cables
+ * between them. When a lab's file has changed, unchanged pieces stay, and their traffic is not disturbed.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { asHostRoute } from './addressing.ts'
@@ -13,13 +13,13 @@ export interface CableEnd extends LinkEnd {
   readonly namespace: string
   /** A stack speaks there, and the kernel says nothing. */
   readonly isSilent: boolean
-  /** Of a node that is the kernel's alone. */
+  /** Whether the node is a kernel host. */
   readonly isHost: boolean
 }
 
 interface Cable {
   readonly mtu: number
-  /** Those at its ends begin anew with it. */
+  /** The modules at its ends, which restart with it. */
   readonly modules: LabLink['modules'] | null
 }
 
@@ -28,9 +28,9 @@ export type Piece =
       readonly kind: 'namespace'
       readonly name: string
       readonly congestion: string | null
-      /** Of a kernel host, those on no link. */
+      /** A kernel host's addresses that are on no link. */
       readonly addresses: readonly string[]
-      /** What a kernel host runs as it comes up. */
+      /** Commands that a kernel host runs as it comes up. */
       readonly exec: readonly string[]
     }
   | { readonly kind: 'bridge'; readonly name: string; readonly namespace: string; readonly mtu: number }
@@ -72,8 +72,8 @@ export function endsOf(piece: Piece): readonly CableEnd[] {
 }
 
 /**
- * The port of a segment's member on the bridge: its number in the segment, since an interface's name has 15 bytes. Of
- * segments with long names that begin alike, the number in the lab tells.
+ * The bridge port of a segment's member, named by its number in the segment, since an interface's name has 15 bytes.
+ * Segments with long names that begin alike are distinguished by their number in the lab.
  */
 export function portName({ numbers }: Topology, { name }: LabLink, node: string): string {
   const member = numbers![hostsOfSegment(name)]![node]! - 1

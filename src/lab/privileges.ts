@@ -1,6 +1,6 @@
 /**
- * What a lab in namespaces needs of the host, and the way to have it without being root: a user namespace, in which
- * an ordinary user has all capabilities over the namespaces that are made there.
+ * The privileges that a lab in namespaces needs, and how to get them without being root: a user namespace, in which an
+ * ordinary user has all capabilities over the namespaces that are made there.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { StackError } from '../base/errors.ts'

@@ -1,4 +1,7 @@
-/** What `lab up` says while nodes start: a line for each in a small lab, a count in a large one, and whom it waits for. */
+/**
+ * The output of `lab up` while nodes start: a line for each in a small lab, a count in a large one, and the nodes that
+ * it waits for.
+ */
 
 /** Up to here each node has a line of its own. */
 const SMALL_LAB = 12

@@ -51,7 +51,7 @@ export interface PruneOptions {
 
 /** One lab that cannot be removed does not keep the others from it. */
 export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
-  // Who was killed a moment ago may not have ended yet, and would pass for alive.
+  // A process that was just killed may not have ended yet, and would seem alive.
   await new Promise(resolve => setTimeout(resolve, SETTLE_MS))
   removeStaleClaims(options.state)
   const pruned: PrunedLab[] = []

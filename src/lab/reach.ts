@@ -1,12 +1,12 @@
 /**
- * Asks addresses from inside a network namespace: a UDP port that nobody has, and any answer will do. An ICMP "port
- * unreachable" is one: the stack lives and its addresses work.
+ * Probes addresses from inside a network namespace, at an unused UDP port. Any answer will do, including an ICMP "port
+ * unreachable": the stack is alive and its addresses work.
  */
 import { createSocket, type Socket } from 'node:dgram'
 import { insideNamespace } from '../host/namespace.ts'
 import type { Shim } from '../host/shim.ts'
 
-/** RFC 6335: port 9 discards and answers nothing; the port of traceroute is nobody's. */
+/** RFC 6335: port 9 discards and answers nothing; the port of traceroute has no listener. */
 const PROBE_PORT = 33_434
 const RETRY_MS = 50
 
@@ -26,7 +26,7 @@ function openProbe(address: string): Socket {
 interface Question {
   readonly address: string
   readonly deadlineMs: number
-  /** Asks again and again, so that nobody knows which question was answered. */
+  /** The probe is repeated, so it is unknown which one was answered. */
   readonly repeats: boolean
   readonly signal: AbortSignal | undefined
 }
@@ -39,7 +39,7 @@ function answerTo(socket: Socket, question: Question): Promise<number | null> {
     const finish = (milliseconds: number | null): void => {
       clearInterval(timer)
       socket.removeAllListeners()
-      // What is still on its way may fail.
+      // Sends that are still pending may fail.
       socket.on('error', () => {})
       socket.close()
       resolve(milliseconds)
@@ -61,7 +61,7 @@ function answerTo(socket: Socket, question: Question): Promise<number | null> {
   })
 }
 
-/** Opens all sockets before it asks anybody: a socket stays in the namespace that it was made in. */
+/** Opens all sockets before it sends any probe: a socket stays in the namespace that it was made in. */
 function askAll(
   shim: Shim,
   namespace: string,

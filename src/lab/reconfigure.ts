@@ -1,4 +1,4 @@
-/** A lab that is up becomes that of a changed file. What did not change goes on meanwhile, with its connections. */
+/** Applies a changed file to a lab that is up. Unchanged parts keep running meanwhile, with their connections. */
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../base/errors.ts'
 import {
@@ -54,7 +54,7 @@ export async function reconfigure(
   }
 }
 
-/** What {@link reconfigure} would do, as names and as lines for people. It changes nothing. */
+/** A preview of {@link reconfigure}, as names and as readable lines. It changes nothing. */
 export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeChanges; lines: string[] } {
   const topology = forThisKernel(asked)
   const plan = planChange(lab, topology)
@@ -76,7 +76,10 @@ export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeCh
 
 const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')
 
-/** What is made before all else, and cannot change under the nodes. @returns null if it is the same */
+/**
+ * Names a difference in the parts that are made first, and cannot change under running nodes. @returns null if there is
+ * none
+ */
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
   for (const key of ['seed', 'mode', 'ethernet', 'uplink'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
@@ -87,7 +90,7 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
   return null
 }
 
-/** A node that goes on has to hear of its new neighbours. */
+/** A node that keeps running must be notified of its new neighbours. */
 function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePlan): void {
   const paused = running.find(({ name }) => isPaused(summary.processes.get(name)!))
   if (paused === undefined) return
@@ -96,7 +99,7 @@ function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePla
   })
 }
 
-/** Of several commands that begin at the same time, the first in the journal goes on. */
+/** If several commands begin at the same time, the first in the journal goes on. */
 function claimChange({ name, directory }: RunningLab, journal: Journal): void {
   journal.write({ kind: 'change', ...recordOf(process.pid)! })
   const entries = readJournal(directory.journal)

@@ -16,7 +16,7 @@ import { tellIfSlow } from './waiting.ts'
 export interface Removal {
   readonly processes: number
   readonly namespaces: number
-  /** Names that the journal has, but what is there now was made by somebody else. */
+  /** Names in the journal that now belong to something that this lab did not make. */
   readonly foreign: readonly string[]
 }
 
@@ -34,7 +34,10 @@ function livingProcesses(
   return [...byPid.values()]
 }
 
-/** Those that end first. The holder comes last: who takes up a removal that was cut short finds the namespaces through it. */
+/**
+ * The processes to end next. The holder comes last: a command that resumes an interrupted removal finds the namespaces
+ * through it.
+ */
 function nextToEnd(
   living: readonly ProcessRecord[],
   { holder, processes, started }: JournalSummary,
@@ -63,9 +66,9 @@ function namespacesThrough(
 
 /**
  * Removes processes, then links and namespaces, then files; nothing that does not bear the lab's mark. May be called
- * again after it was cut short, and on a lab that is gone.
+ * again after it was interrupted, and on a lab that is gone.
  * @param shim - not needed for a lab in a user namespace: its namespaces end with their processes
- * @param say - told what is waited for
+ * @param say - called with a description of each wait
  * @throws StackError `ERR_PERMISSION` for processes or namespaces that this user may not touch; the files then stay
  */
 export async function removeLab(

@@ -1,10 +1,10 @@
 /**
- * Few routes instead of one for each destination: neighbouring destinations that are reached by the same link share one.
- * A stack looks through its routes one by one and takes 1,024, and a lab may have thousands of destinations.
+ * Few routes instead of one for each destination: neighbouring destinations that are reached by the same link share
+ * one. A stack searches its routes one by one and accepts 1,024, and a lab may have thousands of destinations.
  *
- * A shared route also covers addresses between its destinations that nobody has. Every node sends such a packet the way of
- * the first destination in the smallest common prefix; the node there has no route that covers its own prefix, so it
- * answers "unreachable", and no packet goes in circles.
+ * A shared route also covers unused addresses between its destinations. Every node sends such a packet towards the
+ * first destination in the smallest common prefix; the node there has no route that covers its own prefix, so it
+ * answers "unreachable", and no packet loops.
  */
 import { type NumberedPrefix, numberPrefix, prefixText, startOf } from './addressing.ts'
 

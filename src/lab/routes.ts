@@ -1,4 +1,4 @@
-/** Who is reached through whom: shortest paths over the links, and the routes that they need in each namespace. */
+/** Shortest paths between nodes over the links, and the routes that they need in each namespace. */
 import { asHostRoute, familyOf, hostOf, subnetOf } from './addressing.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { asRouted } from './switched.ts'
@@ -50,7 +50,7 @@ export function pathsFrom(
 const deadEnds = ({ nodes }: Topology): ReadonlySet<string> =>
   new Set(nodes.flatMap(({ name, forward }) => (forward === false ? [name] : [])))
 
-/** What a node is reached at beyond its links: the subnets of a stack, the addresses of a kernel host. */
+/** The prefixes at which a node is reached beyond its links: the subnets of a stack, the addresses of a kernel host. */
 export function prefixesOf(node: LabNode): readonly string[] {
   let prefixes = prefixesMade.get(node)
   if (prefixes === undefined) {

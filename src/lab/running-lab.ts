@@ -63,7 +63,7 @@ export class RunningLab {
     return { site, directory, topology, memories: this.summary().memories }
   }
 
-  /** What the journal says now. */
+  /** The journal's current state. */
   summary(): JournalSummary {
     return summarize(readJournal(this.directory.journal))
   }

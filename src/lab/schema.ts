@@ -1,4 +1,4 @@
-/** What a lab file may contain. The committed JSON Schema for editors is made from this. */
+/** The schema of a lab file. The committed JSON Schema for editors is made from this. */
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { dnsSchema } from '../node/config-schema.ts'
@@ -62,7 +62,7 @@ const moduleSchema = v.pipe(
   ),
 )
 
-/** What has streams of its own in a node. */
+/** Drivers that have streams of their own in a node. */
 const DRIVERS = ['tcp', 'udp', 'icmp', 'tun', 'tap', 'ethernet', 'wire'] as const
 
 const autopush = v.pipe(

@@ -20,7 +20,7 @@ import { tellIfSlow } from './waiting.ts'
 interface StartOptions {
   readonly say: (text: string) => void
   readonly signal: AbortSignal | undefined
-  /** Those that do not run yet; all by default. */
+  /** The nodes to start, which do not run yet; all by default. */
   readonly nodes?: readonly LabNode[]
   /** From a node's own start. */
   readonly healthTimeoutMs: number | undefined

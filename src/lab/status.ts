@@ -37,7 +37,7 @@ interface LinkStatus {
   readonly name: string
   readonly kind: 'pair' | 'segment'
   readonly ends: readonly string[]
-  /** Of each end; none of a switch. */
+  /** Addresses of each end; none for a switch. */
   readonly addresses: readonly (readonly string[])[]
   readonly state: 'up' | 'down'
   readonly impair: unknown
@@ -60,7 +60,7 @@ const endsOf = (
   addresses: linkAddressesNow(topology, link, live),
 })
 
-/** Of the nodes that answer. */
+/** The current addresses of the nodes that answer. */
 async function liveAddressesOf({ nodes }: Topology, statuses: readonly NodeStatus[]): Promise<LiveAddresses> {
   const found = await Promise.all(
     nodes.map(async ({ name }, i) => {

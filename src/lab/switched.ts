@@ -5,7 +5,7 @@ import type { LabLink, LabNode, LinkEnd, Topology } from './topology.ts'
 
 const isSwitch = ({ kind }: LabNode): boolean => kind === 'switch'
 
-/** Of each switch, the first one of those that are joined to it; and links that close a loop. */
+/** For each switch, the first switch of its connected group; and the links that close a loop. */
 function groupsOf(switches: readonly string[], links: Iterable<LabLink>) {
   const above = new Map(switches.map(name => [name, name]))
   const first = (name: string): string => {
@@ -47,9 +47,9 @@ const inSubnets = (link: LabLink, subnets: readonly string[], numbers: Numbers):
 
 /**
  * Gives nodes that switches join addresses in one subnet.
- * @param numbers - of all that the lab has
- * @param subnetsOf - of a group of switches or a segment, by its number
- * @param onLoop - told of each link between switches that are joined already: frames for everybody would go round
+ * @param numbers - the numbers of the whole lab
+ * @param subnetsOf - the subnets of a group of switches or a segment, by its number
+ * @param onLoop - called for each link between switches that are joined already: broadcast frames would loop
  */
 export function joinSwitched(
   links: ReadonlyMap<LabLink, number>,

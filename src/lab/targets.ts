@@ -1,4 +1,4 @@
-/** What a word on a command line means: a lab by its name or its file, a node or a link of a lab. */
+/** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
 import { existsSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { didYouMean } from '../node/did-you-mean.ts'

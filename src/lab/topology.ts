@@ -19,16 +19,16 @@ export type LabModule = string | Readonly<Record<string, unknown>>
 export interface PortOnHost {
   readonly address: string
   readonly port: number
-  /** Of the node. */
+  /** The port on the node. */
   readonly to: number
 }
 
 export interface LabNode {
   readonly name: string
   readonly kind: NodeKind
-  /** What it is reached at, as `10.77.1.2/24`: at most one of each family, except on an Ethernet. */
+  /** Its addresses, as `10.77.1.2/24`: at most one of each family, except on an Ethernet. */
   readonly addresses: readonly string[]
-  /** Those of them that are on its links; absent for none. */
+  /** The addresses that are on its links; absent for none. */
   readonly onLinks?: readonly string[]
   /** The kernel's side of the TUN device; empty for `linux`. */
   readonly kernel: readonly string[]
@@ -42,7 +42,10 @@ export interface LabNode {
   readonly load?: readonly string[]
   /** As in a node file, by driver; absent for none. */
   readonly autopush?: Readonly<Record<string, readonly LabModule[]>>
-  /** Whom it and programs in its namespace ask for names, as in a node file; absent for who DHCP and routers name. */
+  /**
+   * DNS servers for the node and programs in its namespace, as in a node file; absent to use those from DHCP and
+   * routers.
+   */
   readonly dns?: NonNullable<NodeConfigInput['dns']>
   /** Programs of other processes may use its sockets. */
   readonly ipc: boolean
@@ -110,13 +113,13 @@ export type LabAction =
   | 'believe'
   | 'iperf'
 
-/** What the file lets happen, as `at 5s: cut n1--n2`. */
+/** An event in the file, as `at 5s: cut n1--n2`. */
 export interface LabEvent {
   readonly atMs: number
   readonly action: LabAction
   /** Links, nodes, or groups of nodes as `n1,n2`. */
   readonly targets: readonly string[]
-  /** What was written as `loss=1%`. */
+  /** Options, written as `loss=1%`. */
   readonly options: Readonly<Record<string, string>>
   /** After this time it is undone; absent for never. */
   readonly forMs?: number
@@ -134,7 +137,7 @@ export interface Topology {
   readonly ethernet?: boolean
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
-  /** What happens in mode `sim`, in the order of the file; absent for nothing. */
+  /** Events for mode `sim`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
 }
 
@@ -163,7 +166,7 @@ export function nodeOf(topology: Topology, name: string): LabNode {
   return node
 }
 
-/** Of each topology, the links of each node: paths ask for them again and again. */
+/** Cache of each node's links, by topology: path searches need them again and again. */
 const linkIndexes = new WeakMap<Topology, ReadonlyMap<string, readonly LabLink[]>>()
 
 export function linksOf(topology: Topology, node: string): readonly LabLink[] {

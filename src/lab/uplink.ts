@@ -22,9 +22,9 @@ import { namespaceName, type Topology } from './topology.ts'
 /** In the node's namespace. */
 export const UPLINK_DEVICE = 'uplink0'
 const FORWARD = 'net.ipv4.ip_forward'
-/** Says that nobody else wanted the host to pass packets on. */
+/** Name of a marker file: forwarding was off on the host until this lab turned it on. */
 const TURNED_ON = 'forwarding-was-off'
-/** Of 10.75.0.0/16, each lab has four addresses. */
+/** Number of subnets in 10.75.0.0/16, with four addresses for each lab. */
 const SUBNETS = 2 ** 14
 
 interface Ends {
@@ -132,7 +132,7 @@ const isWantedElsewhere = ({ lab, path }: LabDirectory): boolean =>
     other => other !== lab && new LabDirectory(other, dirname(path)).readTopology()?.uplink !== undefined,
   )
 
-/** What does not end with the lab's namespaces. May be called again. */
+/** Removes the parts that do not end with the lab's namespaces. May be called again. */
 export function removeUplink(directory: LabDirectory, shim: Shim): void {
   if (directory.readTopology()?.uplink === undefined) return
   const { table } = endsOf(directory.lab)

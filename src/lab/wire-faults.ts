@@ -1,4 +1,4 @@
-/** What the wires of a lab in one process do to packets: each end has the module `impair` for what it sends. */
+/** Faults on the wires of a single-process lab: each end has the module `impair` for the packets that it sends. */
 import { StackError } from '../base/errors.ts'
 import type { Node } from '../node/node.ts'
 import type { AnyQueue, Stream } from '../streams/index.ts'
@@ -26,7 +26,7 @@ export class WireFaults {
   /** By the name of the link: whose packets are lost, null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
-  /** What {@link applyTo} left at an end: read queues, null for none. */
+  /** The read queue of the instance that {@link applyTo} left at each end; null for none. */
   private readonly instances = new WeakMap<Stream, AnyQueue | null>()
 
   /** @param nodeOf - null for one that does not run */

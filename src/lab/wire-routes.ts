@@ -8,7 +8,7 @@ import { type LabLink, type LabNode, linksOf, type Topology } from './topology.t
 /** An address of the lab, and whose it is. */
 interface WireDestination extends Destination {
   readonly node: string
-  /** Of an address on a link. */
+  /** The link, if the destination is an address on one. */
   readonly link: LabLink | null
 }
 
@@ -62,7 +62,7 @@ export function wireRoutes(
     const vias = new Map(addresses.map(address => [familyOf(address), `${name} ${hostOf(address)}`]))
     return prefix => vias.get(familyOf(prefix)) ?? null
   }
-  // Who is on the same subnet needs no route: the other end of a pair, and all behind the same switches.
+  // A node on the same subnet needs no route: the other end of a pair, and all behind the same switches.
   const near = new Set(linksOf(topology, node.name).filter(link => !isSegment(lab, link)))
   const routes = routeTree(topology).routes(({ prefix, node: to, link }) => {
     const hop = paths.get(to)?.[0]

@@ -1,12 +1,14 @@
 /**
- * What a program may expect of a disk, and no more than real ones keep:
+ * The guarantees of a disk, no stronger than real ones give:
  *
- * - Of what was not synced any part survives a loss of power, in any order; a written range may survive in parts.
+ * - Any part of unsynced data may survive a power failure, in any order; a written range may survive in parts.
  * - A new, renamed or removed name needs a sync of its folder.
- * - After a sync that failed, reads may show what the disk does not have, and a second sync proves nothing: the file is lost for writing.
- * - What was synced may rot. Whoever stores data checks it.
+ * - After a failed sync, reads may show data that the disk does not have, and a second sync proves nothing: the file is
+ * lost for writing.
+ * - Synced data may become corrupted. Code that stores data must check it.
  *
- * Errors are `StackError`s: `ERR_NOT_FOUND`, `ERR_ALREADY`, `ERR_ACCESS`, `ERR_DISK_FULL`, `ERR_BUSY` (locked), `ERR_HOST` for what the device refused.
+ * Errors are `StackError`s: `ERR_NOT_FOUND`, `ERR_ALREADY`, `ERR_ACCESS`, `ERR_DISK_FULL`, `ERR_BUSY` (locked),
+ * `ERR_HOST` for a refusal by the device.
  */
 
 export interface DiskFile {
@@ -37,7 +39,7 @@ export interface Disk {
   /** Replaces `to` if it exists; a crash leaves the one or the other. */
   rename(from: string, to: string): Promise<void>
   /**
-   * Gives a file a second name. Of several who want the same one, on several machines too, exactly one gets it.
+   * Gives a file a second name. If several callers want the same name, even on different machines, exactly one gets it.
    * @throws StackError `ERR_ALREADY` if `to` exists
    */
   link(from: string, to: string): Promise<void>
@@ -48,6 +50,6 @@ export interface Disk {
   list(folder: string): Promise<string[]>
   /** Names that were made, changed or removed in it before the call are durable when it resolves. */
   syncFolder(path: string): Promise<void>
-  /** @throws StackError `ERR_BUSY` if somebody else holds it */
+  /** @throws StackError `ERR_BUSY` if the lock is already held */
   lock(path: string): Promise<DiskLock>
 }

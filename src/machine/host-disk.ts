@@ -130,7 +130,7 @@ class HostFile implements DiskFile {
   private lastMs = 0
   private beforeMs = 0
   private readonly isWritable: boolean
-  /** What is under way. The system gives a closed descriptor to the next file that is opened. */
+  /** Number of operations in progress. The system gives a closed descriptor to the next file that is opened. */
   private uses = 0
   private isClosed = false
   private unused: (() => void) | null = null

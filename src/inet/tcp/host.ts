@@ -1,4 +1,7 @@
-/** What the core asks of whoever drives it: the module of a stack, the script door, a test. None of it may call back into the core, save where said. */
+/**
+ * The interface that the core needs from its driver: the module of a stack, the script door, a test. No method may call
+ * back into the core, except where stated.
+ */
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
@@ -26,11 +29,15 @@ export interface TcpHost {
   writable(tcb: Tcb): void
   /** An active opening succeeded. */
   connected(tcb: Tcb): void
-  /** It is over: no event follows, and the core forgets it. Not called for orphans and for what nobody accepted. */
+  /**
+   * The connection has ended: no event follows, and the core forgets it. Not called for orphans or for connections that
+   * were never accepted.
+   */
   closed(tcb: Tcb, reason: CloseReason): void
   /**
-   * Something goes wrong that does not end it (RFC 9293 §3.9.1.8), told once until the peer acknowledges something.
-   * @param code - of an ICMP error (`transport/path-errors.ts`); 0: data is sent again and again (R1)
+   * A problem that does not end the connection (RFC 9293 §3.9.1.8), reported once until the peer acknowledges
+   * something.
+   * @param code - code of an ICMP error (`transport/path-errors.ts`); 0: repeated retransmissions (R1)
    */
   trouble(tcb: Tcb, code: number): void
   /** The peer announced urgent data (RFC 6093); for programs that ask. */

@@ -1,13 +1,13 @@
 /**
- * One number says how much memory is in use; what connections may still do follows from it.
+ * One number says how much memory is in use; it determines what connections may still do.
  *
- * | in use | what follows |
+ * | in use | effect |
  * | --- | --- |
  * | less than {@link HALF} | data stays in the blocks in which the device put it |
  * | from then on | segments that fill little of their blocks are copied into smaller ones (`condense.ts`) |
  * | from {@link SHORT} on | windows and send buffers stop growing |
  * | from {@link SPENT} on | only connections with nothing unread receive, a segment at a time |
- * | from {@link OVERDRAWN} of the budget on | nobody receives |
+ * | from {@link OVERDRAWN} of the budget on | no connection receives |
  */
 import { FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import type { Tcb } from './tcb.ts'

@@ -1,6 +1,6 @@
 /**
- * The options of a TCP header (RFC 9293 §3.1, RFC 7323, RFC 2018): read into the segment record, written in the order in
- * which Linux writes them. What a peer sends here is never an error: a bad option is left out and counted.
+ * The options of a TCP header (RFC 9293 §3.1, RFC 7323, RFC 2018): read into the segment record, written in the order
+ * in which Linux writes them. A peer's options never cause an error: a bad one is skipped and counted.
  */
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { i32, putI32, putU16, u16 } from '../wire/fields.ts'
@@ -24,14 +24,14 @@ const SACK_BLOCK_BYTES = 8
 
 /** Bytes of options that a header has room for. */
 export const OPTIONS_MAX = 40
-/** What {@link writeOptions} needs for timestamps: two NOPs and the option. */
+/** Bytes that {@link writeOptions} needs for timestamps: two NOPs and the option. */
 export const TIMESTAMPS_ALIGNED_BYTES = 12
 /** Smallest MSS that is believed by default, as in Linux: below it a peer would make us send headers (CVE-2019-11479). */
 export const MSS_FLOOR = 48
 /** RFC 7323 §2.3. */
 export const WINDOW_SCALE_MAX = 14
 
-/** NOP, NOP, timestamps, 10: how everybody writes them on every segment. */
+/** NOP, NOP, timestamps, 10: the usual layout on every segment. */
 const TIMESTAMPS_WORD = (NOP << 24) | (NOP << 16) | (TIMESTAMPS << 8) | TIMESTAMPS_BYTES
 
 /**

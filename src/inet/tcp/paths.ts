@@ -1,8 +1,8 @@
-/** What TCP asks of IP that is no message. */
+/** TCP's direct calls to IP, as opposed to messages. */
 import type { IpAddress } from '../../base/address.ts'
 import type { SourceChoice } from '../udp/state.ts'
 
-/** What TCP asks of IP that is no message. */
+/** TCP's direct calls to IP, as opposed to messages. */
 export interface Paths extends SourceChoice {
   /** Whether a route leads to an address, by a link that is up. */
   hasRoute(remote: IpAddress): boolean
@@ -16,7 +16,7 @@ export interface Paths extends SourceChoice {
   doubtPath(w0: number, w1: number, w2: number, w3: number): void
 }
 
-/** RFC 9293 §3.7.1: what every IPv4 host takes, for as long as nobody knows better. */
+/** RFC 9293 §3.7.1: the size that every IPv4 host accepts, used until the path MTU is known. */
 const PATH_MTU_UNKNOWN = 576
 
 /** While no IP is linked below. */

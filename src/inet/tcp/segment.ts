@@ -20,7 +20,10 @@ export class Segment {
   urgent = 0
   /** Payload bytes. */
   length = 0
-  /** The payload, TCP header off; null when there is none or it was taken. Owned by whoever has the segment in hand. */
+  /**
+   * The payload without the TCP header; null if there is none or it was taken. Owned by the code that is handling the
+   * segment.
+   */
   data: Mblk | null = null
   /** Payload bytes of each packet that a received super-segment stands for; 0 if it is one packet. */
   gsoSize = 0

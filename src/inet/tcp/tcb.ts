@@ -1,8 +1,8 @@
 /**
- * The transmission control block: what TCP holds of a connection that is idle (RFC 9293 §3.3.1), in at most 512 bytes. All
- * numbers are int32, which V8 keeps in the object; sequence numbers are `base/seq32.ts`'s. What only a connection at work
- * needs is in two pooled records: {@link Flight} while something is sent and not acknowledged or waits to be sent,
- * {@link Intake} while something received waits for the program or for a gap to close.
+ * The transmission control block: the state of an idle TCP connection (RFC 9293 §3.3.1), in at most 512 bytes. All
+ * numbers are int32, which V8 keeps in the object; sequence numbers are `base/seq32.ts`'s. State that only an active
+ * connection needs is in two pooled records: {@link Flight} while data is unacknowledged or waits to be sent,
+ * {@link Intake} while received data waits for the program or for a gap to close.
  */
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -11,7 +11,7 @@ import { CLOSED } from '../../transport/states.ts'
 import type { Reassembly } from './receive/reassembly.ts'
 import type { Flight } from './send/flight.ts'
 
-/** `flags` of a {@link Tcb}. What was agreed on: */
+/** `flags` of a {@link Tcb}. The negotiated options: */
 export const F_TIMESTAMPS = 1 << 0
 export const F_SACK = 1 << 1
 export const F_WINDOW_SCALE = 1 << 2
@@ -22,7 +22,7 @@ export const F_FIN_QUEUED = 1 << 4
 export const F_FIN_SENT = 1 << 5
 /** The peer's FIN is in order: `rcvNxt` is past it. */
 export const F_FIN_RECEIVED = 1 << 6
-/** The user was told that the peer's data ended. */
+/** The user was notified that the peer's data ended. */
 export const F_EOF_TOLD = 1 << 7
 /** An acknowledgment has to leave at the next flush, alone if need be. */
 export const F_ACK_NOW = 1 << 8
@@ -36,7 +36,7 @@ export const F_ECE_OUT = 1 << 11
 export const F_CWR_OUT = 1 << 12
 /** No user holds it any more (closed by its program): what is left is TCP's own business. */
 export const F_ORPHAN = 1 << 13
-/** The connection came from a listener and nobody has accepted it yet. */
+/** The connection came from a listener and has not been accepted yet. */
 export const F_UNACCEPTED = 1 << 14
 /** `sndUna` was advanced by nothing since the SYN was sent again: no RTT sample from it (Karn). */
 export const F_SYN_RETRANSMITTED = 1 << 15
@@ -51,7 +51,7 @@ export const F_RESET_LAST = 1 << 19
 /** Urgent data: `rcvUp` / `sndUp` of intake and flight are valid (RFC 6093). */
 export const F_URGENT_IN = 1 << 20
 export const F_URGENT_OUT = 1 << 21
-/** The user asked to be told when there is room for more to send. */
+/** The user asked to be notified when there is room for more to send. */
 export const F_WANTS_ROOM = 1 << 22
 /** A write was pushed: PSH on the last segment of what is queued. */
 export const F_PUSH = 1 << 23
@@ -59,7 +59,7 @@ export const F_PUSH = 1 << 23
 export const F_REORDERING = 1 << 24
 /** Counted among those with a window of zero of its peer's address (`zero-window.ts`). */
 export const F_ZERO_WINDOW = 1 << 25
-/** The path swallowed packets of the size that IP knows, and nobody said so: larger ones are tried one at a time (RFC 8899 §4.3). */
+/** The path silently dropped packets of the size that IP knows: larger ones are tried one at a time (RFC 8899 §4.3). */
 export const F_BLACK_HOLE = 1 << 26
 /** The program knows that data is sent again and again (`trouble.ts`), or of an ICMP error, since the peer last acknowledged something. */
 export const F_TROUBLE_TOLD = 1 << 27
@@ -79,14 +79,14 @@ export const T_KEEP = 1 << 4
 export const T_PACE = 1 << 5
 /** Nothing was in flight for a while: the flight record goes back to the pool. Shares `retransmitAt`. */
 export const T_IDLE = 1 << 6
-/** What a program holds back leaves all the same (`cork.ts`); the flight's `corkAtMs`. */
+/** Corked data is sent after all (`cork.ts`); the deadline is the flight's `corkAtMs`. */
 export const T_CORK = 1 << 7
 
 /** In `shape`, above the scales. */
 const IPV6 = 1 << 16
 
 export class Tcb {
-  // ---- who: four int32 words each, v4-mapped for IPv4
+  // ---- addresses: four int32 words each, v4-mapped for IPv4
   local0 = 0
   local1 = 0
   local2 = 0
@@ -105,7 +105,7 @@ export class Tcb {
   /** `T_*` bits of the deadlines below that are set. */
   timers = 0
   settings: ConnectionSettings
-  /** The module's endpoint; null for what nobody has accepted yet, and for orphans. */
+  /** The module's endpoint; null for orphans. Until the connection is accepted, it is the listener. */
   user: ConnectionUser | null = null
   flight: Flight | null = null
   intake: Intake | null = null
@@ -189,7 +189,7 @@ export class Tcb {
     return this.ports & 0xffff
   }
 
-  // What is small or seldom asked for shares words: eight bytes each are much for 100,000 idle connections.
+  // Small or rarely used fields share words: eight bytes each add up over 100,000 idle connections.
 
   get family(): 4 | 6 {
     return (this.shape & IPV6) === 0 ? 4 : 6
@@ -252,7 +252,7 @@ export class Tcb {
     this.patience = (this.patience & ~0xff00) | (Math.min(value, 0xff) << 8)
   }
 
-  /** A soft error (`transport/path-errors.ts`, below 256) to be told if the connection fails. */
+  /** A soft error (`transport/path-errors.ts`, below 256) to be reported if the connection fails. */
   get softError(): number {
     return (this.patience >> 16) & 0xff
   }

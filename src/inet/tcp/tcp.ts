@@ -1,7 +1,8 @@
 /**
- * What all connections of one stack share. The core around it is functions over a {@link Tcp} and a {@link Tcb}: `input.ts`,
- * `output.ts`, `timers.ts` and their neighbours. It does no I/O and reads no clock: segments and user calls come in
- * after {@link Tcp.setNow}, segments and events leave by the {@link TcpHost}, and `timers.ts` says when to come back.
+ * State shared by all connections of one stack. The core around it is functions over a {@link Tcp} and a {@link Tcb}:
+ * `input.ts`, `output.ts`, `timers.ts` and their neighbours. It does no I/O and reads no clock: segments and user calls
+ * come in after {@link Tcp.setNow}, segments and events leave by the {@link TcpHost}, and `timers.ts` says when to come
+ * back.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
@@ -35,7 +36,7 @@ export class Tcp {
   readonly random: Random
   readonly host: TcpHost
   readonly settings: TcpSettings
-  /** What connections have that ask for nothing else. */
+  /** Settings of connections that specify none. */
   connectionDefaults: ConnectionSettings = CONNECTION_SETTINGS
   readonly counters: TcpCounters = makeTcpCounters()
   readonly connections: ConnectionTable
@@ -44,7 +45,7 @@ export class Tcp {
   readonly timeWait: TimeWaitTable
   readonly wheel: TimerWheel<Tcb>
   readonly keys: SequenceKeys
-  /** Of destinations, shared where their hashes meet: for `ports.ts`. */
+  /** Counters per destination for `ports.ts`, shared where hashes collide. */
   readonly portCounters = new Int32Array(PORT_COUNTERS)
   readonly intakes = new IntakePool()
   /** Connections with windows of zero, by the peer's address: for `zero-window.ts`. */
@@ -74,7 +75,7 @@ export class Tcp {
   resetsAt = 0
   /** Bytes of blocks that wait on connections, against `settings.memoryBytes`. */
   memoryUsed = 0
-  /** Connections that nobody holds any more. */
+  /** Number of connections that no program holds any more. */
   orphans = 0
   /** Connections that the next flush looks at, in order. */
   dirtyFirst: Tcb | null = null

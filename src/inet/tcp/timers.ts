@@ -1,4 +1,4 @@
-/** What is done when a deadline has come (RFC 6298, RFC 9293 §3.8). Whoever sets one needs `deadlines.ts` alone. */
+/** Actions for expired deadlines (RFC 6298, RFC 9293 §3.8). Code that only sets one needs just `deadlines.ts`. */
 
 import { CLOSED, ESTABLISHED, FIN_WAIT_2 } from '../../transport/states.ts'
 import { ACK } from '../wire/tcp.ts'
@@ -103,8 +103,8 @@ function fireShared(tcp: Tcp, tcb: Tcb, bit: number): void {
 }
 
 /**
- * Keep-alive (RFC 9293 §3.8.4: MUST-24 to 29, off unless asked for), and the end of FIN-WAIT-2 for what nobody holds any more.
- * The deadline is lazy: what came in meanwhile moves it here, not when it came.
+ * Keep-alive (RFC 9293 §3.8.4: MUST-24 to 29, off unless asked for), and the end of FIN-WAIT-2 for orphans. The
+ * deadline is lazy: input moves it only here, not on arrival.
  */
 function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === FIN_WAIT_2 && (tcb.flags & F_ORPHAN) !== 0) {

@@ -62,7 +62,7 @@ function clearLocal(e: Endpoint): void {
   e.setLocal(anyAddress(e))
 }
 
-/** As a first request on an unbound endpoint does. @returns false if no port is free */
+/** Binds to a free port, as the first request on an unbound endpoint does. @returns false if no port is free */
 export function bindEphemeral(udp: Udp, e: Endpoint): boolean {
   try {
     bind(udp, e, null, 0)
@@ -74,10 +74,10 @@ export function bindEphemeral(udp: Udp, e: Endpoint): boolean {
 }
 
 /**
- * From now on the endpoint takes datagrams and errors from this peer alone, and sends to it what names nobody.
- * Connecting again changes the peer.
+ * From now on the endpoint accepts datagrams and errors from this peer alone, and sends to it when no destination is
+ * given. Connecting again changes the peer.
  * @param given - 0.0.0.0 and :: are this host
- * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NETWORK_UNREACHABLE`, and what {@link bind} throws
+ * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NETWORK_UNREACHABLE`, and the errors of {@link bind}
  */
 export function connect(udp: Udp, e: Endpoint, given: IpAddress, port: number): void {
   const remote = destinationOf(given, e.localByConnect ? null : e.localAddress)

@@ -1,6 +1,7 @@
 /**
- * What a program asks of an endpoint, by ioctl or when it opens one: `udp.bind`, `udp.connect`, `udp.disconnect`,
- * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.share`, `udp.links`; of the control stream `udp.ports`. Arguments come from outside and are checked here.
+ * A program's requests to an endpoint, by ioctl or when it opens one: `udp.bind`, `udp.connect`, `udp.disconnect`,
+ * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.share`, `udp.links`; and `udp.ports` to the control stream.
+ * Arguments come from outside and are checked here.
  */
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V6 } from '../../base/address.ts'

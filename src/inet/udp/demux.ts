@@ -14,9 +14,9 @@ const BUCKETS_MIN = 64
 
 /** The endpoints of one port. */
 class PortEntry {
-  /** Those that take datagrams from anybody, the one bound last in front. */
+  /** Unconnected endpoints, the most recently bound first. */
   open: Endpoint | null = null
-  /** Those that are connected. */
+  /** Connected endpoints. */
   connected: Endpoint | null = null
 }
 
@@ -32,7 +32,7 @@ export class Demux {
   /** Every endpoint that has a port. */
   readonly bound = new Set<Endpoint>()
 
-  /** @param seed - random, so that nobody can aim at one bucket */
+  /** @param seed - random, so that an attacker cannot aim at one bucket */
   constructor(seed: number) {
     this.seed = seed
   }
@@ -102,7 +102,7 @@ export class Demux {
     return this.hash(e.remote0, e.remote1, e.remote3, e.remotePort, e.port)
   }
 
-  /** Whether `e`, bound to `port`, would be in the way of another, or another in its. */
+  /** Whether `e`, bound to `port`, would conflict with another endpoint. */
   conflicts(e: Endpoint, port: number): boolean {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return false

@@ -1,4 +1,4 @@
-/** What UDP knows of one endpoint: where it is bound, whom it is connected to, its settings and its counters. */
+/** UDP's state for one endpoint: its local address, its peer, its settings and its counters. */
 
 import { fromWords, type IpAddress, isMapped, isMulticastV4, isMulticastV6 } from '../../base/address.ts'
 import { type Counters, makeCounters } from '../../base/counters.ts'
@@ -65,7 +65,7 @@ export class Endpoint implements DatagramEnd {
   groups: readonly GroupMember[] = []
   /** TTL or hop limit of what it sends to groups; 0: nothing leaves this stack. */
   multicastTtl = 1
-  /** What it sends to groups comes back to this stack. */
+  /** Datagrams that it sends to groups are looped back to this stack. */
   multicastLoopback = true
   /** Number of the link by which it sends to groups, 0: the routes' choice; the IPv4 address that named it, 0 for none. */
   multicastLink = 0
@@ -158,7 +158,7 @@ export class Endpoint implements DatagramEnd {
     )
   }
 
-  /** Whether a control block's local address is one that it takes, family aside. */
+  /** Whether it accepts a control block's local address, family aside. */
   takes(words: Int32Array, at: number, v4: boolean): boolean {
     const accept = v4 ? this.accept4 : this.accept6
     return accept === ACCEPT_ANY || (accept === ACCEPT_EXACT && this.isLocal(words, at))

@@ -14,8 +14,8 @@ export function isToGroup(words: Int32Array, at: number): boolean {
 }
 
 /**
- * Whether an endpoint wants a datagram to many: every broadcast, what goes to a group that every host is in, and what comes to a group of its
- * own by the link on which it has joined.
+ * Whether an endpoint wants a broadcast or multicast datagram. It wants every broadcast, datagrams to a group that
+ * every host is in, and datagrams to a group of its own that arrive on the link on which it joined.
  */
 export function isWanted(e: Endpoint, words: Int32Array, at: number, v4: boolean): boolean {
   const w0 = words[at + LOCAL]!

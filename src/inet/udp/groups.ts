@@ -1,4 +1,6 @@
-/** The groups of an endpoint: `udp.join` and `udp.leave`. What is refused, and how, is as on Linux (ip(7), RFC 3678). */
+/**
+ * The groups of an endpoint: `udp.join` and `udp.leave`. Refusals and their errors are as on Linux (ip(7), RFC 3678).
+ */
 import { type AddressWords, type IpAddress, isMulticast } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { hasZone } from '../../base/zone.ts'
@@ -14,12 +16,12 @@ export const SOURCES_MAX = 64
 
 const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
-/** What a request names, checked. */
+/** The checked arguments of a request. */
 interface Asked {
   readonly groups: GroupChoice
   readonly group: IpAddress
   readonly at: string | undefined
-  /** Null for everybody. */
+  /** Null for all sources. */
   readonly source: AddressWords | null
 }
 
@@ -45,9 +47,9 @@ const wordsOf = ({ family, words }: IpAddress): AddressWords =>
   family === 6 && hasZone(words[0]) ? [words[0], 0, words[2], words[3]] : words
 
 /**
- * Takes datagrams to a group from now on: from everybody, or from one more source.
- * @throws StackError `ERR_DEVICE_GONE` without such a link, `ERR_ADDR_IN_USE` if it is in the group, `ERR_ADDR_NOT_AVAILABLE` if it has the
- * source, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
+ * Receives datagrams to a group from now on: from all sources, or from one more.
+ * @throws StackError `ERR_DEVICE_GONE` without such a link, `ERR_ADDR_IN_USE` if it is in the group,
+ * `ERR_ADDR_NOT_AVAILABLE` if it has the source, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
  */
 export function join(udp: Udp, e: Endpoint, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'join', argument)

@@ -1,7 +1,7 @@
 /**
- * Datagrams and errors on their way up: checks, the endpoint, the header off (RFC 768; RFC 1122 §4.1; RFC 8200 §8.1).
- * What comes in is the control block that IP made with the IP payload behind it; what goes to the program is the
- * same block, completed, with the data.
+ * Datagrams and errors on their way up: checking, finding the endpoint, removing the header (RFC 768; RFC 1122 §4.1;
+ * RFC 8200 §8.1). The input is IP's control block followed by the IP payload; the program gets the same block,
+ * completed, with the data.
  */
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -136,7 +136,9 @@ function toMany(udp: Udp, mp: Mblk, length: number): void {
   }
 }
 
-/** RFC 1122 §4.1.3.1: the sender hears that nobody listens on the port, 0 included, since nobody can. */
+/**
+ * RFC 1122 §4.1.3.1: report to the sender that the port has no listener. That includes port 0, which cannot have one.
+ */
 function refuse(udp: Udp, mp: Mblk): void {
   udp.counters['no-listener']++
   const { lower } = udp
@@ -153,9 +155,9 @@ function refuse(udp: Udp, mp: Mblk): void {
 }
 
 /**
- * An error reaches the endpoint whose tuple it quotes, and only if it is connected to that peer: nobody else
- * could have sent the datagram in question, and a forger has to know the tuple. What this stack itself says of
- * a request goes to whoever made it.
+ * An error reaches the endpoint whose tuple it quotes, and only if that is connected to the peer: no other endpoint
+ * could have sent the datagram, and a forger has to know the tuple. This stack's own error for a request goes to the
+ * endpoint that made it.
  * @param mp - consumed: an ERROR_IND
  */
 export function errorIn(udp: Udp, mp: Mblk): void {

@@ -138,7 +138,7 @@ function endpointPut(udp: Udp, q: Queue<UdpStream>, e: Endpoint, mp: Mblk): void
   switch (mp.type) {
     case M_PROTO:
     case M_DATA:
-      // What waits goes first; with nothing below there is nothing to wait for.
+      // Queued datagrams go first; with nothing below there is nothing to wait for.
       if (q.first === null && (udp.lower === null || canputnext(udp.lower))) return datagramOut(udp, e, mp)
       udp.counters['send-waited']++
       putq(q, mp)
@@ -208,7 +208,7 @@ function linkIp(udp: Udp, upper: AnyQueue, q: AnyQueue, options: UdpLinkOptions 
   udp.groups = options?.groups ?? null
 }
 
-/** Endpoints hear that nothing is below any more: what they send from now on is refused. */
+/** Nothing is below the endpoints any more: from now on their datagrams are refused. */
 function unlinkIp(udp: Udp): void {
   udp.lower = null
   udp.sources = null

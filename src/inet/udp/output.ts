@@ -148,7 +148,7 @@ function familyOf(words: Int32Array, at: number): number {
   if (family === 6 && !mapped) return 6
   if ((family !== 4 && family !== 6) || !mapped) return 0
   words[at + FAMILY] = 4
-  // Of an unspecified source nothing may be left, so that IP chooses one.
+  // Clear an unspecified source completely, so that IP chooses one.
   if (words[at + LOCAL + 3] === 0) words[at + LOCAL + 2] = 0
   return 4
 }

@@ -1,4 +1,4 @@
-/** What all endpoints of one stack share. */
+/** State shared by all endpoints of one stack. */
 
 import type { IpAddress } from '../../base/address.ts'
 import type { AnyQueue } from '../../streams/module.ts'
@@ -10,7 +10,7 @@ import { Demux } from './demux.ts'
 import type { Endpoint } from './endpoint.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from './ports.ts'
 
-/** What UDP asks of IP that is no message. */
+/** UDP's direct calls to IP, as opposed to messages. */
 export interface SourceChoice {
   /** Whether a program may bind to the address. */
   isLocal(address: IpAddress): boolean

@@ -16,9 +16,9 @@ export const SEGMENTS_IN_MAX = 128
 export const SEGMENTS_OUT_MAX = 64
 
 /**
- * Whether what a device says of a super-datagram can be: it may lie.
+ * Whether a device's description of a super-datagram is plausible: it may be false.
  * @param data - borrowed: header and data
- * @param payload - bytes behind the UDP header
+ * @param payload - bytes after the UDP header
  */
 export function isSuperDatagram(data: Mblk, payload: number): boolean {
   // The sums of the single datagrams do not exist yet; only the kernel on the same host can hand over such a thing.

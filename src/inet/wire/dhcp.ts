@@ -70,7 +70,7 @@ export const HOST_NAME_MAX = 63
 
 type Options = Map<number, Uint8Array>
 
-/** What a client says. Addresses are words; 0 for none. */
+/** A client's message. Addresses are words; 0 for none. */
 export interface DhcpRequest {
   readonly type: number
   readonly xid: number
@@ -90,12 +90,12 @@ export interface DhcpRoute {
   readonly gateway: number
 }
 
-/** What a server says; 0 where it says nothing. */
+/** A server's message; absent fields are 0. */
 export interface DhcpReply {
   readonly type: number
   readonly xid: number
   readonly address: number
-  /** Of the subnet, 0 to 32. */
+  /** Prefix length of the subnet, 0 to 32. */
   readonly prefixLength: number
   readonly server: number
   readonly leaseSeconds: number

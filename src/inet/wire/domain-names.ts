@@ -23,7 +23,7 @@ export function readDomainNames(bytes: Uint8Array): string[] {
   return names
 }
 
-/** Whether a text can be a domain. */
+/** Whether a text is a valid domain name. */
 export const isDomain = (text: string): boolean =>
   text.length <= NAME_CHARACTERS_MAX && text.split('.').every(label => LABEL.test(label))
 

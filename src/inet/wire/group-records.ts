@@ -1,15 +1,15 @@
-/** What IGMP and MLD have in common: a question, and what a host answers of a group (RFC 3376 §4.2.12, RFC 3810 §5.2.12). */
+/** Types common to IGMP and MLD: a query, and a host's record for a group (RFC 3376 §4.2.12, RFC 3810 §5.2.12). */
 import type { AddressWords } from '../../base/address.ts'
 
-/** A group, and from whom its datagrams are wanted: null for everybody, none if nobody is in it any more. */
+/** A group, and the sources whose datagrams are wanted: null for all, empty if the group has no members left. */
 export interface GroupRecord {
   readonly group: AddressWords
   readonly sources: readonly AddressWords[] | null
 }
 
-/** A router or a switch asks who is in which group. */
+/** A membership query from a router or a switch. */
 export interface GroupQuery {
-  /** Of IGMP: 1 to 3. MLD's versions 1 and 2 count as 2 and 3, whose rules are theirs. */
+  /** IGMP version, 1 to 3. MLD's versions 1 and 2 count as 2 and 3, whose rules they share. */
   readonly version: 1 | 2 | 3
   /** Null for all groups. */
   readonly group: AddressWords | null
@@ -22,7 +22,7 @@ const MODE_IS_EXCLUDE = 2
 const CHANGE_TO_INCLUDE = 3
 const CHANGE_TO_EXCLUDE = 4
 
-/** A change is told as what holds from now on, so that each report says all, though another was lost. */
+/** A change is reported as the complete new state, so that each report is sufficient even if another was lost. */
 export function recordType(sources: readonly AddressWords[] | null, isChange: boolean): number {
   if (sources === null) return isChange ? CHANGE_TO_EXCLUDE : MODE_IS_EXCLUDE
   return isChange ? CHANGE_TO_INCLUDE : MODE_IS_INCLUDE

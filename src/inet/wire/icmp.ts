@@ -44,9 +44,9 @@ export const ICMP6_MLD2_REPORT = 143
 export const icmpType = (bytes: ReadonlyBytes, at: number): number => bytes[at + TYPE]!
 export const icmpCode = (bytes: ReadonlyBytes, at: number): number => bytes[at + CODE]!
 export const icmpChecksum = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + CHECKSUM)
-/** Of an echo. */
+/** The identifier of an echo. */
 export const icmpIdentifier = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IDENTIFIER)
-/** Of an echo. */
+/** The sequence number of an echo. */
 export const icmpSequence = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)
 /** RFC 1191: the next hop's MTU, of a "fragmentation needed". */
 export const icmp4NextHopMtu = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)

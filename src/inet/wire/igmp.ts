@@ -8,7 +8,7 @@ export const PROTOCOL_IGMP = 2
 
 const MAX_RESPONSE = 1
 const GROUP = 4
-/** Of every message but a query or a report of version 3. */
+/** Size of every message except a query or a report of version 3. */
 export const IGMP_SIZE = 8
 const QUERY3_SIZE = 12
 

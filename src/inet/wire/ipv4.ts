@@ -111,7 +111,7 @@ export function emitIpv4RouterAlert(bytes: Uint8Array, at: number): void {
   putU16(bytes, at + HEADER_CHECKSUM, ~fold(headerSum(bytes, at, IPV4_ALERT_HEADER_SIZE)))
 }
 
-/** What two addresses add to a checksum; below 2^18. */
+/** The contribution of two addresses to a checksum; below 2^18. */
 export function addressSum4(source: number, destination: number): number {
   return (source >>> 16) + (source & 0xffff) + (destination >>> 16) + (destination & 0xffff)
 }

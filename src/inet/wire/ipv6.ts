@@ -99,7 +99,10 @@ function putWords(bytes: Uint8Array, at: number, w0: number, w1: number, w2: num
   putI32(bytes, at + 12, w3)
 }
 
-/** What the two addresses of a header add to a checksum; below 2^20. Zones, which are there on loopback alone, add nothing. */
+/**
+ * The contribution of a header's two addresses to a checksum; below 2^20. Zones, which appear only on loopback, add
+ * nothing.
+ */
 export function addressSum6(bytes: ReadonlyBytes, at: number): number {
   return addressSum(bytes, at + SOURCE) + addressSum(bytes, at + DESTINATION)
 }

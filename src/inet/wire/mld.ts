@@ -9,7 +9,7 @@ import { emitIcmp, ICMP6_MLD_QUERY, ICMP6_MLD2_REPORT } from './icmp.ts'
 const MAX_RESPONSE = 4
 const GROUP = 8
 const REPORT2_HEADER = 8
-/** Of every message but a query or a report of version 2. */
+/** Size of every message except a query or a report of version 2. */
 export const MLD_SIZE = 24
 const QUERY2_SIZE = 28
 const MILLISECOND = 1_000

@@ -8,9 +8,9 @@ import { emitIcmp } from './icmp.ts'
 const FLAGS = 4
 const TARGET = 8
 const OPTIONS = 24
-/** Of a solicitation or an advertisement without options. */
+/** Size of a solicitation or an advertisement without options. */
 export const NDP_SIZE = OPTIONS
-/** Of an option with a hardware address. */
+/** Size of an option with a hardware address. */
 export const NDP_OPTION_SIZE = 8
 
 export const NDP_SOLICITATION = 135

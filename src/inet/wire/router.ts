@@ -7,9 +7,9 @@ import { i32, u16 } from './fields.ts'
 const FLAGS = 5
 const LIFETIME = 6
 const OPTIONS = 16
-/** Of an advertisement without options. */
+/** Size of an advertisement without options. */
 export const ADVERTISEMENT_SIZE = OPTIONS
-/** Of a solicitation without options. */
+/** Size of a solicitation without options. */
 export const ROUTER_SOLICITATION_SIZE = 8
 
 export const ROUTER_SOLICITATION = 133
@@ -63,10 +63,10 @@ export interface TimedName {
 export interface Advertisement {
   /** How long its sender is a default router; 0 if it is none. */
   readonly lifetimeSeconds: number
-  /** Of its sender as a default router. */
+  /** The sender's preference as a default router. */
   readonly preference: Preference
   readonly routes: readonly AdvertisedRoute[]
-  /** Of the link, 0 if it does not say. */
+  /** MTU of the link; 0 if none is advertised. */
   readonly mtu: number
   readonly prefixes: readonly AdvertisedPrefix[]
   /** Addresses of name servers. */

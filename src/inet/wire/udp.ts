@@ -7,11 +7,11 @@ import { FAMILY, IPPROTO_UDP, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 
 export const SOURCE_PORT = 0
 export const DESTINATION_PORT = 2
-/** Of header and data together. */
+/** Offset of the length field, which counts header and data. */
 export const LENGTH = 4
 export const CHECKSUM = 6
 export const UDP_HEADER_BYTES = 8
-/** What the length field can say. */
+/** Largest value of the length field. */
 export const UDP_LENGTH_MAX = 65_535
 
 /** Why {@link checkUdp} refuses a datagram. */

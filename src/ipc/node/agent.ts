@@ -36,7 +36,7 @@ import { IpcListener } from './listener.ts'
 import type { SharedListeners } from './shared-listener.ts'
 import type { IpcStream, LingerHome, StreamAgent } from './stream.ts'
 
-/** Whom an agent belongs to. */
+/** The owner of an agent. */
 export interface AgentHome extends LingerHome {
   readonly runtime: Runtime
   readonly name: string
@@ -50,7 +50,7 @@ export interface AgentHome extends LingerHome {
   judge(agent: IpcAgent, hello: Hello): void
   /** Shares the node's memory with a client. @throws StackError `ERR_NOT_SUPPORTED`, `ERR_NO_BUFFERS` */
   map(agent: IpcAgent): MappedNodeSide
-  /** The client was told of the memory: the rings are in use from now on. */
+  /** The client has received the memory's layout: the rings are in use from now on. */
   upgrade(agent: IpcAgent, side: MappedNodeSide): void
   /** The client is gone, and all that it had. */
   gone(agent: IpcAgent, why: ChannelEnd | 'closed'): void
@@ -58,7 +58,9 @@ export interface AgentHome extends LingerHome {
 
 /** Cost of a client's data that may wait for TCP; beyond, nothing is read from it until some of it left. */
 const HELD_MAX = 8 * 1024 * 1024
-/** Of that, for what connections have under way beyond their first credit: the rest is for many that stand still. */
+/**
+ * The part of that for data in flight beyond the connections' first credit; the rest is for many stalled connections.
+ */
 const CREDITS_BYTES = 3 * 1024 * 1024
 
 export class IpcAgent implements ChannelUser, StreamAgent {
@@ -68,7 +70,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   private readonly streams = new Map<number, IpcStream>()
   private readonly waiting = new Set<IpcStream>()
   private greeted = false
-  /** Names that it is being told of. */
+  /** Number of its name queries in progress. */
   private questions = 0
   private nextId = 2
   /** The highest number that the client gave. */
@@ -106,7 +108,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
 
   add(id: number, stream: IpcStream): void {
     this.streams.set(id, stream)
-    // It ended while it was told of this one.
+    // The client ended while it was being notified of this stream.
     if (this.channel === null) stream.abandon()
   }
 
@@ -125,7 +127,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     else if (mp !== null) freemsg(mp)
   }
 
-  /** A client that cannot be told, for want of memory, is ended: it would wait for ever. */
+  /** If there is no memory for the message, the client is ended: it would wait for ever. */
   sendText(stream: number, kind: number, detail: number, value: unknown): void {
     const mp = textMessage(this.home.runtime.arena, value)
     if (mp === null) return this.end('overrun')
@@ -155,7 +157,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     this.channel?.pause(this.held > HELD_MAX || this.isUnheard)
   }
 
-  // ---- what the channel tells
+  // ---- events from the channel
 
   frame(id: number, kind: number, detail: number, mp: Mblk | null): boolean {
     const stream = this.streams.get(id)
@@ -163,7 +165,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       if (stream !== undefined) return stream.frame(kind, detail, mp)
       return this.open(id, kind, detail, mp)
     } catch (error) {
-      // What should be JSON is none.
+      // The body is not valid JSON.
       if (error instanceof SyntaxError) return false
       throw error
     }
@@ -175,7 +177,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     if (id === 0 && kind === FIND) return this.greeted && isNameQuestion(text) && this.find(detail, text)
     if (id === 0) return kind === HELLO && this.greet(text as Hello)
     if (!this.greeted) return false
-    // What it sent before it heard that the stream is over.
+    // A frame sent before the client learned that the stream had ended.
     if (!isOpening) return id > 0 && (id % 2 === 0 ? id < this.nextId : id <= this.lastId)
     if (id <= this.lastId || id % 2 === 0) return false
     this.lastId = id

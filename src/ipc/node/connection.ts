@@ -39,10 +39,10 @@ import {
 import { ANY_MEMORY, bodyCost, Cutter } from '../send-data.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
-/** What a client may have under way: its credit, and one message over it. */
+/** Most data that a client may have in flight: its credit, and one message more. */
 const UNDER_WAY_MAX = CREDIT_BYTES + costOf(BODY_BYTES_MAX)
 
-/** What is cut is sent before anything else is cut. */
+/** One cutter serves all: each message is sent before the next is cut. */
 const cutter = new Cutter(ANY_MEMORY)
 
 interface Request {
@@ -61,7 +61,7 @@ export class IpcConnection implements IpcStream {
   private readonly giver: CreditGiver
   /** Bytes that went to the client. */
   private sent = 0
-  /** What waits for TCP to have room, with SHUTDOWN, URGENT_DATA and CLOSE in their places. */
+  /** Data that waits for room in TCP, with SHUTDOWN, URGENT_DATA and CLOSE in their places. */
   private readonly waiting: (Mblk | number)[] = []
   /** The client closed it: nothing goes there any more. */
   private left = false
@@ -171,7 +171,10 @@ export class IpcConnection implements IpcStream {
     end.losesData = true
   }
 
-  /** What has its place behind the data. Twice in the same place it says no more than once, and data alone is bounded by credit. */
+  /**
+   * Queues a marker after the data. A repeat in the same place is dropped: it adds nothing, and credit bounds only
+   * data.
+   */
   private inPlace(kind: number): void {
     const { waiting } = this
     const last = waiting[waiting.length - 1]
@@ -257,7 +260,7 @@ export class IpcConnection implements IpcStream {
     try {
       this.connection.shutdown()
     } catch {
-      // No block to tell a module of it: better an abrupt end than none.
+      // No block is left to notify a module: better an abrupt end than none.
       this.abort()
     }
   }
@@ -281,8 +284,9 @@ export class IpcConnection implements IpcStream {
   // ---- the end
 
   /**
-   * The client is gone. What it wrote goes on, as a kernel sends what a process wrote before it was killed; a reset follows where the program may
-   * have written more. A client that this node ended has what it ended itself sent, and all else reset.
+   * The client is gone. Its written data is still sent, as a kernel does for a killed process; a reset follows if the
+   * program may have written more. If this node ended the client, only connections that the client had ended itself are
+   * sent, and all others are reset.
    */
   abandon(): void {
     if (this.over) return

@@ -1,6 +1,6 @@
 /**
- * The door of the IPC port: takes programs in as they come. A process that has no file descriptor left cannot even turn somebody away, so the door keeps one
- * in reserve for that.
+ * The door of the IPC port: accepts programs as they connect. A process with no file descriptor left cannot even refuse
+ * a client, so the door keeps one in reserve for that.
  */
 import { closeSync, openSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
@@ -10,10 +10,10 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { errorText, REFUSED } from '../protocol.ts'
 
 export const BACKLOG = 64
-/** How long to wait before another try when nobody can be let in, first and at the most. */
+/** First and longest pause before another try when no client can be accepted. */
 const PAUSE_MS = 50
 const PAUSE_MS_MAX = 2_000
-/** What has to do with the one who knocked, and with nobody else. */
+/** Errors of accept(2) that concern only this client. */
 const PASSING: readonly number[] = [ERRNO.ECONNABORTED, ERRNO.EINTR, ERRNO.EPROTO, ERRNO.EPERM]
 
 interface DoorPlace {
@@ -29,16 +29,16 @@ export class IpcDoor {
   private readonly refused: () => void
   private readonly port: number
   private reserve: number | null
-  /** Nobody could be let in, and the log says so. */
+  /** No client could be accepted, and this has been logged. */
   private isShort = false
   private pauseMs = PAUSE_MS
   private timer: NodeJS.Timeout | null = null
   private closed = false
 
   /**
-   * @param fd - listens; the door's from now on
+   * @param fd - a listening socket, owned by the door from now on
    * @param enter - takes a program's socket
-   * @param refused - told of each program that was turned away for want of a descriptor
+   * @param refused - called for each program that was refused for want of a descriptor
    * @throws StackError `ERR_HOST`
    */
   constructor(place: DoorPlace, fd: number, enter: (fd: number) => void, refused: () => void) {
@@ -99,7 +99,7 @@ export class IpcDoor {
     return fd >= 0 || fd === -ERRNO.EAGAIN
   }
 
-  /** Who waits stays in line: the poll would tell of them again and again. */
+  /** Stops polling: waiting clients stay in the backlog, and the poll would report them again and again. */
   private pause(): void {
     const { shim } = this.place
     shim.pollStop(this.port)
@@ -129,7 +129,7 @@ function openReserve(): number | null {
   }
 }
 
-/** Answers a greeting that was not heard, and closes. @param fd - of a connected socket, consumed */
+/** Sends a refusal without reading the greeting, and closes. @param fd - a connected socket, consumed */
 function sayNo({ shim, arenaId }: DoorPlace, fd: number, error: StackError): void {
   const desc = new Int32Array(DESC_WORDS + 3)
   const port = shim.attach(fd, arenaId, desc, new Float64Array(1), () => {})

@@ -27,7 +27,7 @@ import {
 } from '../protocol.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
-/** What a client may have under way: its credit, and one datagram over it. */
+/** Most data that a client may have in flight: its credit, and one datagram more. */
 const UNDER_WAY_MAX = DATAGRAM_CREDIT_BYTES + costOf(128 * 1024)
 
 interface Request {
@@ -41,7 +41,10 @@ export class IpcEndpoint implements IpcStream {
   private readonly endpoint: UdpEndpoint
   /** Cost of datagrams that may go to the client. */
   private credit = DATAGRAM_CREDIT_BYTES
-  /** Cost of the client's that UDP has not taken, and of what it took and the client was not told. */
+  /**
+   * Cost of the client's datagrams that UDP has not taken, and of those that it took but that were not yet reported to
+   * the client.
+   */
   private underWay = 0
   private taken = 0
   private readonly waiting: Mblk[] = []
@@ -131,7 +134,7 @@ export class IpcEndpoint implements IpcStream {
     try {
       if (!this.endpoint.send(mp)) return false
     } catch {
-      // It is down: the client was told, or will be.
+      // The endpoint is down: the client was notified, or will be.
     }
     if (!this.named) this.tellNames()
     return true

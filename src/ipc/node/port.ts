@@ -56,7 +56,7 @@ export interface IpcPortOptions {
   readonly connections?: number
 }
 
-/** What a port needs of its node. */
+/** The part of a node that a port needs. */
 export interface IpcNode {
   readonly name: string
   readonly version: string
@@ -77,7 +77,7 @@ interface Client {
   readonly stream: Stream
   readonly bell: SocketChannel
   readonly late: NodeJS.Timeout
-  /** Of a mapped client. */
+  /** Polls a mapped client. */
   poll: (() => boolean) | null
 }
 
@@ -156,7 +156,7 @@ export class IpcPort implements AgentHome {
     const own = process.geteuid?.() ?? -1
     const known = this.shim.unixPeer(fd, peer) === 0
     if (!known || (peer[1] !== own && peer[1] !== 0)) return this.refuse(fd, 'refused-user')
-    // One more, so that it can be told.
+    // Accept one client over the limit, so that it can be sent the reason for its refusal.
     if (this.clients.size > this.clientsMax) return this.refuse(fd, 'refused-clients')
     const { runtime, shim, arenaId } = this
     if (shim.sendDescriptor(fd, this.memory ?? -1) < 0) return this.refuse(fd, 'refused-memory')

@@ -141,7 +141,7 @@ export class ConnectionRelay {
 
   /**
    * The program ends. Resolves when all that it wrote has left.
-   * @param taken - connections that it has heard of; it will never close the others
+   * @param taken - number of connections that it was notified of; it will never close the others
    */
   async finish(taken: number): Promise<void> {
     const known = [...this.all.values()].filter(socket => (this.announced.get(socket) ?? taken) < taken)

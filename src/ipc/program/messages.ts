@@ -3,8 +3,8 @@ import type { Hosts } from '../../socket/host.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 
 /**
- * What a program's thread and its relay tell each other. The relay is another thread of the same process, which is attached to the node: so a question
- * that Node expects to be answered within the call can be.
+ * Messages between a program's thread and its relay. The relay is another thread of the same process, attached to the
+ * node. This lets calls that Node expects to be synchronous be answered within the call.
  */
 export interface Name {
   readonly address: string
@@ -46,7 +46,7 @@ export const UDP_REUSEADDR = 4
 /** Words of a UDP socket's shared memory: the cost of datagrams that wait for the program, and its limit. */
 export const QUEUED = 0
 export const QUEUED_MAX = 1
-/** What a waiting datagram counts for, in bytes. The addition also bounds the number of small ones. */
+/** The cost of a waiting datagram, in bytes. The addition also bounds the number of small ones. */
 export const queuedCost = (data: Uint8Array): number => data.length + 256
 
 export interface Listen {
@@ -108,7 +108,7 @@ export type Question =
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** For the port of this host's loopback that leads to a name server. */
   | { readonly kind: 'askServer'; readonly server: Name }
-  /** The program ends. `taken` counts the connections that it has heard of. */
+  /** The program ends. `taken` counts the connections that it was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
 
@@ -145,7 +145,7 @@ export interface Answer<T> {
   readonly value: T | null
 }
 
-/** What a node says of names. */
+/** A node's configuration for name lookups. */
 export interface Names {
   readonly hosts: Hosts
   readonly dns: { readonly servers: readonly string[]; readonly search: readonly string[] }

@@ -14,7 +14,7 @@ const DNS_PORT = 53
 /** As the C library has it: so long for each server, and so often. */
 const TIMEOUT_MS = 5_000
 const TRIES = 2
-/** Of libuv, for `getaddrinfo`. */
+/** libuv's error numbers for `getaddrinfo`. */
 const EAI_AGAIN = -3_001
 const EAI_NONAME = -3_008
 const AI_V4MAPPED = 0x08
@@ -23,7 +23,7 @@ const AI_ADDRCONFIG = 0x20
 const ORDER_4_FIRST = 1
 const ORDER_6_FIRST = 2
 const HOSTS_FILE = '/etc/hosts'
-/** What a server answers that does not know the name. */
+/** Errors from a server that does not know the name. */
 const UNKNOWN = ['ENOTFOUND', 'ENODATA']
 
 type Found = readonly string[] | string
@@ -50,7 +50,7 @@ export function leadNames(link: RelayLink): void {
   }
   const serversOf = (resolver: Resolver): readonly ServerWords[] =>
     chosen.get(resolver) ?? names().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
-  /** Has the resolver ask those who count now. @returns 0, or why it cannot */
+  /** Points the resolver at the current servers. @returns 0, or why it cannot */
   const apply = (resolver: Resolver): number => {
     const servers = serversOf(resolver)
     const key = JSON.stringify(servers)

@@ -8,7 +8,7 @@ import { Socket } from 'node:net'
 const PART_BYTES = 64 * 1024
 
 export class NearEnd extends Socket {
-  /** What the program wrote and nobody has read, once this end has failed. */
+  /** Data that the program wrote and that was still unread when this end failed. */
   readonly rest: Uint8Array[] = []
   readonly #fd: number
 
@@ -32,7 +32,7 @@ export class NearEnd extends Socket {
         this.rest.push(part.subarray(0, count))
       }
     } catch {
-      // The other end was closed with data unread, which is told behind the last byte.
+      // The other end was closed with data unread, which is reported after the last byte.
     }
   }
 }

@@ -1,11 +1,11 @@
-/** What a relay asks of the node's control port. */
+/** A relay's requests to the node's control port. */
 import { request } from 'node:http'
 import type { Names } from './messages.ts'
 
 const CONTROL_MS = 2_000
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024
 
-/** What a node says of names. @returns null if it does not say */
+/** A node's configuration for name lookups. @returns null if the node does not report it */
 export const askNames = (control: string | null): Promise<Names | null> =>
   ask(control, 'GET', '/names') as Promise<Names | null>
 

@@ -1,4 +1,4 @@
-/** What Node's own sockets stand on: handles of libuv, as its modules use them. The same from Node 20 to 26. */
+/** The libuv handles under Node's own sockets, as its modules use them. The same from Node 20 to 26. */
 import { ERRNO } from '../../host/host-error.ts'
 import type { Name } from './messages.ts'
 
@@ -11,7 +11,7 @@ export interface Handle {
   hasRef(): boolean
 }
 
-/** What comes out of `getsockname` and `getpeername`. */
+/** The result of `getsockname` and `getpeername`. */
 export interface NameOut {
   address?: string
   port?: number
@@ -75,7 +75,7 @@ export interface QueryRequest {
 /** Family, address and port of a name server. */
 export type ServerWords = readonly [4 | 6, string, number]
 
-/** What `dns.Resolver` stands on. */
+/** The handle under `dns.Resolver`. */
 export interface Resolver {
   queryA(request: QueryRequest, name: string): number
   queryAaaa(request: QueryRequest, name: string): number
@@ -84,7 +84,7 @@ export interface Resolver {
   getServers(): [string, number][]
 }
 
-/** Of `dns.lookup`; `error` is a number of libuv's. */
+/** A request of `dns.lookup`; `error` is a libuv error number. */
 export interface LookupRequest {
   oncomplete(error: number | null, addresses?: string[]): void
 }
@@ -101,7 +101,7 @@ interface Cares {
   ): number
 }
 
-/** What Node has made of the arguments of `spawn`, `exec`, `fork` and their synchronous forms. */
+/** The arguments of `spawn`, `exec`, `fork` and their synchronous forms, as Node has normalized them. */
 export interface SpawnOptions {
   readonly args?: readonly string[]
   /** As `NAME=VALUE`. */

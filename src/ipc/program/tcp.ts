@@ -24,10 +24,13 @@ interface State {
   isOnly6: boolean
   isListening: boolean
   typeOfService: number
-  /** Until it has a descriptor, or for ever if it listens, this one keeps the program running, unless told otherwise. */
+  /**
+   * Whether it keeps the program running: until it has a descriptor, or for ever if it listens, unless it is
+   * unreferenced.
+   */
   holds: boolean
   isRefed: boolean
-  /** Of a connection that is not there yet. */
+  /** Completion callback of a pending connect. */
   done: ((status: number) => void) | null
   /** Keeps the port of a server open that is shared with another process; null if it is not shared. */
   reservation: Reservation | null
@@ -46,7 +49,7 @@ export interface Ends {
   readonly remote: Name
 }
 
-/** A server, as another process is told of it. */
+/** A server, as it is passed to another process. */
 export interface SharedServer {
   readonly at: Name
   readonly isOnly6: boolean
@@ -82,7 +85,7 @@ export function leadTcp(link: RelayLink): TcpPart {
   }
   const stateOf = (handle: TcpHandle): State => states.get(handle) ?? begin(handle)
   const hold = (state: State, holds: boolean): void => {
-    // As a request of libuv, an attempt to connect keeps the program running even after `unref()`.
+    // Like a libuv request, an attempt to connect keeps the program running even after `unref()`.
     const wants = holds && (state.isRefed || state.done !== null)
     if (wants === state.holds) return
     state.holds = wants
@@ -92,7 +95,7 @@ export function leadTcp(link: RelayLink): TcpPart {
   const connect = (handle: TcpHandle, request: ConnectRequest, to: Name, family: 4 | 6): number => {
     const state = stateOf(handle)
     state.remote = to
-    // Whoever follows a request through its callbacks finds it again.
+    // Keep the async context, so that a request can be traced through its callbacks.
     state.done = AsyncResource.bind((status: number) =>
       request.oncomplete(status, handle, request, true, true),
     )
@@ -211,7 +214,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     },
   })
 
-  /** @returns 0 or a negative errno; a descriptor that nobody wants is closed */
+  /** @returns 0 or a negative errno; an unwanted descriptor is closed */
   const take = (handle: TcpHandle | undefined, fd: number): number => {
     if (handle !== undefined) return base.open.call(handle, fd)
     const unwanted = new TCP(constants.SOCKET)

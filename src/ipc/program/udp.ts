@@ -46,7 +46,7 @@ interface State {
   readonly unread: Datagram[]
 }
 
-/** A socket, as another process is told of it. */
+/** A socket, as it is passed to another process. */
 export interface SharedSocket {
   readonly state: DatagramState
   readonly receiveBytes: number
@@ -71,7 +71,7 @@ const SEND_BYTES_MIN = 4_608
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024
 const INT_MAX = 0x7fff_ffff
 const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
-/** Added to the length, it tells Node that a datagram has left within the call. */
+/** Added to the length, it signals to Node that a datagram was sent within the call. */
 const SENT = 1
 /** How long a destination that the node accepted is not checked again, in ms; and how many are kept. */
 const ACCEPTED_MS = 1_000

@@ -89,7 +89,7 @@ function acknowledge(tcp: Tcp, index: number, seg: Segment): void {
   )
 }
 
-/** Of the addresses that a segment names: always the same (RFC 7323 §5.4). */
+/** The timestamp offset for a segment's addresses, always the same for them (RFC 7323 §5.4). */
 export function tsOffsetOf(tcp: Tcp, { words, at }: Segment): number {
   return tcp.keys.tsOffset(
     words[at + REMOTE]!,

@@ -1,7 +1,7 @@
 /**
- * Connections whose program is gone: what is left of them is a courtesy to the peer, and ends first where there is too little
- * for those that somebody holds (as Linux's tcp_max_orphans and tcp_check_oom). A peer could otherwise fill the table of
- * connections, or memory with what it never acknowledges, by nothing but silence after our FIN.
+ * Connections whose program is gone. They continue only as a courtesy to the peer, and end first when resources run
+ * short for connections that have an owner (like Linux's tcp_max_orphans and tcp_check_oom). Otherwise a peer could
+ * fill the connection table, or fill memory with unacknowledged data, just by staying silent after our FIN.
  */
 
 import { FIN_WAIT_2 } from '../../../transport/states.ts'
@@ -14,14 +14,14 @@ import { finish } from './close.ts'
 /** Buckets of the table that are looked at for one orphan; so many on an average hold as many connections. */
 const LOOKS = 64
 
-/** Whether a connection more may begin. If the table is full, an orphan must be there to give way. */
+/** Whether one more connection may begin. If the table is full, there must be an orphan to give way. */
 export function mayHoldOneMore(tcp: Tcp): boolean {
   return tcp.connections.size < tcp.settings.connectionsMax || tcp.orphans > 0
 }
 
 /**
- * Makes room for a connection whose peer has shown where it is. Chance decides which orphan goes, of a few the one whose end
- * loses least: in FIN-WAIT-2 everything is delivered, and nobody would read what comes.
+ * Makes room for a connection whose peer has proved its address. Among a few random orphans, the one that loses least
+ * is ended: in FIN-WAIT-2 everything is delivered, and further input would not be read.
  * @returns false if there is no room, and none was made
  */
 export function makeRoomForOne(tcp: Tcp): boolean {

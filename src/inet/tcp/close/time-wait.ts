@@ -1,7 +1,8 @@
 /**
- * What is left of a connection in TIME-WAIT (RFC 9293 §3.6.1): 68 bytes in one Int32Array and 8 in its index, no object.
- * In the order of their deadlines, which holds because all wait equally long; when the table is full, the oldest makes room.
- * Everything takes constant time; nothing is allocated save when the table grows, in steps, up to its limit.
+ * The records of connections in TIME-WAIT (RFC 9293 §3.6.1): 68 bytes each in one Int32Array and 8 in its index, no
+ * object. They are in the order of their deadlines, since all wait equally long; when the table is full, the oldest
+ * makes room. Everything takes constant time; nothing is allocated except when the table grows, in steps, up to its
+ * limit.
  */
 import { assert } from '../../../base/assert.ts'
 import { ipMarks } from '../../../transport/settings.ts'
@@ -84,8 +85,10 @@ export class TimeWaitTable {
   }
 
   /**
-   * What is left of a connection, with its tuple, `rcvNxt`, `sndNxt` and `tsRecent`. No record with its tuple may be there.
-   * @param flags - for {@link TW_FLAGS}; @param deadlineMs - no earlier than any other's
+   * Adds a record for a connection, with its tuple, `rcvNxt`, `sndNxt` and `tsRecent`. No record with that tuple may
+   * exist.
+   * @param flags - for {@link TW_FLAGS}
+   * @param deadlineMs - no earlier than any other's
    */
   add(tcb: Tcb, flags: number, deadlineMs: number): number {
     while (this.full && this.oldest !== 0) this.remove(this.oldest - 1)

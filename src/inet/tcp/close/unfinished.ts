@@ -1,4 +1,4 @@
-/** What a stack that is about to end still owes to peers: data that its programs have ended in order. */
+/** Data that a stack about to close still owes to peers, on connections that its programs have ended in order. */
 import { CLOSING, FIN_WAIT_1, LAST_ACK } from '../../../transport/states.ts'
 import type { Tcp } from '../tcp.ts'
 

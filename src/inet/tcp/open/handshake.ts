@@ -88,7 +88,7 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
   tcp.host.timerMoved()
 }
 
-/** MUST-63. IP drops such packets too; whoever drives the core without it is as safe. */
+/** MUST-63. IP drops such packets too; this check protects a core that is driven without IP. */
 function isFromOneHost({ words, at, family }: Segment): boolean {
   if (family !== 4) return !isMulticastV6(words[at + REMOTE]!)
   const word = words[at + REMOTE + 3]!
@@ -157,7 +157,7 @@ export function halfOpenIn(tcp: Tcp, index: number, seg: Segment): void {
   if (!halfOpenAcceptable(tcp, index, listener, seg)) return
   if ((control & RST) !== 0) {
     if (seg.seq === ((irs + 1) | 0)) {
-      // MUST-11: back to LISTEN, and the user need not hear of it.
+      // MUST-11: back to LISTEN, and the user need not be informed.
       counters['reset-accepted']++
       counters['opens-failed']++
       tcp.halfOpen.remove(index)

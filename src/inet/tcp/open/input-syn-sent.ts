@@ -47,7 +47,7 @@ export function synSentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   establish(tcp, tcb, seg, false, Math.max(1, (tcp.nowUs - sentAtUs) | 0))
   ackNow(tcp, tcb)
   if ((tcb.flags & F_ORPHAN) === 0) tcp.host.connected(tcb)
-  // What came with the SYN stands one number further on.
+  // Data that came with the SYN begins one sequence number later.
   seg.seq = (seg.seq + 1) | 0
   urgentIn(tcp, tcb, seg)
   if (seg.length > 0 || (control & FIN) !== 0) textIn(tcp, tcb, seg)
@@ -62,7 +62,9 @@ function simultaneousOpen(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   emitSyn(tcp, tcb)
 }
 
-/** What both SYNs say holds (RFC 7323 §2.2, §3.2; RFC 2018 §2); what ours offered is in the flags until now. */
+/**
+ * An option applies if both SYNs have it (RFC 7323 §2.2, §3.2; RFC 2018 §2). Until now the flags hold our own offer.
+ */
 function agreeOnOptions(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (seg.mss !== 0) tcb.peerMss = seg.mss
   if (!seg.sackPermitted) tcb.flags &= ~F_SACK

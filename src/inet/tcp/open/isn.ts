@@ -1,11 +1,11 @@
 /**
- * What a peer sees of our choices and must not foretell: initial sequence numbers (RFC 6528), timestamp offsets (RFC 7323 §5.4),
- * the offsets of port choice (RFC 6056) and cookies, all by SipHash-2-4 under keys that are drawn when the stack
- * starts (MUST-8, MUST-9 of RFC 9293).
+ * Values that a peer sees and must not be able to predict: initial sequence numbers (RFC 6528), timestamp offsets (RFC
+ * 7323 §5.4), the offsets of port choice (RFC 6056) and cookies, all by SipHash-2-4 under keys that are drawn when the
+ * stack starts (MUST-8, MUST-9 of RFC 9293).
  */
 import { SipHash } from '../../../base/siphash.ts'
 
-/** What a hash is for, so that one use tells nothing of another. */
+/** The purpose of a hash, so that one use reveals nothing about another. */
 const FOR_ISN = 1
 const FOR_TIMESTAMPS = 2
 
@@ -43,7 +43,10 @@ export class SequenceKeys {
     return (this.isnKey.hash(this.message, 10) + clock) | 0
   }
 
-  /** What is added to the millisecond clock in timestamps to this peer: the same for each pair of addresses, so that they grow from one connection to the next. */
+  /**
+   * Offset added to the millisecond clock in timestamps to this peer. It is constant for each pair of addresses, so
+   * that timestamps grow from one connection to the next.
+   */
   tsOffset(
     r0: number,
     r1: number,

@@ -43,7 +43,7 @@ export function listen(tcp: Tcp, request: ListenRequest): Listener {
   return listener
 }
 
-/** Whether somebody listens there: a connection cannot begin at that port (bind(2), EADDRINUSE). */
+/** Whether a listener has this address and port, so that no connection can begin there (bind(2), EADDRINUSE). */
 export function isListenedOn(tcp: Tcp, address: IpAddress, port: number): boolean {
   const bound = new Listener(0, address.family, { port }, tcp.connectionDefaults)
   setLocal(bound, address)
@@ -111,7 +111,7 @@ export function acceptNext(tcp: Tcp, listener: Listener): Tcb | null {
   return tcb
 }
 
-/** Listens no more. What nobody accepted is reset, half-open connections are forgotten; accepted ones stay. */
+/** Stops listening. Connections that were not accepted are reset, half-open ones are forgotten; accepted ones stay. */
 export function closeListener(tcp: Tcp, listener: Listener): void {
   if (listener.closed) return
   listener.closed = true

@@ -11,7 +11,7 @@ export const ACCEPT_NONE = 0
 export const ACCEPT_ANY = 1
 export const ACCEPT_EXACT = 2
 
-/** What `backlog` may be at most (Linux's `somaxconn`), and what it is when the program names none (Node's). */
+/** Largest `backlog` (Linux's `somaxconn`), and its default (Node's). */
 export const BACKLOG_MAX = 4_096
 export const BACKLOG_DEFAULT = 511
 const RING_MIN = 16
@@ -28,13 +28,13 @@ export interface ListenRequest {
   readonly ipv6Only?: boolean
   /** Two listeners may have the same address and port if both say so; the later one gets the connections. */
   readonly reuseAddress?: boolean
-  /** Of the connections that come from it. */
+  /** Settings of the connections that come from this listener. */
   readonly settings?: ConnectionSettings
   /** The module's own; only its identity matters. */
   readonly user?: object | null
 }
 
-/** Stands as {@link Tcb.user} of the connections that wait in its queue, so that their end is heard here. */
+/** Serves as {@link Tcb.user} of the connections in its queue, so that it is notified when they end. */
 export class Listener implements ConnectionUser {
   readonly tcb = null
   /** Half-open connections name their listener by this number. */
@@ -43,7 +43,7 @@ export class Listener implements ConnectionUser {
   readonly ipv6Only: boolean
   readonly reuseAddress: boolean
   readonly backlog: number
-  /** Of what it answers, and of the connections that come from now on. */
+  /** Settings for its replies, and for connections that arrive from now on. */
   settings: ConnectionSettings
   readonly user: object | null
   accept4 = ACCEPT_NONE
@@ -57,10 +57,13 @@ export class Listener implements ConnectionUser {
   /** The next listener on the same port, in the demultiplexer's list. */
   nextOnPort: Listener | null = null
   closed = false
-  /** Connections in line, those that ended there included: Linux's `accept` gives them too, and the next call tells the error. */
+  /**
+   * Connections in the queue, including those that ended there: Linux's `accept` returns them too, and the next call
+   * reports the error.
+   */
   waiting = 0
   accepted = 0
-  /** What came and found the queue full. */
+  /** Connection attempts that found the queue full. */
   overflowed = 0
   /** `waiting` connections from `first`, in a power of two of places. */
   private ring: (Tcb | null)[] = []

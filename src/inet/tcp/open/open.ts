@@ -36,7 +36,7 @@ export interface ConnectRequest {
   readonly local?: IpAddress | undefined
   /** Without it, or 0: a free one (RFC 6056). */
   readonly localPort?: number | undefined
-  /** Somebody may listen on that port. */
+  /** The port may also have a listener. */
   readonly reuseAddress?: boolean | undefined
   readonly settings?: ConnectionSettings | undefined
   readonly user?: ConnectionUser | null | undefined

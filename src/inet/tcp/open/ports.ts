@@ -1,6 +1,6 @@
 /**
- * Choosing the local port of an active opening: the double hash of RFC 6056 §3.3.4. Whoever does not know the keys learns
- * nothing from ports to one destination about those to another, and a port comes back late.
+ * Choosing the local port of an active opening: the double hash of RFC 6056 §3.3.4. Without the keys, the ports to one
+ * destination reveal nothing about those to another, and a port is reused late.
  */
 import type { Tcp } from '../tcp.ts'
 
@@ -11,7 +11,8 @@ const FOR_PORT_OFFSET = 18
 const FOR_PORT_COUNTER = 19
 
 /**
- * A local port with which the tuple is free, and at which nobody listens: remote words, local words, remote port.
+ * A local port with which the tuple is free, and which has no listener. The arguments are remote words, local words,
+ * remote port.
  * @returns 0 if there is none
  */
 export function choosePort(

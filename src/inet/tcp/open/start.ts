@@ -69,7 +69,7 @@ export function updateSendMss(tcp: Tcp, tcb: Tcb): void {
   tcb.sndMss = mssFor(tcb, tcb.pathMtu)
 }
 
-/** What a packet of so many bytes carries to this peer (MUST-16). */
+/** Payload bytes that a packet of this size carries to this peer (MUST-16). */
 export function mssFor(tcb: Tcb, packetBytes: number): number {
   let mss = Math.min(tcb.peerMss, packetBytes - ipHeaderBytes(tcb.family) - TCP_HEADER_BYTES)
   const { maxSegment } = tcb.settings
@@ -90,9 +90,10 @@ export function pathMtuOf(tcp: Tcp, tcb: Tcb): number {
 }
 
 /**
- * MSS to announce in a SYN: what the link takes that leads to the peer, without IP and TCP header (MUST-14, 67; RFC 6691). What
- * routers said of the path concerns what we send, not what comes.
- * @param maxSegment - of the program's settings; @param at - of the four words of the peer's address
+ * MSS to announce in a SYN: the MTU of the link to the peer, less the IP and TCP headers (MUST-14, 67; RFC 6691). The
+ * path MTU that routers report applies to sending, not to receiving.
+ * @param maxSegment - from the program's settings
+ * @param at - index of the four words of the peer's address
  */
 export function announcedMss(
   tcp: Tcp,

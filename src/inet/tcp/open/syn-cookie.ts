@@ -1,7 +1,7 @@
 /**
- * SYN cookies (RFC 4987 §3.6): the initial sequence number of a SYN-ACK that says everything, so that nothing is kept. Behind a
- * mask that depends on the tuple lie two bits of the time, three of the MSS, and 27 that only we can make. What else was agreed
- * on fits the low bits of our timestamp, which come back in the echo.
+ * SYN cookies (RFC 4987 §3.6): the initial sequence number of a SYN-ACK encodes all state, so that nothing is kept.
+ * Under a mask that depends on the tuple are two bits of the time, three of the MSS, and 27 that only we can compute.
+ * The other agreed options fit the low bits of our timestamp, which come back in the echo.
  */
 import type { SequenceKeys } from './isn.ts'
 
@@ -15,7 +15,7 @@ const AGE_MAX = 1
 const MSS_BITS = 3
 const PROOF_MASK = (1 << (32 - TICK_BITS - MSS_BITS)) - 1
 
-/** What a cookie can say of the MSS; the largest that is no larger than the peer's. */
+/** MSS values that a cookie can encode; the largest that does not exceed the peer's is used. */
 export const COOKIE_MSS = [48, 536, 1_220, 1_360, 1_420, 1_440, 1_460, 8_940] as const
 
 /**

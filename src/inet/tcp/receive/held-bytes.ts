@@ -1,13 +1,16 @@
 /** How much memory a message holds. */
 import type { Dblk, Mblk } from '../../../streams/mblk/mblk.ts'
 
-/** What one of many views of a block counts for at least, as a part of the block (log2): the last of them keeps all of it. */
+/**
+ * Least charge for one of many views of a block, as a fraction of the block (log2): the last view keeps all of it
+ * alive.
+ */
 const VIEW_PART = 5
 
 /**
- * Memory that a message holds: its blocks. Where it is one of several views of a block (two stacks in one process, a
- * super-packet that was cut up), what it shows of it; memory that is not the arena's likewise. The
- * same at all times, whoever else lets go of the block, so that sums of it stay right.
+ * Memory that a message holds: its blocks. One of several views of a block (two stacks in one process, a super-packet
+ * that was cut up) counts only for the bytes that it shows, as does memory outside the arena. The result does not
+ * change when others release the block, so that sums of it stay right.
  */
 export function heldBytes(mp: Mblk): number {
   let bytes = 0

@@ -62,7 +62,7 @@ export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   tcb.lastInAt = tcp.nowMs
   if (tcb.probes !== 0) tcb.probes = 0
   noteTimestamp(tcp, tcb, seg)
-  // What the ACK said may have ended it (a window of zero too many).
+  // Processing the ACK may have ended the connection (one zero window too many).
   if (tcb.state === CLOSED) return
   const ends = (tcb.flags & (F_FIN_SENT | F_RESET_LAST)) !== 0
   if (ends && tcb.sndUna === tcb.sndNxt && !allAcknowledged(tcp, tcb)) return
@@ -92,7 +92,8 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     counters['out-of-window']++
     if (seg.length > 0 && (tcb.flags & F_SACK) !== 0 && ((end - tcb.rcvNxt) | 0) <= 0)
       noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
-    // What has no data and no FIN wants no answer urgently; unlimited answers would be a storm between two that disagree.
+    // A segment without data or FIN needs no urgent answer; unlimited answers would cause an ACK storm between two ends
+    // that disagree.
     if (end === seg.seq) challengeAck(tcp, tcb)
     else ackNow(tcp, tcb)
     return false
@@ -111,7 +112,8 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (((seg.tsValue - tcb.tsRecent) | 0) >= 0 || isTimestampStale(tcp, tcb)) return true
   if (isOvertakenAck(tcb, seg)) return true
   tcp.counters['paws-rejected']++
-  // The original of what was sent again and filled a gap, late: its sender hears that it came (RFC 2883 §4, as from Linux).
+  // The late original of a retransmission that filled a gap: report the duplicate to its sender (RFC 2883 §4, as Linux
+  // does).
   const old = (tcb.rcvNxt - seg.seq) | 0
   if (seg.length > 0 && old > 0 && (tcb.flags & F_SACK) !== 0)
     noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
@@ -152,7 +154,7 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { counters } = tcp
   if (seg.seq === tcb.rcvNxt) {
     counters['reset-accepted']++
-    // Of an active opening (MUST-11: that is the only one with a control block in SYN-RECEIVED).
+    // SYN-RECEIVED here means an active opening (MUST-11): only that has a control block in this state.
     finish(tcp, tcb, tcb.state === SYN_RECEIVED ? 'refused' : onlyFinIsOut(tcb) ? 'done' : 'reset')
   } else if (((seg.seq - tcb.rcvNxt) | 0) > 0 && ((seg.seq - tcb.rcvAdv) | 0) < 0) {
     counters['reset-challenged']++
@@ -217,7 +219,7 @@ function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   return true
 }
 
-/** RFC 3168 §6.1.3: from the first mark until the sender says that it heard. */
+/** RFC 3168 §6.1.3: echo congestion from the first mark until the sender confirms it with CWR. */
 function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((seg.control & CWR) !== 0) tcb.flags &= ~F_ECE_OUT
   const marked = seg.ecn === ECN_CE

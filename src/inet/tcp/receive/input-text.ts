@@ -94,9 +94,9 @@ function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
 }
 
 /**
- * While memory is spent, who has nothing to read yet may have a segment, so that everybody comes on whose program reads. What is
- * more is cut off.
- * @returns false if not even that
+ * While memory is exhausted, a connection with nothing unread may receive one segment, so that every program that reads
+ * makes progress. Any excess is cut off.
+ * @returns false if not even that is possible
  */
 function takesOne(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   const blockBytes = unreadBytes(tcp, tcb) > 0 ? 0 : lastBlocks(tcp)
@@ -129,7 +129,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   intake.reassembly ??= tcp.intakes.takeReassembly()
   const { reassembly } = intake
   if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= SPENT) {
-    // What is furthest from being of use goes first.
+    // Drop the data that is furthest from delivery first.
     if (reassembly.count === 0 || ((end - reassembly.highest) | 0) > 0) {
       counters['reassembly-full']++
       if (reassembly.count === 0) dropReassembly(tcp, intake)
@@ -166,10 +166,10 @@ function tellReadable(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ORPHAN | F_UNACCEPTED)) === 0) tcp.host.readable(tcb)
 }
 
-/** RFC 9293 §3.6.1, RFC 2525 §2.17: nobody will ever read it, and the peer is to know. */
+/** RFC 9293 §3.6.1, RFC 2525 §2.17: the data will never be read, and the peer must learn that. */
 function dataAfterClose(tcp: Tcp, tcb: Tcb): void {
   tcp.counters['data-after-close']++
-  // It was not taken, and hears as far as we are: that may be what it waits for.
+  // The data was not accepted. Send our current ACK, which the peer may be waiting for.
   ackNow(tcp, tcb)
   resetLast(tcp, tcb)
 }

@@ -1,6 +1,6 @@
 /**
- * Segments on their way in (RFC 9293 §3.10.7): checked, read, and brought to whom they are for: a connection, a half-open
- * one, one in TIME-WAIT, a listener, or nobody. Whatever comes, the message is freed or queued, and nothing is thrown.
+ * Incoming segments (RFC 9293 §3.10.7): checked, parsed, and dispatched to a connection, a half-open one, one in
+ * TIME-WAIT or a listener, if there is any. For any input, the message is freed or queued, and nothing is thrown.
  */
 import { freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
@@ -123,7 +123,7 @@ function stripHeader(tcp: Tcp, seg: Segment, mp: Mblk, headerBytes: number, tota
     freemsg(data)
     return
   }
-  // What the device says of segments within may be a lie; it is used for estimates alone.
+  // The segment size that the device reports may be wrong; it is used only for estimates.
   if ((data.offload & OFFLOAD_GSO) !== 0 && data.gsoSize > 0 && data.gsoSize < length) {
     seg.gsoSize = data.gsoSize
     counters['super-segments-in']++

@@ -66,7 +66,10 @@ export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
   return mp
 }
 
-/** What went up to the program counts against the budget until it is read: has what was read meanwhile count no more. */
+/**
+ * Data that went up to the program counts against the budget until it is read. This releases the part that was read
+ * meanwhile.
+ */
 export function settleAbove(tcp: Tcp, tcb: Tcb): void {
   const { intake } = tcb
   if (intake === null || intake.above === 0) return

@@ -31,7 +31,7 @@ export class Reassembly {
   private freeCount = 0
   private readonly recent = new Int32Array(RECENT_MAX)
   private recentCount = 0
-  /** What the last {@link insert} found to be there already; empty if the edges are equal. */
+  /** The range that the last {@link insert} found to be a duplicate; empty if the edges are equal. */
   duplicateLeft = 0
   duplicateRight = 0
   /** Next in the pool. */
@@ -56,10 +56,11 @@ export class Reassembly {
   }
 
   /**
-   * Puts a segment's data where it belongs. What is there already is kept, save ranges that lie within the new data.
+   * Inserts a segment's data. Existing data is kept, except ranges that lie within the new data.
    * @param mp - consumed
-   * @param seq - of its first byte, @param length - its bytes, more than 0
-   * @returns bytes by which the memory held grew, negative if more went than came
+   * @param seq - sequence number of its first byte
+   * @param length - its bytes, more than 0
+   * @returns bytes by which the memory held grew, negative if it shrank
    */
   insert(mp: Mblk, seq: number, length: number): number {
     this.duplicateLeft = seq

@@ -4,7 +4,7 @@ import { memoryInUse, SHORT, SPENT, segmentBytes } from '../memory.ts'
 import { F_ORPHAN, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** What the window field can say. */
+/** Largest value of the window field. */
 export const WINDOW_FIELD_MAX = 0xffff
 /** RFC 7323 §2.3. */
 export const WINDOW_SCALE_MAX = 14

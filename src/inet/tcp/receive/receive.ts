@@ -1,4 +1,4 @@
-/** What the program's side asks of received data. */
+/** The program's operations on received data. */
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
 import { memoryInUse, SPENT } from '../memory.ts'
@@ -21,7 +21,10 @@ export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
   return mp
 }
 
-/** {@link takeData} for whoever answers `host.unreadHeld`: the message counts against the budget until it is read. */
+/**
+ * {@link takeData} for a host that implements `host.unreadHeld`: the message counts against the budget until it is
+ * read.
+ */
 export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
   const { intake } = tcb
   if (intake === null) return null

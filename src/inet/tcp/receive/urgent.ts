@@ -20,7 +20,7 @@ export function urgentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const pointer = (seg.seq + seg.urgent) | 0
   if (((pointer - tcb.rcvNxt) | 0) <= 0) return
   const intake = takeIntake(tcp, tcb)
-  // MUST-32: told when it begins, and whenever it advances.
+  // MUST-32: notify the program when urgent data begins, and whenever the pointer advances.
   if ((tcb.flags & F_URGENT_IN) !== 0 && ((pointer - intake.rcvUp) | 0) <= 0) return
   intake.rcvUp = pointer
   tcb.flags |= F_URGENT_IN
@@ -38,7 +38,7 @@ export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
   return 0
 }
 
-/** What the pointer can say (MUST-31: what lies further is announced again as its end comes nearer). */
+/** Largest value of the urgent pointer (MUST-31: a more distant end is announced again as it comes nearer). */
 const URGENT_MAX = 0xffff
 
 /** MUST-30: all that is queued to be sent is urgent, and said to be so from the next segment on. */

@@ -1,6 +1,6 @@
 /**
- * What the sender does about what an ACK said: which state it is in, when it takes something for lost, how much it sends
- * meanwhile (RFC 5681 §3.2, 6582, 6675, 8985, 9937). States are Linux's; see `flight.ts`.
+ * The sender's reaction to an ACK: which state it is in, when it considers data lost, how much it sends meanwhile (RFC
+ * 5681 §3.2, 6582, 6675, 8985, 9937). States are Linux's; see `flight.ts`.
  */
 
 import { congestionAcked, congestionSsthresh, pipe } from '../congestion/control.ts'
@@ -190,11 +190,11 @@ function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack:
       // Step 3a: after new data a duplicate.
       if (result.sacked > 0 || result.advanced === 0) {
         flight.frto = false
-        // So much that one retransmission may leave beside the two new segments, whatever became of them.
+        // Enough for one retransmission in addition to the two new segments, whatever became of them.
         tcb.cwnd = Math.max(tcb.cwnd, FRTO_WINDOW_SEGMENTS * tcb.sndMss)
       }
     } else if (result.advanced > 0) {
-      // Step 2b: the retransmission was acknowledged; new data tells whether the rest arrives by itself.
+      // Step 2b: the retransmission was acknowledged; sending new data shows whether the rest arrives by itself.
       flight.recoveryPoint = tcb.sndNxt
       flight.newDataFirst =
         flight.queue.endSeq !== tcb.sndNxt && ((tcb.sndUna + tcb.sndWnd - tcb.sndNxt) | 0) > 0
@@ -237,7 +237,8 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.recoveryPoint = tcb.sndNxt
   flight.cwndLimited = false
   tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
-  // RFC 5682 §2.1: not when a retransmission was lost again. What was doubled before the last progress says nothing of that.
+  // RFC 5682 §2.1: not when a retransmission was lost again. Backoff from before the last progress is no evidence of
+  // that.
   flight.frto = (fresh || flight.timeouts > 0) && (tcb.flags & F_SACK) !== 0 && flight.mtuProbeSize === 0
 }
 

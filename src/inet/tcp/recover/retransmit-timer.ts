@@ -68,7 +68,7 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   if (isOver && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
   tcb.backoff++
   tcb.flags |= F_SYN_RETRANSMITTED
-  // RFC 3168 §6.1.1.1: perhaps somebody on the way does not like the bits.
+  // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
   tcb.flags &= ~F_ECN
   tcp.counters['retransmitted-segments']++
   // MUST-22: a SYN as any other segment.

@@ -13,7 +13,7 @@ import { armRetransmit } from './loss-timer.ts'
 import { HAS_FIN, LOST, RETRANSMITTED } from './scoreboard.ts'
 import { undoRetransmitted } from './undo.ts'
 
-/** What came of {@link retransmitLost}. */
+/** Results of {@link retransmitLost}. */
 export const SENT_ALL = 0
 /** The congestion window, or the peer's, is full. */
 export const WINDOW_FULL = 1

@@ -13,8 +13,8 @@ import { undoDsack } from './undo.ts'
 const RECORDS_MAX = 8_192
 
 /**
- * Takes the SACK blocks of an ACK, at most four. What is no part of what is in flight is left out.
- * @param flight - cumulative acknowledgment already taken
+ * Processes the SACK blocks of an ACK, at most four. Anything outside the data in flight is ignored.
+ * @param flight - with the cumulative acknowledgment already applied
  */
 export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, result: AckResult): void {
   const { sack } = seg
@@ -44,7 +44,7 @@ export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, resul
   }
 }
 
-/** RFC 2883 §4: the first block tells of a duplicate if it lies below the ACK, or inside the second. */
+/** RFC 2883 §4: the first block reports a duplicate if it lies below the ACK, or inside the second. */
 function isDsack(seg: Segment): boolean {
   const { sack } = seg
   if (((sack[1]! - seg.ack) | 0) <= 0) return true

@@ -1,10 +1,12 @@
 /**
- * What was sent and is not acknowledged: one record for each segment or super-segment, cut only where a SACK, a loss or the
- * congestion window asks for it. Records lie in int32 words, numbered by slot; three orders run through them: by
- * sequence (`order`, so that a SACK edge is found by halving), by time of the last transmission (RFC 8985 §5.2:
- * what is neither SACKed nor waits to be sent again), and the free ones. Sums are kept, so that RFC 6675's pipe costs nothing.
+ * Data that was sent and is not acknowledged: one record for each segment or super-segment, split only where a SACK, a
+ * loss or the congestion window requires it. Records are int32 words, numbered by slot, and kept in three orders: by
+ * sequence (`order`, so that a SACK edge is found by binary search), by time of the last transmission (RFC 8985 §5.2:
+ * records that are neither SACKed nor waiting to be resent), and the free ones. Sums are kept, so that RFC 6675's pipe
+ * costs nothing.
  *
- * A range that is SACKed becomes one record, so work is paid for by what an ACK newly says (CVE-2019-11477, -11478, -11479).
+ * A SACKed range becomes one record, so the work is proportional to an ACK's new information (CVE-2019-11477, -11478,
+ * -11479).
  */
 import { assert } from '../../../base/assert.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -234,7 +236,7 @@ export class Scoreboard {
     this.recount(slot)
   }
 
-  /** Takes the record for lost; whoever marked it sends it again. What was sent again is lost once more. */
+  /** Marks the record as lost; the caller resends it. A record that was already resent counts as lost again. */
   markLost(slot: number): void {
     this.uncount(slot)
     this.unlinkTimed(slot)

@@ -1,6 +1,6 @@
 /**
- * What goes wrong on a connection that goes on: data that is sent again and again (R1 of RFC 9293 §3.8.3), and what ICMP says
- * meanwhile. IP is advised to look for another way, and the program hears of it (§3.9.1.8), long before R2 ends the connection.
+ * Problems on a connection that continues: repeated retransmissions (R1 of RFC 9293 §3.8.3), and ICMP errors meanwhile.
+ * IP is advised to look for another route, and the program is notified (§3.9.1.8), long before R2 ends the connection.
  */
 import { errorMeaning } from '../../../transport/path-errors.ts'
 import { F_ERROR_TOLD, F_TROUBLE_TOLD, type Tcb } from '../tcb.ts'
@@ -22,9 +22,9 @@ export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
 }
 
 /**
- * An ICMP error that ends nothing (RFC 9293 §3.9.2.2, SHLD-25). One is told for each stretch without progress: whoever sends
- * more of them is not worth a message each.
- * @param code - of `transport/path-errors.ts`
+ * An ICMP error that does not end the connection (RFC 9293 §3.9.2.2, SHLD-25). Only one is reported for each period
+ * without progress: further ones are not worth a message each.
+ * @param code - from `transport/path-errors.ts`
  */
 export function softErrorCame(tcp: Tcp, tcb: Tcb, code: number): void {
   tcb.softError = code
@@ -39,7 +39,7 @@ export function troubleOver(tcb: Tcb): void {
   tcb.flags &= ~(F_TROUBLE_TOLD | F_ERROR_TOLD)
 }
 
-/** One line for people. @param code - of an ICMP error; 0: nobody answers */
+/** A one-line description for users. @param code - code of an ICMP error; 0: the peer does not answer */
 export function troubleText(code: number): string {
   return code === 0 ? 'what is sent is not acknowledged' : errorMeaning(code).text
 }

@@ -1,11 +1,11 @@
 /**
- * What a connection holds only while it has something to send or in flight: queue, scoreboard, recovery and congestion
- * state. Pooled; what outlives an idle time (windows, round trip, W_max) is in the {@link Tcb}.
+ * State that a connection needs only while it has data to send or in flight: queue, scoreboard, recovery and congestion
+ * state. Pooled; state that outlives an idle period (windows, round trip, W_max) is in the {@link Tcb}.
  */
 import { Scoreboard } from '../recover/scoreboard.ts'
 import { SendQueue } from './send-queue.ts'
 
-/** What the sender thinks of the path; the names are Linux's. */
+/** The sender's congestion states; the names are Linux's. */
 export const CA_OPEN = 0
 /** Something is SACKed or acknowledged twice, nothing taken for lost. */
 export const CA_DISORDER = 1
@@ -126,7 +126,10 @@ export class Flight {
   mtuCeiling = 0
   mtuProbeAtMs = 0
 
-  /** As a connection with nothing in flight begins. @param seq - of the next byte to be queued */
+  /**
+   * Resets the record for a connection with nothing in flight. @param seq - sequence number of the next byte to be
+   * queued
+   */
   begin(seq: number): void {
     this.queue.begin(seq)
     this.caState = CA_OPEN

@@ -161,7 +161,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
       break
     }
     if (!tcp.host.hasRoom()) {
-      // Who had his turn waits behind those who had none.
+      // A connection that has just sent goes to the end of the line.
       if (sent && othersWait(tcp)) tcp.schedule(tcb)
       else waitForLink(tcp, tcb)
       break

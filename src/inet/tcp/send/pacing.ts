@@ -7,7 +7,7 @@ import type { Flight } from './flight.ts'
 /** A little more than the window allows, so that the window stays what limits (as Linux): slow start, afterwards. */
 const GAIN_SLOW_START = 2
 const GAIN = 1.2
-/** What was not sent in time may be caught up with: timers are this coarse. */
+/** How far pacing may catch up on missed sending time, since timers are this coarse. */
 const CATCH_UP_US = 2_000
 
 /** Whether the next segment has to wait; the timer is set then. */
@@ -19,7 +19,7 @@ export function isPaced(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return true
 }
 
-/** So many bytes left now. */
+/** Accounts for bytes that were just sent. */
 export function pace(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number): void {
   if (tcp.settings.pacing === 0 || tcb.srtt === 0) return
   const gain = tcb.cwnd < tcb.ssthresh ? GAIN_SLOW_START : GAIN

@@ -11,7 +11,10 @@ import type { Tcp } from '../tcp.ts'
 import { CA_LOSS, CA_OPEN, type Flight } from './flight.ts'
 import { sendPiece } from './send-piece.ts'
 
-/** Who claims less wants us to send headers only; as in `ip/path-mtu.ts`, and RFC 8200 §5. */
+/**
+ * Smallest accepted path MTU: a smaller claim is an attempt to make us send only headers. As in `ip/path-mtu.ts`, and
+ * RFC 8200 §5.
+ */
 const FLOOR_4 = 552
 const FLOOR_6 = 1_280
 /** Sizes that are tried one after the other in a black hole; the floor comes last. */
@@ -22,7 +25,7 @@ const RAISE_MS = 600_000
 const SEARCH_MS = 500
 /** A search ends when so little could be won. */
 const SEARCH_END_BYTES = 16
-/** RFC 4821 §7.4: a probe's loss must be told from congestion, so there are segments behind it. */
+/** RFC 4821 §7.4: a probe's loss must be distinguishable from congestion, so other segments have to follow it. */
 const PROBE_WINDOW_SEGMENTS = 8
 
 const floorOf = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
@@ -48,7 +51,7 @@ export function pathMtuChanged(tcp: Tcp, tcb: Tcb, mtu: number): void {
   tcp.schedule(tcb)
 }
 
-/** What left in segments that no longer fit was not delivered. */
+/** Marks data as lost that was sent in segments that no longer fit the path. */
 function markTooLong(tcb: Tcb, flight: Flight): void {
   const { board } = flight
   for (let i = 0; i < board.count; i++) {
@@ -58,7 +61,7 @@ function markTooLong(tcb: Tcb, flight: Flight): void {
   }
 }
 
-/** What is marked goes out again, while the window stays as it is: it was not congestion that lost it. */
+/** Resends the marked data without reducing the window: the loss was not caused by congestion. */
 function resendWithoutResponse(tcb: Tcb, flight: Flight): void {
   if (flight.caState === CA_LOSS) return
   flight.recoveryPoint = tcb.sndNxt
@@ -98,7 +101,7 @@ export function timeoutExpired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const path = pathMtuOf(tcp, tcb)
   flight.mtuProbeAtMs = (tcp.nowMs + RAISE_MS) | 0
-  // What is known of the ceiling goes with the flight record, that there is one stays.
+  // The ceiling's value is lost with the flight record, but the flag that there is one remains.
   if (flight.mtuCeiling === 0 && (tcb.flags & F_BLACK_HOLE) !== 0) flight.mtuCeiling = path + 1
   if (flight.mtuCeiling === 0 && tcp.settings.mtuProbing < 2) {
     // IP forgot what ICMP had said (RFC 8201 §5.3).

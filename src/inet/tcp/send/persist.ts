@@ -117,7 +117,8 @@ export function afterProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (!isWindowTiny(tcb)) zeroWindowEnded(tcp, tcb)
   tcb.backoff = 0
   if (!flight.probing) {
-    // Of a window that is still too small for a segment the timer runs on, whatever the peer says meanwhile: nothing else sends.
+    // If the window is still too small for a segment, the timer keeps running whatever the peer sends meanwhile:
+    // nothing else would trigger sending.
     tcp.schedule(tcb)
     return
   }

@@ -11,13 +11,13 @@ import { M_DATA } from '../../../streams/mblk/types.ts'
 
 /** Blocks of payload in one segment: a device takes so many pieces at once, headers apart. */
 export const SEGMENT_BLOCKS_MAX = 48
-/** So many blocks may wait as they came, however little they hold. */
+/** Number of blocks that may be queued as they came, however little they hold. */
 const LOOSE_BLOCKS = 16
 /** A block is copied together with others if it holds no more than this, or a small part of its memory. */
 const SMALL_BYTES = 512
 const SMALL_PART = 8
 
-/** What a block weighs in the stack's memory budget; memory that is not the arena's is its owner's. */
+/** A block's charge against the stack's memory budget; memory outside the arena is its owner's. */
 const weight = (mp: Mblk): number => (mp.dblk.sizeClass === null ? 0 : mp.dblk.sizeClass.blockBytes)
 
 export class SendQueue {
@@ -116,7 +116,7 @@ export class SendQueue {
       this.gathering = true
       return true
     }
-    // Views of the tail that are in flight end at their own `wptr`: nobody looks at what lies behind.
+    // Views of the tail that are in flight end at their own `wptr`, so they never see the appended bytes.
     copyBytes(arena, 'stack', tail.dblk.bytes, tail.wptr, bp.bytes, bp.rptr, length)
     tail.wptr += length
     this.endSeq = (this.endSeq + length) | 0

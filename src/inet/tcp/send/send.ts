@@ -1,4 +1,4 @@
-/** What a program gives to be sent (RFC 9293 §3.10.2). */
+/** Data that a program submits for sending (RFC 9293 §3.10.2). */
 
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -30,7 +30,7 @@ function isEmpty(mp: Mblk): boolean {
   return true
 }
 
-/** What a connection may queue while memory is short: a super-segment's worth. */
+/** Bytes that a connection may queue while memory is short: a super-segment's worth. */
 const PRESSED_BYTES = 64 * 1024
 
 /** Bytes that may be queued in all. Once the budget is spent, one message each: its acknowledgment makes room for the next. */

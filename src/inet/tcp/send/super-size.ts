@@ -13,8 +13,9 @@ const BURST_US = 1_000
 const SHORT_RTT_SHIFT = 9
 
 /**
- * What a piece is worth waiting for on a long path. Growth of the window that leaves as one large burst fills the end of a full
- * queue by itself: who sends it loses all of the burst, and others, that may be faster, lose nothing for a long time.
+ * Segments that are worth waiting for on a long path. Window growth that leaves as one large burst fills the end of a
+ * full queue by itself: its sender loses the whole burst, while other senders, which may be faster, lose nothing for a
+ * long time.
  */
 const LONG_PATH_SEGMENTS = 4
 
@@ -24,7 +25,7 @@ const LONG_PATH_SEGMENTS = 4
  */
 export function superBytes(tcp: Tcp, tcb: Tcb): number {
   const mss = tcb.sndMss
-  // The urgent pointer counts from each segment's own number, which nobody adapts who cuts a super-segment.
+  // The urgent pointer is relative to each segment's sequence number, and segmentation does not adjust it.
   if (!tcp.offload || (tcb.flags & F_URGENT_OUT) !== 0) return mss
   const headers =
     ipHeaderBytes(tcb.family) + TCP_HEADER_BYTES + ((tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0)

@@ -34,8 +34,9 @@ export function zeroWindowBegan(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /**
- * Whether a connection that so waits may go on. Not at once, and not because it came last: its peer has had time to take
- * what was sent, and then it must be one of too many of its address, or memory must be short.
+ * Whether a connection that waits for a zero or tiny window may go on. It is not ended at once, nor for being the
+ * newest: its peer must have had time to read the data, and then either its address has too many such connections, or
+ * memory is short.
  * @returns false: the caller ends the connection
  */
 export function zeroWindowMayLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
@@ -60,7 +61,7 @@ export function zeroWindowEnded(tcp: Tcp, tcb: Tcb): void {
   tcp.zeroWindows.add(hashOf(tcp, tcb), -1)
 }
 
-/** Of the peer's address; IPv6 by its network of 64 bits, which one host may have all to itself. */
+/** Hash of the peer's address; for IPv6 of its /64, which one host may have all to itself. */
 function hashOf(tcp: Tcp, tcb: Tcb): number {
   const v4 = tcb.family === 4
   return tcp.keys.hash3(

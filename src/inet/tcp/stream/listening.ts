@@ -55,14 +55,14 @@ export class Listening implements ListeningEnd {
     if (this.listener.waiting > 0) this.tell()
   }
 
-  /** Tells it to a program that was not listening when it was told. */
+  /** Repeats the notification, for a program that was not listening the first time. */
   tellAgain(): void {
     if (this.listener.waiting === 0) return
     this.told = false
     this.tell()
   }
 
-  /** Whether a connection waits; if not, it will be told when one does. */
+  /** Whether a connection is waiting; if not, the program will be notified when one is. */
   get hasNext(): boolean {
     if (this.listener.waiting === 0) this.told = false
     return this.listener.waiting > 0

@@ -190,7 +190,7 @@ function linkIp(
   transport.paths = options?.paths ?? NO_PATHS
 }
 
-/** Peers hear it while there is a way to tell them. */
+/** Resets all connections while the peers can still be reached. */
 function unlinkIp(transport: Transport): void {
   transport.touch()
   const all: Parameters<typeof abort>[1][] = []
@@ -218,7 +218,7 @@ function lowerPut(transport: Transport, q: AnyQueue, mp: Mblk): void {
   freemsg(mp)
 }
 
-/** What came in while another segment was in hand. */
+/** Processes segments that arrived while another was being handled. */
 function lowerService(transport: Transport, q: AnyQueue): void {
   for (let mp = getq(q); mp !== null; mp = getq(q)) transport.receive(mp)
 }

@@ -1,5 +1,5 @@
 /**
- * What all streams of one stack's TCP share: the core, the way down, the time, the run queue's place of the flush.
+ * State shared by all streams of one stack's TCP: the core, the way down, the time, the flush's place on the run queue.
  * As {@link TcpHost} it is all that the core knows of the stack around it.
  */
 
@@ -56,7 +56,7 @@ export interface ListeningStream {
   tell(): void
 }
 
-/** What nobody has accepted has its listener in the stream's place, and what its program closed has nobody. */
+/** Null before the connection is accepted (`user` is the listener then) and after its program closed it. */
 function streamOf({ user, flags }: Tcb): ConnectionStream | null {
   return (flags & F_UNACCEPTED) === 0 ? (user as ConnectionStream | null) : null
 }
@@ -82,7 +82,7 @@ export class Transport implements TcpHost {
   /** Streams that found no block for a primitive. */
   private readonly starved = new Set<AnyQueue>()
   private starvedTimer: Timer | null = null
-  /** When the log last told of trouble, in the core's milliseconds; null: never. */
+  /** When trouble was last logged, in the core's milliseconds; null: never. */
   private troubleAt: number | null = null
 
   constructor(runtime: Runtime, settings: Partial<TcpSettings>) {
@@ -245,7 +245,7 @@ export class Transport implements TcpHost {
 
   trouble(tcb: Tcb, code: number): void {
     if (code === 0) this.logTrouble(tcb)
-    // SHLD-20: unless it does not want to hear of it.
+    // SHLD-20: unless the program has turned these reports off.
     if (tcb.settings.troubleReports) streamOf(tcb)?.trouble(code)
   }
 

@@ -30,14 +30,14 @@ export class DeadlineWheel {
   private nexts = new Int32Array(ENTRIES_MIN)
   /** The entry before, -1 - slot for the first of a slot, 0 for an entry that is not set. */
   private befores = new Int32Array(ENTRIES_MIN)
-  /** What {@link pollAt} found, while that holds: no later than the earliest deadline. */
+  /** Cached result of {@link pollAt}, while it is valid: no later than the earliest deadline. */
   private earliest = 0
   private earliestKnown = false
-  /** Of those that were allocated: how many ever, and the first that is free again; its `nexts` is the next. */
+  /** Number of entries ever allocated, and the head of their free list, which continues in `nexts`. */
   private allocated = 0
   private firstFree = 0
 
-  /** An entry that nobody has, for owners without numbers of their own. */
+  /** An unused entry, for owners without numbers of their own. */
   allocate(): number {
     const entry = this.firstFree
     if (entry === 0) return ++this.allocated
@@ -55,7 +55,7 @@ export class DeadlineWheel {
     return entry < this.befores.length && this.befores[entry] !== 0
   }
 
-  /** Of an entry that is set. */
+  /** The deadline of an entry that is set. */
   deadline(entry: number): number {
     return this.deadlines[entry]!
   }
@@ -235,7 +235,7 @@ function grown(old: Int32Array, capacity: number): Int32Array<ArrayBuffer> {
   return larger
 }
 
-/** What stands in a {@link TimerWheel}: it holds the number of its entry, 0 while it has none. */
+/** An object in a {@link TimerWheel}: it holds the number of its entry, 0 while it has none. */
 export interface Timed {
   wheelEntry: number
 }

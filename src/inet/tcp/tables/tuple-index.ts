@@ -1,7 +1,7 @@
 /**
- * Finds fixed-stride records by addresses and ports: chains in buckets, all of it int32 words. A record begins with the four
- * words of the remote address, the four of the local one, both as in a control block, and the ports; the rest is
- * the owner's, who also holds the records: they may move to a larger array at any time.
+ * Finds fixed-stride records by addresses and ports: chains in buckets, all of it int32 words. A record begins with the
+ * four words of the remote address, the four of the local one, both as in a control block, and the ports. The rest
+ * belongs to the owner, which also holds the records: they may move to a larger array at any time.
  */
 import { assert } from '../../../base/assert.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
@@ -15,7 +15,7 @@ export const REC_PORTS = 8
 export const REC_OWN = 9
 
 const RECORDS_MIN = 64
-/** Nobody gets so long a chain by chance; another hash is taken then. */
+/** A chain this long does not arise by chance; the index then switches to another hash. */
 const CHAIN_MAX = 12
 
 /** Records are numbered from 0; number n begins at word `n * stride`. */
