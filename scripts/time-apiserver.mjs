@@ -93,7 +93,10 @@ async function startOurs(size) {
         : { driver: 'tap', kernel: { bridge: 'br0' } }
     const links = [{ name: 'eth0', device: name, addresses: [`${address(n)}/24`], ...device }]
     const services = { store: { directory: name, replicated: size > 1 }, etcd: true }
-    writeFileSync(join(folder, `${name}.yaml`), JSON.stringify({ version: 1, name, links, services }))
+    writeFileSync(
+      join(folder, `${name}.yaml`),
+      JSON.stringify({ version: 1, name, guard: false, links, services }),
+    )
     start(name, process.execPath, [options.putnext, 'node', 'run', `${name}.yaml`])
   }
   for (const n of numbers) await untilReady(`n${size}${n}`, () => /^ready/m.test(logOf(`n${size}${n}`)))

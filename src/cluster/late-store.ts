@@ -50,3 +50,20 @@ export function lateStore(
     },
   })
 }
+
+/** A {@link lateStore} for a service of a node, which logs the event `SERVICE.no-store` while the store cannot be reached. */
+export function storeOfService(
+  host: SocketHost,
+  [address = '127.0.0.1', ...others]: readonly string[],
+  port: number,
+  service: string,
+  what: string,
+): StoreClient {
+  return lateStore(host, { address, others, port }, error =>
+    host.runtime.event(
+      'warn',
+      `${service}.no-store`,
+      `${what} cannot be reached: ${(error as Error).message}`,
+    ),
+  )
+}

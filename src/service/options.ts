@@ -71,3 +71,17 @@ export const storePort = v.pipe(
   v.optional(portNumber, STORE_PORT),
   v.description(`TCP port of the store (${STORE_PORT})`),
 )
+
+/** @param message - for any other value */
+export const wholeNumber = (min: number, max: number, message = `must be a whole number, ${min} to ${max}`) =>
+  v.pipe(v.number(message), v.integer(message), v.minValue(min, message), v.maxValue(max, message))
+
+/** @param text - for the manual */
+export const directoryOption = (text: string) =>
+  v.pipe(v.string(), v.nonEmpty('must be a directory'), v.description(text))
+
+/** One of the node's addresses, for a service that can listen on a single one. */
+export const addressOption = v.pipe(
+  v.optional(ipAddress),
+  v.description('One of the addresses of the node; all of them by default'),
+)

@@ -7,6 +7,7 @@ import { StackError } from '../../base/errors.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { declareService } from '../declaration.ts'
 import { names } from '../naming/declaration.ts'
+import { wholeNumber } from '../options.ts'
 import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
 import type { Check } from './checks.ts'
 import type { BackendConfig } from './farm.ts'
@@ -25,11 +26,7 @@ const ANSWER_MS = 60_000
 const IDLE_MS_MAX = 604_800_000
 const IDEMPOTENT_MAX = 256
 
-const whole = (min: number, max: number) => {
-  const text = `must be a whole number, ${min} to ${max}`
-  return v.pipe(v.number(text), v.integer(text), v.minValue(min, text), v.maxValue(max, text))
-}
-const port = whole(1, 65_535)
+const port = wholeNumber(1, 65_535)
 
 /** An address as the stack writes it, so that it has one name however people do; null if it is none that a server can have. */
 function readHost(text: string): string | null {
@@ -69,7 +66,7 @@ const backend = v.pipe(
         address: host('Of the server'),
         port: v.pipe(v.optional(port), v.description('The port that the client asked for by default')),
         weight: v.pipe(
-          v.optional(whole(1, WEIGHT_MAX)),
+          v.optional(wholeNumber(1, WEIGHT_MAX)),
           v.description('How much it gets, against others (1)'),
         ),
         spare: v.pipe(v.optional(v.boolean()), v.description('Serves when no other one is well')),
@@ -90,7 +87,10 @@ const check = v.pipe(
       [
         v.picklist(['tcp', 'none']),
         v.strictObject({ http: v.pipe(v.string(), v.regex(/^\/[!-~]*$/, 'must be a path, as /health')) }),
-        v.strictObject({ rpc: whole(0, 0xffff_ffff), version: v.optional(whole(0, 0xffff_ffff), 1) }),
+        v.strictObject({
+          rpc: wholeNumber(0, 0xffff_ffff),
+          version: v.optional(wholeNumber(0, 0xffff_ffff), 1),
+        }),
       ],
       'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
     ),
@@ -124,17 +124,17 @@ const farm = v.pipe(
       ),
     ),
     answerMs: v.pipe(
-      v.optional(whole(10, 3_600_000), ANSWER_MS),
+      v.optional(wholeNumber(10, 3_600_000), ANSWER_MS),
       v.description(`With http: milliseconds that a backend may take until its answer begins (${ANSWER_MS})`),
     ),
     idleMs: v.pipe(
-      v.optional(whole(1_000, IDLE_MS_MAX), IDLE_MS),
+      v.optional(wholeNumber(1_000, IDLE_MS_MAX), IDLE_MS),
       v.description(
         `Milliseconds that a body, an upgraded connection or a half-closed connection may be idle (${IDLE_MS})`,
       ),
     ),
     idempotent: v.pipe(
-      v.optional(v.pipe(v.array(whole(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
+      v.optional(v.pipe(v.array(wholeNumber(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
       v.description('With rpc: numbers of procedures that may run twice, so that another backend gets them'),
     ),
     backends: v.pipe(
@@ -147,11 +147,11 @@ const farm = v.pipe(
     ),
     check,
     checkMs: v.pipe(
-      v.optional(whole(10, 60_000), CHECK_MS),
+      v.optional(wholeNumber(10, 60_000), CHECK_MS),
       v.description(`Milliseconds between two checks, and for an answer (${CHECK_MS}); two in a row count`),
     ),
     slowStartMs: v.pipe(
-      v.optional(whole(0, 3_600_000), SLOW_START_MS),
+      v.optional(wholeNumber(0, 3_600_000), SLOW_START_MS),
       v.description(`Milliseconds until a backend that is well again has its whole share (${SLOW_START_MS})`),
     ),
     store: v.pipe(
@@ -159,7 +159,7 @@ const farm = v.pipe(
       v.description('Address of a store, or several, by which balancers with the same farms take turns'),
     ),
     takeOverMs: v.pipe(
-      v.optional(whole(200, 600_000), TAKE_OVER_MS),
+      v.optional(wholeNumber(200, 600_000), TAKE_OVER_MS),
       v.description(
         `Milliseconds without a sign of life after which another balancer takes over (${TAKE_OVER_MS})`,
       ),

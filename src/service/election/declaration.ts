@@ -5,7 +5,7 @@ import { MEMBERS } from '../../lecture/election/election-types.ts'
 import { RULES } from '../../lecture/election/rules.ts'
 import { ELECTION_PORT, PATIENCE_MS } from '../../lecture/election/settings.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
-import { ipAddress, portNumber } from '../options.ts'
+import { ipAddress, portOption, wholeNumber } from '../options.ts'
 
 const PATIENCE = 'must be 100 to 60000 milliseconds'
 const NAME_MAX = 63
@@ -34,23 +34,12 @@ const settings = v.pipe(
       v.description('Who wins: the largest number in the list of members, the smallest, or each in turn'),
     ),
     patienceMs: v.pipe(
-      v.optional(
-        v.pipe(
-          v.number(PATIENCE),
-          v.integer(PATIENCE),
-          v.minValue(100, PATIENCE),
-          v.maxValue(60_000, PATIENCE),
-        ),
-        PATIENCE_MS,
-      ),
+      v.optional(wholeNumber(100, 60_000, PATIENCE), PATIENCE_MS),
       v.description(
         `Until nominations are judged: eight times what a message takes, or more (${PATIENCE_MS})`,
       ),
     ),
-    port: v.pipe(
-      v.optional(portNumber, ELECTION_PORT),
-      v.description(`Port on UDP and TCP, the same on each node (${ELECTION_PORT})`),
-    ),
+    port: portOption(ELECTION_PORT, `Port on UDP and TCP, the same on each node (${ELECTION_PORT})`),
   }),
   v.check(
     ({ members, nominates }) => typeof nominates !== 'string' || Object.hasOwn(members, nominates),

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import type { StoreServer } from '../../store/server/server.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
-import { ipAddress, portNumber, size } from '../options.ts'
+import { addressOption, portOption, size } from '../options.ts'
 import { type StoreConfig, store } from '../store/declaration.ts'
 import { ETCD_PORT, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './settings.ts'
 import type { EtcdConfig } from './start.ts'
@@ -17,11 +17,8 @@ export const ETCD_DEFAULTS = {
 } as const satisfies EtcdConfig
 
 const settings = v.strictObject({
-  port: v.pipe(v.optional(portNumber, ETCD_PORT), v.description(`TCP port (${ETCD_PORT})`)),
-  address: v.pipe(
-    v.optional(ipAddress),
-    v.description('One of the addresses of the node; all of them by default'),
-  ),
+  port: portOption(ETCD_PORT, `TCP port (${ETCD_PORT})`),
+  address: addressOption,
   kernel,
   clientUrls: v.pipe(
     v.optional(

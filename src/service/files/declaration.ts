@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
 import { type KernelPlace, kernel } from '../kernel-options.ts'
-import { ipAddress, portOption } from '../options.ts'
+import { addressOption, directoryOption, portOption } from '../options.ts'
 
 /** Where an HTTP file server of a node listens, and for what. */
 export interface FilesConfig extends KernelPlace {
@@ -22,16 +22,9 @@ const options = v.pipe(
       [
         v.literal(false),
         v.strictObject({
-          directory: v.pipe(
-            v.string(),
-            v.nonEmpty('must be a directory'),
-            v.description('What to serve; relative to this file'),
-          ),
+          directory: directoryOption('What to serve; relative to this file'),
           port: portOption(HTTP_PORT, 'TCP port (80)'),
-          address: v.pipe(
-            v.optional(ipAddress),
-            v.description('One of the addresses of the node; all of them by default'),
-          ),
+          address: addressOption,
           kernel,
           listings: v.pipe(
             v.optional(v.boolean(), true),

@@ -3,12 +3,10 @@
 import * as v from 'valibot'
 import { parseAddress, parsePrefix } from '../../base/address.ts'
 import { declareService, onTcp } from '../declaration.ts'
-import { portNumber, size } from '../options.ts'
+import { directoryOption, portOption, size, wholeNumber } from '../options.ts'
 import { SUBMITTERS } from './jobs-types.ts'
 import { JOBS_PORT } from './limits.ts'
 import type { JobsConfig } from './start.ts'
-
-const CPUS = 'must be a whole number, 1 to 4096'
 
 const submitter = v.pipe(
   v.string(),
@@ -24,16 +22,11 @@ const options = v.pipe(
       [
         v.literal(false),
         v.strictObject({
-          directory: v.pipe(
-            v.string(),
-            v.nonEmpty('must be a directory'),
-            v.description('For their files and output; relative to this file, made if it is not there'),
+          directory: directoryOption(
+            'For their files and output; relative to this file, made if it is not there',
           ),
           cpus: v.pipe(
-            v.optional(
-              v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(4_096, CPUS)),
-              1,
-            ),
+            v.optional(wholeNumber(1, 4_096), 1),
             v.description('Processors for programs of others (1)'),
           ),
           memory: v.pipe(
@@ -52,7 +45,7 @@ const options = v.pipe(
               'Who may run programs here beside the members of the cluster: addresses, or prefixes as 10.0.0.0/8; nobody by default',
             ),
           ),
-          port: v.pipe(v.optional(portNumber, JOBS_PORT), v.description(`TCP port (${JOBS_PORT})`)),
+          port: portOption(JOBS_PORT, `TCP port (${JOBS_PORT})`),
         }),
       ],
       'must be {directory: PATH, cpus: N}, or false',

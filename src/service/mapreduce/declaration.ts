@@ -2,12 +2,11 @@
 
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
-import { portNumber } from '../options.ts'
+import { portOption, wholeNumber } from '../options.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import type { MapReduceConfig } from './start.ts'
 
 const TASKS_MAX = 256
-const TASKS = `must be a whole number, 1 to ${TASKS_MAX}`
 
 const options = v.pipe(
   v.optional(
@@ -15,14 +14,12 @@ const options = v.pipe(
       [
         v.boolean(),
         v.strictObject({
-          port: v.pipe(
-            v.optional(portNumber, MAPREDUCE_PORT),
-            v.description(`TCP port, the same on all nodes of the cluster (${MAPREDUCE_PORT})`),
+          port: portOption(
+            MAPREDUCE_PORT,
+            `TCP port, the same on all nodes of the cluster (${MAPREDUCE_PORT})`,
           ),
           tasks: v.pipe(
-            v.optional(
-              v.pipe(v.number(TASKS), v.integer(TASKS), v.minValue(1, TASKS), v.maxValue(TASKS_MAX, TASKS)),
-            ),
+            v.optional(wholeNumber(1, TASKS_MAX)),
             v.description('Tasks at a time; as many as there are processors by default'),
           ),
           directory: v.pipe(

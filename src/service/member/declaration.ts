@@ -4,10 +4,8 @@ import * as v from 'valibot'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../cluster/limits.ts'
 import { NAME_BYTES } from '../../cluster/member-types.ts'
 import { declareService } from '../declaration.ts'
-import { storeAddresses, storePort } from '../options.ts'
+import { storeAddresses, storePort, wholeNumber } from '../options.ts'
 import type { MemberConfig } from './start.ts'
-
-const HEARTBEAT = `must be a whole number, ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`
 
 const memberName = v.pipe(
   v.string(),
@@ -34,15 +32,7 @@ const options = v.pipe(
             v.description("What the cluster calls it; the node's name by default"),
           ),
           heartbeatMs: v.pipe(
-            v.optional(
-              v.pipe(
-                v.number(HEARTBEAT),
-                v.integer(HEARTBEAT),
-                v.minValue(HEARTBEAT_MS_MIN, HEARTBEAT),
-                v.maxValue(HEARTBEAT_MS_MAX, HEARTBEAT),
-              ),
-              HEARTBEAT_MS,
-            ),
+            v.optional(wholeNumber(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX), HEARTBEAT_MS),
             v.description(
               `Milliseconds between signs of life (${HEARTBEAT_MS}); who misses nine has dropped out`,
             ),

@@ -1,6 +1,6 @@
 /** A node as a member of a cluster: it joins as soon as the cluster's store can be reached, and leaves before the node ends. */
 
-import { lateStore } from '../../cluster/late-store.ts'
+import { storeOfService } from '../../cluster/late-store.ts'
 import { Member } from '../../cluster/member.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { ServiceContext } from '../declaration.ts'
@@ -22,14 +22,7 @@ export class NodeMember {
   constructor(config: MemberConfig, context: ServiceContext) {
     const { cluster, store, port, name = context.name, heartbeatMs } = config
     const { runtime } = context.host
-    const [address = '', ...others] = store
-    this.store = lateStore(context.host, { address, others, port }, error =>
-      runtime.event(
-        'warn',
-        'member.no-store',
-        `the store of ${cluster} cannot be reached: ${(error as Error).message}`,
-      ),
-    )
+    this.store = storeOfService(context.host, store, port, 'member', `the store of ${cluster}`)
     this.member = new Member(this.store, runtime, {
       ...{ cluster, name, heartbeatMs },
       address: context.address() ?? '',

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
-import { portNumber, storeAddresses, storePort } from '../options.ts'
+import { portNumber, storeAddresses, storePort, wholeNumber } from '../options.ts'
 import { isServiceName } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 import type { NamesConfig } from './start.ts'
@@ -28,8 +28,6 @@ const announced = v.pipe(
   v.description('Services of this node on TCP, which others find as long as it runs: {web: 80}'),
 )
 
-const TTL = `must be a whole number, ${TTL_MS_MIN} to ${TTL_MS_MAX}`
-
 const options = v.pipe(
   v.optional(
     v.union(
@@ -44,10 +42,7 @@ const options = v.pipe(
           ),
           port: storePort,
           ttlMs: v.pipe(
-            v.optional(
-              v.pipe(v.number(TTL), v.integer(TTL), v.minValue(TTL_MS_MIN, TTL), v.maxValue(TTL_MS_MAX, TTL)),
-              TTL_MS,
-            ),
+            v.optional(wholeNumber(TTL_MS_MIN, TTL_MS_MAX), TTL_MS),
             v.description(
               `Milliseconds for which others find what this node has registered, after it has died (${TTL_MS})`,
             ),

@@ -1,7 +1,7 @@
 /** Services by name, for programs on a node: they are known as soon as their store can be reached. */
 
 import { pause } from '../../cluster/again.ts'
-import { lateStore } from '../../cluster/late-store.ts'
+import { storeOfService } from '../../cluster/late-store.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ServiceContext } from '../declaration.ts'
@@ -29,14 +29,7 @@ export class NodeNames {
 
   constructor({ store, port, ttlMs, announce }: NamesConfig, { host, name, addresses }: ServiceContext) {
     const { runtime } = host
-    const [address = '', ...others] = store
-    this.store = lateStore(host, { address, others, port }, error =>
-      runtime.event(
-        'warn',
-        'names.no-store',
-        `the store of names cannot be reached: ${(error as Error).message}`,
-      ),
-    )
+    this.store = storeOfService(host, store, port, 'names', 'the store of names')
     this.label = labelOf(name)
     this.names = new Names(this.store, runtime, {
       ...{ name: this.label, ttlMs },

@@ -1,27 +1,15 @@
-/** A copy of a file that has holes: blocks of zeros take no room in it. */
-import { type FileHandle, open } from 'node:fs/promises'
+/** Copies a file that has holes: blocks of zeros take no room in the copy. */
+import { open } from 'node:fs/promises'
 import { betweenHoles, dataAfter } from './holes.ts'
 
 const PIECE = 1024 * 1024
-/** File systems keep holes in steps of so much, mostly. */
+/** Smallest hole of most file systems, in bytes. */
 const BLOCK = 4_096
 
 /** @param check - called before each piece; throws to end it */
-export async function copySparse(from: Buffer, to: Buffer, check: () => void): Promise<void> {
-  const source = await open(from, 'r')
-  try {
-    const target = await open(to, 'w', 0o600)
-    try {
-      await copy(source, target, check)
-    } finally {
-      await target.close()
-    }
-  } finally {
-    await source.close()
-  }
-}
-
-async function copy(from: FileHandle, to: FileHandle, check: () => void): Promise<void> {
+export async function copySparse(source: Buffer, target: Buffer, check: () => void): Promise<void> {
+  await using from = await open(source, 'r')
+  await using to = await open(target, 'w', 0o600)
   const piece = Buffer.allocUnsafe(PIECE)
   let size = 0
   for (;;) {

@@ -2,10 +2,9 @@
 
 import * as v from 'valibot'
 import { parsePrefix } from '../../base/address.ts'
-import { STORE_PORT } from '../../store/protocol/port.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
-import { ipAddress, portNumber } from '../options.ts'
+import { addressOption, directoryOption, ipAddress, portOption, storePort, wholeNumber } from '../options.ts'
 import { NFS_PORT } from './port.ts'
 import type { NfsConfig } from './start.ts'
 
@@ -17,7 +16,6 @@ const INTERVAL = 'must be a time from 1s to 20d, as 30m or 1h'
 /** Longest interval, in ms; below the limit of a timer. */
 const INTERVAL_MS_MAX = 20 * UNIT_MS['d']!
 const SNAPSHOTS_MAX = 10_000
-const KEEP = `must be a whole number, 1 to ${SNAPSHOTS_MAX}`
 
 const interval = v.pipe(
   v.string(INTERVAL),
@@ -29,24 +27,17 @@ const interval = v.pipe(
 const snapshots = v.strictObject({
   every: v.pipe(v.optional(interval, '1h'), v.description('Time between two, as 30m or 1h (1h)')),
   keep: v.pipe(
-    v.optional(
-      v.pipe(v.number(KEEP), v.integer(KEEP), v.minValue(1, KEEP), v.maxValue(SNAPSHOTS_MAX, KEEP)),
-      24,
-    ),
-    v.description('How many; of more, the oldest go (24)'),
+    v.optional(wholeNumber(1, SNAPSHOTS_MAX), 24),
+    v.description('Number to keep; older ones are removed (24)'),
   ),
 })
 
 const exported = v.strictObject({
-  directory: v.pipe(
-    v.string(),
-    v.nonEmpty('must be a directory'),
-    v.description('What to serve; relative to this file'),
-  ),
+  directory: directoryOption('What to serve; relative to this file'),
   readOnly: v.pipe(v.optional(v.boolean(), false), v.description('Whether clients may only read')),
   squash: v.pipe(
     v.optional(v.picklist(['root', 'all', 'none']), 'root'),
-    v.description('Whom the server takes for nobody (user 65534): root, everybody, or no one'),
+    v.description('Users who are mapped to the user nobody (65534): root, all, or none'),
   ),
   hosts: v.pipe(
     v.optional(
@@ -71,11 +62,8 @@ const fields = v.strictObject({
     v.check(given => Object.keys(given).length > 0, 'must have an export: {NAME: {directory: PATH}}'),
     v.description('Directories by name; clients mount /NAME'),
   ),
-  port: v.pipe(v.optional(portNumber, NFS_PORT), v.description(`Port on UDP and TCP (${NFS_PORT})`)),
-  address: v.pipe(
-    v.optional(ipAddress),
-    v.description('One of the addresses of the node; all of them by default'),
-  ),
+  port: portOption(NFS_PORT, `Port on UDP and TCP (${NFS_PORT})`),
+  address: addressOption,
   kernel,
   store: v.pipe(
     v.optional(v.union([ipAddress, v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(16))])),
@@ -84,10 +72,7 @@ const fields = v.strictObject({
       'Address of a store, or of several nodes that have it: then files can be locked, and another node can take over',
     ),
   ),
-  storePort: v.pipe(
-    v.optional(portNumber, STORE_PORT),
-    v.description(`TCP port of the store (${STORE_PORT})`),
-  ),
+  storePort,
   name: v.pipe(
     v.optional(name, 'files'),
     v.description('Of nodes with the same name and store, one serves and the others wait (files)'),

@@ -1,8 +1,8 @@
 /** The file server of a node: started with it, or when its turn comes, and entered in the node's rpcbind. */
 
 import { StackError } from '../../base/errors.ts'
-import { lateStore } from '../../cluster/late-store.ts'
-import { RpcbindClient, RpcRegistration, type SocketHost } from '../../rpc/index.ts'
+import { storeOfService } from '../../cluster/late-store.ts'
+import { RpcbindClient, RpcRegistration } from '../../rpc/index.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { rpcbind } from '../rpcbind/declaration.ts'
@@ -39,7 +39,12 @@ async function serve(config: NfsConfig, context: ServiceContext): Promise<Close>
     ]),
   )
   const options = { ...config, exports }
-  if (config.store !== undefined) return takeTurns(options, context, storeOf(context.host, config))
+  if (config.store !== undefined)
+    return takeTurns(
+      options,
+      context,
+      storeOfService(context.host, config.store, config.storePort, 'nfs', 'its store'),
+    )
   const server = await NfsServer.start(context.host, options)
   try {
     const forget = await register(config, context, server)
@@ -88,13 +93,6 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
     await server.close()
     await store.close()
   }
-}
-
-function storeOf(host: SocketHost, { store, storePort }: NfsConfig): StoreClient {
-  const [address = '127.0.0.1', ...others] = store ?? []
-  return lateStore(host, { address, others, port: storePort }, error =>
-    host.runtime.event('warn', 'nfs.no-store', `its store cannot be reached: ${(error as Error).message}`),
-  )
 }
 
 /** @returns takes the entries away */

@@ -7,7 +7,7 @@ import type { ServiceContext } from '../declaration.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
 import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
-import { portOption, size } from '../options.ts'
+import { directoryOption, portOption, size, wholeNumber } from '../options.ts'
 
 const STORE_NAME_MAX = 63
 /** Smallest segment of a store's log, in bytes: with less, each transaction would have its own file. */
@@ -75,11 +75,7 @@ const options = v.pipe(
         v.literal(false),
         etcdStore,
         v.strictObject({
-          directory: v.pipe(
-            v.string(),
-            v.nonEmpty('must be a directory'),
-            v.description('Where it is kept; relative to this file, made if it is not there'),
-          ),
+          directory: directoryOption('Where it is kept; relative to this file, made if it is not there'),
           port: portOption(STORE_PORT, `TCP port (${STORE_PORT})`),
           name: v.pipe(
             v.optional(
@@ -108,14 +104,7 @@ const options = v.pipe(
             ),
           ),
           electionMs: v.pipe(
-            v.optional(
-              v.pipe(
-                v.number(ELECTION),
-                v.integer(ELECTION),
-                v.minValue(ELECTION_MS_MIN, ELECTION),
-                v.maxValue(ELECTION_MS_MAX, ELECTION),
-              ),
-            ),
+            v.optional(wholeNumber(ELECTION_MS_MIN, ELECTION_MS_MAX, ELECTION)),
             v.description(
               'Milliseconds without its leader, or up to twice as many, after which it elects another one (500)',
             ),

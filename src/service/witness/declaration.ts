@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { WITNESS_PORT } from '../../store/device/port.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
-import { portOption } from '../options.ts'
+import { directoryOption, portOption } from '../options.ts'
 
 /** Where a node keeps what it knows of clusters whose third vote it has. */
 export interface WitnessConfig extends KernelPlace {
@@ -18,10 +18,8 @@ const options = v.pipe(
       [
         v.literal(false),
         v.strictObject({
-          directory: v.pipe(
-            v.string(),
-            v.nonEmpty('must be a directory'),
-            v.description('Where it keeps its votes; relative to this file, made if it is not there'),
+          directory: directoryOption(
+            'Where it keeps its votes; relative to this file, made if it is not there',
           ),
           port: portOption(WITNESS_PORT, `TCP port (${WITNESS_PORT})`),
           ...kernelKeys,

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService, onUdpAndTcp } from '../../declaration.ts'
 import { kernelKeys } from '../../kernel-options.ts'
-import { ipAddress, portNumber } from '../../options.ts'
+import { ipAddress, portOption, wholeNumber } from '../../options.ts'
 import { DNS_PORT } from './constants.ts'
 import { isDnsName } from './names-text.ts'
 import type { DnsConfig } from './start.ts'
@@ -32,12 +32,9 @@ const options = v.pipe(
             ),
             v.description(`Under which services are found: SERVICE.DOMAIN (${DOMAIN})`),
           ),
-          port: v.pipe(v.optional(portNumber, DNS_PORT), v.description(`Port on UDP and TCP (${DNS_PORT})`)),
+          port: portOption(DNS_PORT, `Port on UDP and TCP (${DNS_PORT})`),
           ttl: v.pipe(
-            v.optional(
-              v.pipe(v.number(TTL), v.integer(TTL), v.minValue(0, TTL), v.maxValue(TTL_SECONDS_MAX, TTL)),
-              TTL_SECONDS,
-            ),
+            v.optional(wholeNumber(0, TTL_SECONDS_MAX, TTL), TTL_SECONDS),
             v.description(`Seconds for which others may keep an answer (${TTL_SECONDS})`),
           ),
           ...kernelKeys,
