@@ -80,6 +80,28 @@ describe.runIf(process.getuid?.() === 0)('nfs/server: like the kernel', () => {
     await expect(ok(calls.nfs.lookup({ what: { dir, name: '..' } }))).rejects.toThrow('ESTALE')
   })
 
+  it('a symbolic link that replaces a file or directory between two calls is not followed', async () => {
+    site = new FileSite()
+    for (const folder of ['in', 'out']) {
+      fs.mkdirSync(pathOf(`${folder}/d`), { recursive: true })
+      for (const name of ['a', 'd/b']) fs.writeFileSync(pathOf(`${folder}/${name}`), folder)
+    }
+    await site.start({ exports: { data: { directory: pathOf('in'), squash: 'none' } } })
+    const calls = await as(0)
+    const [a, dir, b] = [await calls.handleOf('a'), await calls.handleOf('d'), await calls.handleOf('d/b')]
+    for (const name of ['a', 'd']) {
+      fs.renameSync(pathOf(`in/${name}`), pathOf(`in/${name}-moved`))
+      fs.symlinkSync(pathOf(`out/${name}`), pathOf(`in/${name}`))
+    }
+    for (const file of [a, b]) await calls.write(file, 'IN')
+    await ok(calls.nfs.mkdir({ where: { dir, name: 'new' }, attributes: NOTHING_SET }))
+    const texts = ['in/a-moved', 'in/d-moved/b', 'out/a', 'out/d/b'].map(name =>
+      fs.readFileSync(pathOf(name), 'utf8'),
+    )
+    expect(texts).toEqual(['IN', 'IN', 'out', 'out'])
+    expect(fs.readdirSync(pathOf('out/d'))).toEqual(['b'])
+  })
+
   it('a program can be run as soon as it is written, and the server keeps no file open', async () => {
     const calls = await begin()
     fs.writeFileSync(pathOf('program'), '', { mode: 0o755 })
