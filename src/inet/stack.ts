@@ -250,7 +250,7 @@ export class InetStack {
 
   /**
    * How much data, on connections that programs have ended in order, has not reached the peers yet. See
-   * `tcp/unfinished.ts`.
+   * `tcp/close/unfinished.ts`.
    */
   get unfinished(): number {
     const { state } = this.tcpControl.bottom

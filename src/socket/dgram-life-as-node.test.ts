@@ -1,4 +1,4 @@
-/** See `testing/compare.ts`: what a program sees of a socket is the same on node:dgram and on ours. */
+/** See `test/support/socket/compare.ts`: what a program sees of a socket is the same on node:dgram and on ours. */
 import dgram from 'node:dgram'
 import { describe, expect, it } from 'vitest'
 import {

@@ -1,4 +1,4 @@
-/** See `testing/compare-net.ts`: what a program sees of a socket that connects is the same on node:net and on ours. */
+/** Sockets connect as those of node:net do; see `test/support/socket/compare-net.ts`. */
 import { once } from 'node:events'
 import type { LookupFunction } from 'node:net'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-/** See `testing/compare-net.ts`: what a program sees of a server is the same on node:net and on ours. */
+/** See `test/support/socket/compare-net.ts`: what a program sees of a server is the same on node:net and on ours. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, it } from 'vitest'

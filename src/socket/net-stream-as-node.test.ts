@@ -1,4 +1,4 @@
-/** See `testing/compare-net.ts`: a socket is a stream, and its events come one by one, as on node:net. */
+/** See `test/support/socket/compare-net.ts`: a socket is a stream, and its events come one by one, as on node:net. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { finished, pipeline } from 'node:stream/promises'

@@ -1,4 +1,4 @@
-/** See `testing/compare-net.ts`: the idle timer of a socket is that of node:net. */
+/** See `test/support/socket/compare-net.ts`: the idle timer of a socket is that of node:net. */
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import {

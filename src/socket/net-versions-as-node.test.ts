@@ -1,4 +1,4 @@
-/** See `testing/compare-net.ts`: what versions of Node do differently, and what only some of them have, is as in the Node that runs this. */
+/** Where versions of Node differ, sockets follow the one in use; see `test/support/socket/compare-net.ts`. */
 import { once } from 'node:events'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
