@@ -162,7 +162,7 @@ describe.skipIf(!existsSync(MAIN))('a word count on other engines', () => {
       const failed = submit(failing, 'slurm-bad', 'text --input bad.mjs')
       expect([failed.status, existsSync(join(folder, 'slurm-bad'))]).toEqual([1, false])
       expect(failed.stderr).toMatch(/map 0 fails at byte \d+, "the line bx of z, and": no b/)
-      expect(failed.stderr).toContain('map 1 fails: no progress for 3 s')
+      expect(failed.stderr).toMatch(/map 1 fails at byte 0, "export function map.*": no progress for 3 s/)
       expect(submit(`--map cat --reduces ${REDUCES}`, 'slurm-none', 'none')).toMatchObject({ status: 0 })
       expect(outputOf('slurm-none')).toEqual(['', ''])
     }, 120_000)

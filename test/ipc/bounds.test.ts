@@ -193,12 +193,7 @@ describe.skipIf(absent)(`ipc: what one client can hold${absent ? ' (skipped: no 
       frame(1, P.REQUEST, 1, hostile),
       frame(3, P.CONNECT, 0, { address: FAR, port: port.local.port }),
       frame(3, P.REQUEST, 1, hostile),
-      frame(
-        1,
-        P.REQUEST,
-        2,
-        Buffer.from(`{"command":"x","argument":${'['.repeat(30_000)}${']'.repeat(30_000)}}`),
-      ),
+      frame(1, P.REQUEST, 2, { command: 'x', argument: [[]] }),
     ).on('data', data => frames.take(data))
     await until(() => frames.kinds.get(P.REFUSAL) === 3)
   })

@@ -145,6 +145,10 @@ describe.skipIf(absent)(`ipc: hostile clients${absent ? ' (skipped: no native sh
     ],
     ['data for an endpoint', Buffer.concat([hello, endpoint, frame(1, DATA, 0, Buffer.from('x'))])],
     ['credit for datagrams that it never had', Buffer.concat([hello, endpoint, frame(1, CREDIT, 1)])],
+    [
+      'options that are nested too deeply',
+      Buffer.concat([hello, frame(1, CONNECT, 0, Buffer.from('['.repeat(30_000) + ']'.repeat(30_000)))]),
+    ],
     ['options that are no JSON', Buffer.concat([hello, frame(1, CONNECT, 0, Buffer.from('['))])],
   ])('%s ends it', async (_name, bytes) => {
     const socket = raw(bytes)
