@@ -26,8 +26,8 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
   // A lab file that was read has whole paths; all else are names.
   for (const file of new Set(pushed.filter(isAbsolute))) await loadModuleFile(file)
   for (const file of new Set(nodes.flatMap(programsOf).filter(isAbsolute))) await importFile(file, '/')
-  for (const { services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
-    await checkOwnServices(v.parse(servicesSchema, services), '/')
+  for (const { name, services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
+    await checkOwnServices(v.parse(servicesSchema, services), '/', `nodes.${name}.`)
 }
 
 function programsOf({ services: { programs } }: LabNode): string[] {

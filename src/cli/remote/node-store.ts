@@ -11,7 +11,8 @@ import { NodeStoreCaller } from './node-store-caller.ts'
 import { nodeClient } from './node-target.ts'
 import { storeAddresses } from './store-address.ts'
 
-const ADDRESS_HINT = 'name a member of the store that this machine has a route to, or a node that runs here'
+const ADDRESS_HINT =
+  'name a member of the store that this machine has a route to, or a node that runs here. The port is that of services.store (7379), not of etcd; on 127.0.0.1 the store needs kernel: true'
 
 /** Its calls as they are. @param signal - gives calls up; that of the command by default */
 export function storeApi(invocation: Invocation, signal = invocation.signal): StoreV1Client {

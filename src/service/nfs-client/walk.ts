@@ -10,7 +10,7 @@ import type { Found, Listed, Volume } from './volume.ts'
 const LINKS_MAX = 40
 const NO_DIRECTORY = {
   text: 'the directory that it is to be in is not there',
-  hint: 'make that first: a copy of a directory (-r) does',
+  hint: 'make that directory first, as with "putnext fs mkdir -p"',
 }
 
 /** A file, and the directory where it has its name; null for the root of an export. */

@@ -28,9 +28,9 @@ export interface OwnService<Options = Record<string, unknown>> {
   ): RunningService | undefined | Promise<RunningService | undefined>
 }
 
-/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+/** @param entry - its path in the file, for messages @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
 export async function loadOwn(
-  name: string,
+  entry: string,
   given: OwnServices[string],
   importFile: ServiceContext['importFile'],
 ): Promise<{
@@ -53,14 +53,10 @@ export async function loadOwn(
   const checked = await service.options['~standard'].validate(keys)
   if (checked.issues === undefined) return { file, service, options: checked.value }
   const problems = checked.issues.map(({ path = [], message }) => {
-    const where = [
-      'services.own',
-      name,
-      ...path.map(step => String(typeof step === 'object' ? step.key : step)),
-    ]
+    const where = [entry, ...path.map(step => String(typeof step === 'object' ? step.key : step))]
     return `${where.join('.')}: ${message}`
   })
-  throw new StackError('ERR_BAD_CONFIG', problems.join('\n'))
+  throw new StackError('ERR_BAD_CONFIG', problems.join('\n'), { hint: `${file.path} declares the options` })
 }
 
 /** @throws StackError; those that had started are closed then */
@@ -101,7 +97,7 @@ async function startOne(
   given: OwnServices[string],
   context: ServiceContext,
 ): Promise<RunningService> {
-  const { file, service, options } = await loadOwn(name, given, context.importFile)
+  const { file, service, options } = await loadOwn(`services.own.${name}`, given, context.importFile)
   try {
     return (await service.start(options, context)) ?? {}
   } catch (cause) {

@@ -18,7 +18,8 @@ function inState(
   state: OpenState,
   options: ConstructorParameters<typeof Peer>[1] = {},
 ): { t: TcpTest; peer: Peer } {
-  const t = makeTcpTest()
+  // Thousands are made, and each large arena brings the next full collection nearer.
+  const t = makeTcpTest({ arenaOptions: { sizeBytes: 1024 * 1024 } })
   const peer = established(t, options)
   peer.to(state)
   t.events.length = 0

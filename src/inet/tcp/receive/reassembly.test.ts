@@ -105,7 +105,7 @@ describe('inet/tcp/reassembly', () => {
     const a = new Arena({ sizeBytes: 64 * 1024 * 1024 })
     const stepsOfEach = (count: number): number => {
       const r = new Reassembly()
-      const steps = countSteps('/inet/tcp/reassembly.', () => {
+      const steps = countSteps('/inet/tcp/receive/reassembly.', () => {
         for (let i = count; i > 0; i--) r.insert(piece(a, 2 * i, 1), 2 * i, 1)
       })
       expect(r.count).toBe(count)
