@@ -9,6 +9,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { kernelHost } from '../src/kernel/host.ts'
 import { checkNodeConfig } from '../src/node/config.ts'
 import { Node } from '../src/node/node.ts'
+import { DnsServer } from '../src/service/naming/dns/server.ts'
+import { Zone } from '../src/service/naming/dns/zone.ts'
 import { World } from '../src/sim/world.ts'
 import { connectStore } from '../src/store/index.ts'
 import { freePort } from './support/free-port.ts'
@@ -62,6 +64,26 @@ describe("services on the kernel's sockets", () => {
     const resolver = new Resolver()
     resolver.setServers([`127.0.0.1:${dns.port}`])
     expect(await resolver.resolve4('web.lan')).toEqual(['10.0.0.7'])
+  })
+
+  it('a forwarded answer of DNS has the id of its question', async () => {
+    const dns = await onKernel()
+    await start({ dns })
+    await using kernel = kernelHost({})
+    const zone = new Zone({ domain: 'other', ttl: 5, names: null, addresses: () => [], hosts: () => ({}) })
+    const port = await freePort()
+    const forwarder = new DnsServer(kernel, {
+      zone,
+      port,
+      forward: [{ address: '127.0.0.1', port: dns.port }],
+    })
+    try {
+      const resolver = new Resolver()
+      resolver.setServers([`127.0.0.1:${port}`])
+      expect(await resolver.resolve4('web.lan')).toEqual(['10.0.0.7'])
+    } finally {
+      forwarder.close()
+    }
   })
 
   it('a store is reached there and on the node, and by the interface of etcd', async () => {

@@ -90,7 +90,8 @@ export class DnsServer {
 
   /** Keeps the control block until others have answered. @param reply - for their answer */
   private forward(mp: Mblk, query: Mblk, reply: Mblk): void {
-    const asked = query.dblk.bytes.slice(query.rptr, query.wptr)
+    // On the kernel's sockets the bytes are a Buffer, whose `slice` makes no copy.
+    const asked = new Uint8Array(query.dblk.bytes.subarray(query.rptr, query.wptr))
     const limit = Math.min(this.answers.question.udpBytes, UDP_BYTES)
     freemsg(query)
     mp.cont = reply
