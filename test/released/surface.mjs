@@ -26,26 +26,27 @@ const sorted = entries => Object.fromEntries([...entries].sort(([a], [b]) => (a 
 /** @param {readonly string[]} names @returns {Surface} */
 const set = names => sorted(names.map(name => [name, 'there']))
 
+/** @typedef {{ name: string, members: Set<string>, hidden: Set<string> }} DeclaredClass */
+
 /**
- * What a program may not use of each class: the types say so, the running code does not.
+ * The members of each class, and those that a program may not use: the types say so, the running code does not.
  * @param {string} root
- * @returns {ReadonlyMap<string, ReadonlySet<string>>}
+ * @returns {readonly DeclaredClass[]}
  */
-function privateMembers(root) {
-  const found = new Map()
-  for (const path of filesUnder(root, 'dist', /\.d\.ts$/)) {
-    let own = new Set()
-    for (const line of readFileSync(join(root, path), 'utf8').split('\n')) {
-      const opened = /^export declare (?:abstract )?class (\w+)/.exec(line)?.[1]
-      if (opened !== undefined) found.set(opened, (own = new Set()))
-      const name = /^ {4}(?:private|protected) (?:static |readonly |get |set |accessor )*(\w+)/.exec(
-        line,
-      )?.[1]
-      if (name !== undefined) own.add(name)
+function declaredClasses(root) {
+  /** @type {DeclaredClass[]} */
+  const found = []
+  for (const path of filesUnder(root, 'dist', /\.d\.ts$/))
+    for (const [, name = '', body = ''] of readFileSync(join(root, path), 'utf8').matchAll(CLASS)) {
+      const all = [...body.matchAll(MEMBER)].map(([, access, member = '']) => ({ access, member }))
+      const namesOf = (/** @type {typeof all} */ some) => new Set(some.map(({ member }) => member))
+      found.push({ name, members: namesOf(all), hidden: namesOf(all.filter(({ access }) => access)) })
     }
-  }
   return found
 }
+
+const CLASS = /^export declare (?:abstract )?class (\w+)([\s\S]*?)^\}$/gm
+const MEMBER = /^ {4}(private |protected )?(?:static |readonly |get |set |accessor |abstract )*(\w+)/gm
 
 /** @param {object} owner @returns {string[]} */
 const members = owner =>
@@ -53,19 +54,24 @@ const members = owner =>
 
 /**
  * @param {unknown} value
- * @param {ReadonlyMap<string, ReadonlySet<string>>} hidden
+ * @param {readonly DeclaredClass[]} classes
  * @returns {Surface}
  */
-function describeExport(value, hidden) {
+function describeExport(value, classes) {
   if (typeof value !== 'function') return typeof value
   if (!/^class\b/.test(Function.prototype.toString.call(value))) return 'function'
   const all = [...members(value).map(name => `static ${name}`), ...members(value.prototype)]
-  return set(all.filter(name => !hidden.get(value.name)?.has(name.replace('static ', ''))))
+  // Several classes may have one name.
+  const declared = classes.find(
+    one => one.name === value.name && members(value.prototype).every(name => one.members.has(name)),
+  )
+  const { hidden } = declared ?? classes.find(one => one.name === value.name) ?? {}
+  return set(all.filter(name => !hidden?.has(name.replace('static ', ''))))
 }
 
 /** @param {string} root @returns {Promise<Surface>} */
 async function describeExports(root) {
-  const hidden = privateMembers(root)
+  const classes = declaredClasses(root)
   const { exports: entries } = parse(readFileSync(join(root, 'package.json'), 'utf8'))
   /** @type {Array<readonly [string, Surface]>} */
   const described = []
@@ -74,7 +80,7 @@ async function describeExports(root) {
     const exported = await import(join(root, target.default))
     described.push([
       entry,
-      sorted(Object.entries(exported).map(([name, value]) => [name, describeExport(value, hidden)])),
+      sorted(Object.entries(exported).map(([name, value]) => [name, describeExport(value, classes)])),
     ])
   }
   return sorted(described)
