@@ -9,7 +9,7 @@ import { type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
 import { isOwnUserNamespace } from '../../host/privilege.ts'
 import type { RpcPrincipal } from '../../rpc/principal.ts'
 import { callerOf, canActAsOthers, type Squash } from './caller.ts'
-import { KEY_FILE, keyIn } from './export-key.ts'
+import { isKeySecret, KEY_FILE, keyIn } from './export-key.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
 import type { OpenFile } from './open-file.ts'
 import { Spot } from './spot.ts'
@@ -90,7 +90,10 @@ export class Exported {
         },
       )
     }
-    return new Exported(name, options, tree, await keyIn(directory))
+    const key = await keyIn(directory)
+    // A made-up handle of the kernel would reach any file of the file system; a search stays inside the export.
+    if (await isKeySecret(directory)) tree.useKernelHandles()
+    return new Exported(name, options, tree, key)
   }
 
   admits(address: IpAddress): boolean {

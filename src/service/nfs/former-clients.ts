@@ -3,7 +3,7 @@
  * sends nothing by which it would learn of that. So the next server begins a connection to each, from its own port: the client answers for the old
  * connection, and the stack resets that (RFC 9293 §3.5.1). Then the client calls again.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises'
+import { readFile, rename } from 'node:fs/promises'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { RpcServer } from '../../rpc/server.ts'
@@ -12,6 +12,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { storedClientsXdr } from './clients-codecs.ts'
 import { CLIENTS } from './clients-types.ts'
+import { createOwnFile } from './export-key.ts'
 import { RECORD_BYTES_MAX } from './looking.ts'
 
 /** As long as an answer may take on a slow link. */
@@ -121,7 +122,8 @@ export class FormerClients {
       this.isStale = false
       const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen] })
       // A directory that cannot be written to has no such file.
-      await writeFile(`${this.file}.new`, bytes)
+      await createOwnFile(`${this.file}.new`)
+        .then(draft => draft.writeFile(bytes).finally(() => draft.close()))
         .then(() => rename(`${this.file}.new`, this.file))
         .catch(() => {})
     }

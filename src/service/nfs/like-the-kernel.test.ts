@@ -2,13 +2,14 @@
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { setAcl } from '../../../test/support/nfs/acl.ts'
 import { FileSite, NOTHING_SET } from '../../../test/support/nfs/file-site.ts'
 import { ok, PathCalls } from '../../../test/support/nfs/path-calls.ts'
 import { until } from '../../../test/support/until.ts'
 import { SipHash } from '../../base/siphash.ts'
-import { exportIdOf, nameHint } from './handle.ts'
+import { kernelHandleOf } from '../../host/file-calls.ts'
+import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
 import { type NfsFh3, TimeHow } from './protocol/nfs3-types.ts'
 
 let site: FileSite
@@ -53,6 +54,37 @@ function formerHandle(path: string): NfsFh3 {
 
 describe.runIf(process.getuid?.() === 0)('nfs/server: like the kernel', () => {
   afterEach(() => site.end())
+
+  it('a key that another user knows does not make handles for files outside the export', async () => {
+    const secret = Buffer.alloc(16, 7)
+    const calls = await begin({}, () => {
+      fs.writeFileSync(pathOf('.putnext-nfs-key'), secret, { mode: 0o600 })
+      fs.chownSync(pathOf('.putnext-nfs-key'), 1000, 1000)
+    })
+    const outside = `${site.directory}.outside`
+    fs.mkdirSync(outside)
+    onTestFinished(() => fs.rmSync(outside, { recursive: true }))
+    fs.writeFileSync(join(outside, 'a'), 'private')
+    // Of a file with two names, the kernel cannot say whether one is inside the export.
+    fs.linkSync(join(outside, 'a'), join(outside, 'b'))
+    const fd = fs.openSync(join(outside, 'a'), 'r')
+    const kernel = kernelHandleOf(fd)
+    fs.closeSync(fd)
+    const rootKey = Buffer.from(root.data).toString('latin1', 8, 20)
+    const maker = new HandleMaker(exportIdOf('data'), secret, rootKey)
+    expect(maker.read(root.data)).not.toBeNull()
+    const data = maker.make({ key: 'x'.repeat(12), isFrozen: false, kernel, hints: [] })
+    await expect(calls.read({ data })).rejects.toThrow('ESTALE')
+  })
+
+  it('does not write its own files through symbolic links', async () => {
+    await begin({}, () => {
+      fs.writeFileSync(pathOf('victim'), 'whole')
+      fs.symlinkSync('victim', pathOf('.putnext-nfs-key.clients.new'))
+    })
+    await until(() => fs.existsSync(pathOf('.putnext-nfs-key.clients')), 'the list of clients')
+    expect(fs.readFileSync(pathOf('victim'), 'latin1')).toBe('whole')
+  })
 
   it('handles of format 1 still lead to their files, also after a rename, and never to a successor', async () => {
     const calls = await begin()

@@ -10,7 +10,7 @@ import { LockManager } from '../nlm/lock-manager.ts'
 import { LockingHosts } from '../nlm/locking-hosts.ts'
 import { CacheLeases } from './cache/service.ts'
 import { changingProcedures } from './changing.ts'
-import { CLIENTS_FILE, LOCKS_FILE } from './export-key.ts'
+import { CLIENTS_FILE, KEY_FILE, LOCKS_FILE } from './export-key.ts'
 import { Exported, type ExportOptions } from './exported.ts'
 import { FormerClients } from './former-clients.ts'
 import { Listings } from './listing.ts'
@@ -181,8 +181,9 @@ function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
     runtime.event(
       'info',
       'nfs.no-kernel-handles',
-      `the kernel does not open files of ${searched.join(', ')} by handle (that takes CAP_DAC_READ_SEARCH, and a file ` +
-        'system that can): the server searches for files that were renamed without it',
+      `the kernel does not open files of ${searched.join(', ')} by handle (that takes CAP_DAC_READ_SEARCH, a file ` +
+        `system that can, and a ${KEY_FILE} that only this user can read): the server searches for files that were ` +
+        'renamed without it',
     )
 }
 

@@ -38,8 +38,8 @@ interface Sighting {
 
 export class Tree {
   readonly root: OpenFile
-  /** The root, open for open_by_handle_at(2); -1 if that is not possible here. */
-  private readonly mountFd: number
+  /** The root, open for open_by_handle_at(2); -1 if that is not used. */
+  private mountFd = -1
   /** By key; the last seen comes last. */
   private readonly known = new Map<string, Sighting>()
   private readonly lookups = new Spot()
@@ -51,8 +51,12 @@ export class Tree {
     const mount = new Mount(fd, '', null)
     const stats = statsOf(fd)
     this.root = { fd, stats, mount, path: [], ...mount.identify(fd, stats)! }
-    this.mountFd = openForHandles(this.root)
     this.search = new Search(this, isHidden)
+  }
+
+  /** Opens files by the kernel's handles from now on, if that is possible here. */
+  useKernelHandles(): void {
+    this.mountFd = openForHandles(this.root)
   }
 
   get usesKernelHandles(): boolean {

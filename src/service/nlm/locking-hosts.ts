@@ -2,9 +2,10 @@
  * The hosts that may hold locks, on stable storage. Locks end with their server. The next server notifies these hosts,
  * which then reclaim their locks, and grants no others during a grace period.
  */
-import { open, readFile, rename } from 'node:fs/promises'
+import { readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { createOwnFile } from '../nfs/export-key.ts'
 import { syncPath } from '../nfs/host-files.ts'
 import { storedHostsXdr } from './nlm-codecs.ts'
 import { HOSTS, type LockingHost } from './nlm-types.ts'
@@ -58,7 +59,7 @@ export class LockingHosts {
     const { file, state } = this
     const store = async (): Promise<void> => {
       const known = { state, hosts: [...this.hosts.values()] }
-      const draft = await open(`${file}.new`, 'w', 0o600)
+      const draft = await createOwnFile(`${file}.new`)
       try {
         await draft.writeFile(new XdrBytes().encode(storedHostsXdr, { format: 1, known }))
         await draft.sync()

@@ -4,7 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Stats } from 'node:fs'
-import { stat, writeFile } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { open, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
@@ -225,7 +226,11 @@ export class CacheLeases implements CacheV1Service {
     const now = this.in(0)
     if (last !== undefined && now < after(last, milliseconds(this.termMs / 2))) return
     this.markedAt.set(exported, now)
-    await writeFile(join(exported.directory, LEASES_FILE), '').catch(() => {})
+    const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants
+    // Only its time counts. It is never missing in between, and no symbolic link is followed.
+    await open(join(exported.directory, LEASES_FILE), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK)
+      .then(file => file.close())
+      .catch(() => {})
   }
 }
 
