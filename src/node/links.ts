@@ -1,4 +1,5 @@
 /** Opening the links of a node: the device, the kernel's side of it, the modules on it. */
+import { formatPrefix, isLinkLocal, network, parsePrefix } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 import { formatMac, macOfName } from '../base/mac.ts'
 import { LinkControl } from '../host/links.ts'
@@ -125,8 +126,8 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
 }
 
 /**
- * Names that the guard of a dead node must not hold when this link opens: the link's place on a device, and its first
- * address.
+ * Names that the guard of a dead node must not hold when this link opens: the link's place on a device, and the first
+ * subnet of each family on the kernel's side, or else the link's first address.
  */
 export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
   if (config.driver === 'wire') return { namespace: '', names: [] }
@@ -134,8 +135,14 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
   const isShared = config.driver === 'ethernet'
   const place = isShared ? `${device}/${config.mac ?? node}` : device
   // A dead node's device with the same subnet on the kernel's side would get this link's packets.
-  const [address] = isShared ? config.addresses : [...config.kernel.addresses, ...config.addresses]
-  const names = address === undefined ? [] : [`address/${address.split('/')[0]}`]
+  const subnets = (isShared ? [] : config.kernel.addresses)
+    .flatMap(text => parsePrefix(text) ?? [])
+    .filter(({ address }) => !isLinkLocal(address))
+  const names = [4, 6]
+    .flatMap(family => subnets.find(({ address }) => address.family === family) ?? [])
+    .map(prefix => `subnet/${formatPrefix(network(prefix))}`)
+  const [address] = config.addresses
+  if (names.length === 0 && address !== undefined) names.push(`address/${address.split('/')[0]}`)
   return { namespace, names: [`device/${place}`, ...names] }
 }
 

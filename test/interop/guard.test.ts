@@ -149,7 +149,8 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
 
   it('gives way to a node with the same subnet on another device, and ends when its own device is removed', async () => {
     await end(await startNode(LINKS.tun), 'SIGKILL')
-    const next = await startNode({ ...LINKS.tun, device: 'k1' })
+    const kernel = { addresses: ['fd77:1::9/64', '10.77.1.9/24', ...KERNEL] }
+    const next = await startNode({ ...LINKS.tun, device: 'k1', kernel })
     expect(await knock()).toBe('ok')
     await end(next, 'SIGKILL')
     await ip('link delete k1')
