@@ -19,7 +19,7 @@ export function inputWarnings(files: readonly InputFile[], leftOut: readonly Lef
     ...line(
       left('special'),
       n => `left out ${counted(n, 'special file')}`,
-      'pipes and broken links are not read',
+      'pipes, broken links and names that are not UTF-8 are not read',
     ),
     ...line(
       ofKind('not-utf-8'),

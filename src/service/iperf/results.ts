@@ -78,7 +78,8 @@ export function wireResults(results: SideResults): Record<string, unknown> {
     cpu_util_total: cpu.total,
     cpu_util_user: cpu.user,
     cpu_util_system: cpu.system,
-    sender_has_retransmits: tellsRetransmits ? 1 : -1,
+    // iperf3 takes -1 for true, and would print the unknown count as 4294967295.
+    sender_has_retransmits: Number(tellsRetransmits),
     congestion_used: congestion,
     streams: streams.map(stream => ({
       id: stream.number,

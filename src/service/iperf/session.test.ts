@@ -20,7 +20,7 @@ import {
   serverErrorBytes,
   streamNumber,
 } from './protocol.ts'
-import type { SideResults } from './results.ts'
+import { type SideResults, wireResults } from './results.ts'
 import { ServerSession, type SessionOutcome } from './server-session.ts'
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
@@ -296,6 +296,10 @@ describe('service/iperf: the client with a recorded server', () => {
     session.begin()
     session.terminate('interrupted')
     expect(host.sent.endsWith('\f')).toBe(true)
+  })
+
+  it('a sender that cannot count retransmissions says so, and iperf3 prints no count', () => {
+    expect(wireResults({ ...OWN, tellsRetransmits: false })['sender_has_retransmits']).toBe(0)
   })
 
   it('parameters survive the wire', () => {
