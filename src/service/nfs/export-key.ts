@@ -3,7 +3,7 @@
  * the handles that clients have.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import { type FileHandle, link, lstat, open, readFile, stat, unlink } from 'node:fs/promises'
+import { link, lstat, open, readFile, stat, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { sync, syncPath } from './host-files.ts'
 
@@ -28,12 +28,6 @@ export async function isKeySecret(directory: string): Promise<boolean> {
   const stats = await lstat(join(directory, KEY_FILE)).catch(() => null)
   if (stats?.isFile() !== true || stats.size !== KEY_BYTES) return false
   return stats.uid === process.geteuid!() && (stats.mode & GROUP_AND_OTHERS) === 0
-}
-
-/** Makes one of the server's files anew. The owner of the directory may have put a symbolic link in its place. */
-export async function createOwnFile(path: string): Promise<FileHandle> {
-  await unlink(path).catch(() => {})
-  return open(path, 'wx', 0o600)
 }
 
 async function read(path: string): Promise<Uint8Array | null> {

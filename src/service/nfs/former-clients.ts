@@ -12,7 +12,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { storedClientsXdr } from './clients-codecs.ts'
 import { CLIENTS } from './clients-types.ts'
-import { createOwnFile } from './export-key.ts'
+import { createOwnFile } from './host-files.ts'
 import { RECORD_BYTES_MAX } from './looking.ts'
 
 /** As long as an answer may take on a slow link. */

@@ -1,5 +1,6 @@
 /** Calls about open files. Descriptors are numbers here, since most come from the shim. */
 import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync, openSync } from 'node:fs'
+import { type FileHandle, open as openPath, unlink } from 'node:fs/promises'
 import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 
 /** Flags that open a file of any type without side effects; of a symbolic link, the link itself. */
@@ -30,6 +31,12 @@ export function reopen(fd: number, flags: number): number {
       fileCalls.chmod(OWN_IDENTITY, fd, mode).now()
     }
   }
+}
+
+/** Makes one of the server's files anew. The owner of the directory may have put a symbolic link in its place. */
+export async function createOwnFile(path: string): Promise<FileHandle> {
+  await unlink(path).catch(() => {})
+  return openPath(path, 'wx', 0o600)
 }
 
 /** Closes a descriptor after its use. */

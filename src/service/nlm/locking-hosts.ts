@@ -5,8 +5,7 @@
 import { readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { createOwnFile } from '../nfs/export-key.ts'
-import { syncPath } from '../nfs/host-files.ts'
+import { createOwnFile, syncPath } from '../nfs/host-files.ts'
 import { storedHostsXdr } from './nlm-codecs.ts'
 import { HOSTS, type LockingHost } from './nlm-types.ts'
 
