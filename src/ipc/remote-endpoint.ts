@@ -8,12 +8,12 @@ import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { readZone } from '../base/zone.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
-import { nakIoctl } from '../streams/ioctl.ts'
+import { nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freeb, freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
-import { M_DATA } from '../streams/mblk/types.ts'
+import { M_DATA, M_IOCTL } from '../streams/mblk/types.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import {
@@ -27,7 +27,7 @@ import {
   qenable,
   releaseq,
 } from '../streams/queue.ts'
-import type { DatagramEnd, EndpointNames } from '../transport/datagram-end.ts'
+import { BARRIER_REQUEST, type DatagramEnd, type EndpointNames } from '../transport/datagram-end.ts'
 import { allocUnitdata, KIND, UNITDATA_BYTES, UNITDATA_REQ } from '../transport/unitdata.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
 import { isDatagram, strip, unitdataOf } from './datagram-body.ts'
@@ -54,6 +54,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   readonly port: ClientPort
   /** As the node last said. */
   names: EndpointNames = { local: null, remote: null }
+  readonly refusesLate = true
   readonly counters: Counters<'request-malformed'> = makeCounters(['request-malformed'])
   private readonly requests: RemoteRequests
   private credit = DATAGRAM_CREDIT_BYTES
@@ -182,6 +183,10 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
 
   /** @param mp - consumed @returns what is to wait, the caller's; null if it was sent, or is none that can be */
   private pass(mp: Mblk): Mblk | null {
+    if (mp.type === M_IOCTL) {
+      this.requests.ask(mp)
+      return null
+    }
     if (this.credit <= 0 || this.port.isFull(this)) return mp
     const request = mp.type === M_DATA ? this.requestFor(mp) : mp
     if (request !== null && !isRequest(request)) {
@@ -244,6 +249,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   /** Passes an M_IOCTL on: the answer comes back. @param mp - consumed */
   request(mp: Mblk): void {
     if (this.isOver) nakIoctl(this.q.other, mp, this.error ?? streamOver())
+    else if (readIoctl(mp).command === BARRIER_REQUEST) this.write(mp)
     else this.requests.ask(mp)
   }
 
@@ -252,6 +258,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     this.silent = true
     if (this.isOver) return
     this.isOver = true
+    this.requests.fail(streamOver())
     this.port.send(this.id, CLOSE, 0, null)
     this.port.forget(this.id)
   }

@@ -6,6 +6,7 @@ import { copyBytes } from '../streams/mblk/copy.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { rmvq } from '../streams/queue.ts'
 import type { Stream } from '../streams/stream.ts'
+import { isDatagramEnd } from '../transport/datagram-end.ts'
 import {
   allocUnitdata,
   ERROR_IND,
@@ -22,7 +23,8 @@ import {
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
 import type { SendCallback } from './dgram-arguments.ts'
-import { readUdpError, type UdpError } from './endpoint.ts'
+import { DgramVerdicts } from './dgram-verdicts.ts'
+import { readUdpError } from './endpoint.ts'
 import { errnoNameOf, systemError } from './errors.ts'
 
 /** Bytes of datagrams that may wait for room; more is `ENOBUFS`. */
@@ -33,6 +35,8 @@ const LIMIT_COUNT = 1_024
 interface Waiting {
   readonly mp: Mblk
   readonly size: number
+  /** Numeric destination; null for the connected peer. */
+  readonly found: string | null
   readonly address: string | undefined
   readonly port: number | undefined
   readonly callback: SendCallback | undefined
@@ -43,13 +47,16 @@ export class DgramSender {
   private readonly family: 4 | 6
   private waiting: Waiting[] = []
   private nextTag = 1
-  private lateRefusal: UdpError | null = null
+  /** Null if the stack refuses a datagram within the call. */
+  readonly verdicts: DgramVerdicts | null
   waitingBytes = 0
   limitBytes = LIMIT_BYTES
 
   constructor(stream: Stream, family: 4 | 6) {
     this.stream = stream
     this.family = family
+    const end: unknown = stream.bottom.state
+    this.verdicts = isDatagramEnd(end) && end.refusesLate === true ? new DgramVerdicts(stream) : null
   }
 
   get waitingCount(): number {
@@ -72,7 +79,7 @@ export class DgramSender {
     for (const part of list) size += part.byteLength
     const mp = this.request(list, size, found, port)
     if (typeof mp === 'string') return this.failed(mp, address, port, callback)
-    this.put({ mp, size, address, port, callback })
+    this.put({ mp, size, found, address, port, callback })
   }
 
   /** @returns the request, or the name of what is wrong */
@@ -121,6 +128,12 @@ export class DgramSender {
     }
     if (!sent) return this.wait(one)
     const refused = this.refusal(tag)
+    if (refused === null && one.callback !== undefined && this.verdicts?.mustWait(one.found) === true)
+      this.verdicts.wait(tag, one.found, late => this.report(one, late))
+    else this.report(one, refused)
+  }
+
+  private report(one: Waiting, refused: string | null): void {
     if (refused !== null) this.failed(refused, one.address, one.port, one.callback)
     else if (one.callback !== undefined) process.nextTick(one.callback, null, one.size)
   }
@@ -138,17 +151,6 @@ export class DgramSender {
     const { error } = readUdpError(mp)
     freemsg(mp)
     return error.errnoName
-  }
-
-  refusedLate(refusal: UdpError): void {
-    this.lateRefusal = refusal
-  }
-
-  /** Waits until a node in another process has seen the last datagram. @returns the errno name of its refusal, or null */
-  async verdict(): Promise<string | null> {
-    const tag = (this.nextTag - 1) & 0x7fffffff
-    await this.stream.ioctl('udp.name')
-    return this.lateRefusal?.tag === tag ? this.lateRefusal.error.errnoName : null
   }
 
   private wait(one: Waiting): void {
@@ -183,6 +185,7 @@ export class DgramSender {
 
   /** Datagrams still in line are gone, as with a socket of Node. */
   close(): void {
+    this.verdicts?.close()
     for (const one of this.waiting) {
       freemsg(one.mp)
       this.failed('ECANCELED', one.address, one.port, one.callback)

@@ -67,6 +67,7 @@ export abstract class DgramSettings extends EventEmitter<SocketEvents> {
   }
 
   private set(settings: object): void {
+    this.sender.verdicts?.reset()
     // Values were checked; nothing is left to refuse.
     this.stream.ioctl('udp.set', settings).catch(() => {})
   }

@@ -90,7 +90,7 @@ export class DatagramSocket extends DgramSettings {
           this.emit('message', data, remote)
       },
       onError: error => this.emit('error', error),
-      onRefused: refusal => this.sender.refusedLate(refusal),
+      onRefused: refusal => this.sender.verdicts?.refused(refusal),
     })
     this.stream.onUncaught = rethrow
     this.stream.onDown = () => this.down()
@@ -289,6 +289,7 @@ export class DatagramSocket extends DgramSettings {
 
   private connectedAs(names: unknown): void {
     this.connected = 'yes'
+    this.sender.verdicts?.reset()
     this.local = infoOf(names, 'local')
     this.remote = infoOf(names, 'remote')
     process.nextTick(() => {

@@ -65,6 +65,8 @@ export class Connecting {
   /** The attempts to make one after the other; null if there is just one. */
   private list: readonly Attempt[] | null = null
   private next = 0
+  /** Attempts that were too slow, and get a second try if all others fail. Null with a `lookup` of the program, as in Node. */
+  private readonly slow: Attempt[] | null
   private current: Attempt | null = null
   private readonly errors: Error[] = []
   private readonly tried: string[] = []
@@ -81,6 +83,7 @@ export class Connecting {
     this.socket = socket
     this.host = host
     this.options = options
+    this.slow = (options.lookup ?? host.lookup) === undefined ? [] : null
     this.port = port === undefined ? 0 : checkPortRange(port)
     this.selectFamily =
       autoSelectFamily == null
@@ -242,13 +245,13 @@ export class Connecting {
     const { socket, errors, port } = this
     const list = this.list!
     while (socket.isConnecting()) {
-      if (this.next === list.length) {
+      const attempt = this.next < list.length ? list[this.next++] : this.slow?.shift()
+      if (attempt === undefined) {
         socket.destroy(
           errors.length === 0 ? netUsageError('ERR_SOCKET_CONNECTION_TIMEOUT') : attemptsError(errors),
         )
         return
       }
-      const attempt = list[this.next++]!
       socket.giveUp()
       const error = this.attempt(attempt)
       if (error === null) {
@@ -266,6 +269,7 @@ export class Connecting {
     this.timer = null
     socket.emit('connectionAttemptTimeout', current!.address, port, current!.family)
     this.errors.push(this.errorOf('ETIMEDOUT'))
+    this.slow?.push(current!)
     socket.giveUp()
     if (socket.isConnecting()) this.tryNext()
   }

@@ -17,7 +17,12 @@ export interface EndpointNames {
 export interface DatagramEnd {
   /** Where it is bound and connected. */
   readonly names: EndpointNames
+  /** True if refusals of datagrams arrive after the call that sent them: see {@link BARRIER_REQUEST}. */
+  readonly refusesLate?: boolean
 }
+
+/** A request without effect. Its answer comes behind the refusals of the datagrams that were sent before it. */
+export const BARRIER_REQUEST = 'udp.name'
 
 /** Whether a driver's state is an endpoint's; a control stream's is not. */
 export function isDatagramEnd(state: unknown): state is DatagramEnd {

@@ -77,6 +77,30 @@ describe.skipIf(absent).each(HOWS)(
       far.close()
     })
 
+    it('putnext/dgram: the callback of send gets the refusal of the node, in order, also in a burst', async () => {
+      const socket = await bound()
+      const send = (address: string): Promise<string | number> =>
+        new Promise(resolve =>
+          socket.send(noise(500), 9, address, (error, bytes) =>
+            resolve((error as NodeJS.ErrnoException | null)?.code ?? bytes),
+          ),
+        )
+      expect(await send('192.0.2.1')).toBe('ENETUNREACH')
+      socket.setBroadcast(true)
+      expect(await send('10.77.0.255')).toBe(500)
+      socket.setBroadcast(false)
+      expect(await send('10.77.0.255')).toBe('EACCES')
+      // More than the credit, so that some wait in the program.
+      const burst = Array.from({ length: 500 }, (_, i) => (i % 5 === 4 ? '192.0.2.1' : FAR))
+      const order: number[] = []
+      const results = await Promise.all(burst.map((to, i) => send(to).finally(() => order.push(i))))
+      expect(results).toEqual(burst.map(to => (to === FAR ? 500 : 'ENETUNREACH')))
+      expect(order).toEqual([...burst.keys()])
+      const last = send(NEAR)
+      process.nextTick(() => socket.close())
+      expect(await last).toBe(500)
+    })
+
     it('a socket joins a group, and hears as an event what the node refuses', async () => {
       const socket = await bound(7_002)
       const far = await bound(7_002, pair.far as never)

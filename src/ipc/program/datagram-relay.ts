@@ -37,7 +37,7 @@ class ProgramSocket extends DatagramSocket {
     })
   }
 
-  pass({ data, to }: Send, done: (error: Error | null) => void): void {
+  pass({ data, to }: Send, done?: (error: Error | null) => void): void {
     if (to === null) this.send(data, done)
     else this.send(data, to.port, to.address, done)
   }
@@ -45,8 +45,7 @@ class ProgramSocket extends DatagramSocket {
   /** @throws the node's refusal */
   async passChecked(order: Send): Promise<void> {
     const error = await new Promise<Error | null>(resolve => this.pass(order, resolve))
-    const code = error === null ? await this.sender.verdict() : codeOf(error)
-    if (code !== null) throw failure(code)
+    if (error !== null) throw failure(codeOf(error))
   }
 
   share(): Promise<unknown> {
@@ -76,8 +75,6 @@ interface Bound {
   readonly queue: Int32Array
 }
 
-const ignore = (): void => {}
-
 export class DatagramRelay {
   private readonly all = new Map<number, Bound>()
 
@@ -101,7 +98,7 @@ export class DatagramRelay {
 
   /** While the node is away a datagram is lost, as on the way. */
   send(order: Send): void {
-    this.socketOf(order.id)?.pass(order, ignore)
+    this.socketOf(order.id)?.pass(order)
   }
 
   async sendChecked(order: Send): Promise<void> {
