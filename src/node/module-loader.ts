@@ -44,16 +44,19 @@ interface ModuleFile {
 /**
  * Loads a file of a user's own; anew, if it was edited since it was last loaded.
  * @param file - path, relative to `directory`, or the name of a package that is installed there
+ * @param onImport - called when only the import itself is left to do
  * @throws StackError `ERR_NOT_FOUND` no such file or package, `ERR_BAD_CONFIG` it does not load
  */
 export async function importFile(
   file: string,
   directory: string,
+  onImport?: () => void,
 ): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
   const path = findModuleFile(file, directory)
   if (path === null) throw noModuleFile(file, directory)
   if (isTypeScript(path)) (await import('./typescript.ts')).teachTypeScript(realpathSync(path))
   providePutnext(path)
+  onImport?.()
   try {
     // The time is part of the address, so that a file that was edited is loaded anew.
     const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`

@@ -10,6 +10,7 @@ import { moduleCompliance } from '../../streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../streams/testing/compliance-bench.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { trialImport } from './trial-import.ts'
 
 /** The keys allowed in "compliance". */
 const KNOWN: readonly string[] = [
@@ -26,6 +27,8 @@ const CHANGES =
 
 /** Longest time for one rule, by default. Most need a few milliseconds. */
 const RULE_MS = 10_000
+/** Least time for the import of the file, which includes all that it imports. */
+const IMPORT_MS_MIN = 3_000
 
 /** The result of one rule. */
 interface CaseResult {
@@ -39,8 +42,9 @@ interface CaseResult {
 }
 
 export const moduleCheck: CommandRun = async invocation => {
-  const { args, out } = invocation
+  const { args, out, signal } = invocation
   const file = args.required('FILE')
+  await trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
   const { modules, exported } = await loadModuleFile(file)
   const options = complianceOptions(exported['compliance'], args.string('options'))
   for (const key of Object.keys(options))

@@ -52,6 +52,18 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
     expect(code).toBe(3)
   })
 
+  it.each([
+    ['for (;;);', 'its import does not end within 3 s'],
+    ['await new Promise(() => {})', 'its import waits for ever'],
+  ])('check: ends a file whose import runs "%s"', (text, problem) => {
+    writeFileSync(join(directory, 'stuck.mjs'), text)
+    const { code, stderr } = putnext('module', 'check', 'stuck.mjs', '--timeout', '200ms')
+    expect(stderr).toContain('the module file stuck.mjs does not load')
+    // A busy machine may reach the time limit first.
+    expect(stderr).toMatch(new RegExp(`${problem}|within 3 s`))
+    expect(code).toBe(78)
+  })
+
   it('new: npm can install other packages beside it, though no registry has Putnext', () => {
     const made = (): Record<string, unknown> =>
       JSON.parse(readFileSync(join(directory, 'hop/package.json'), 'utf8')) as Record<string, unknown>

@@ -21,7 +21,8 @@ const moduleCheck: CommandSpec = {
     'Every module that FILE exports must keep the rules of put and service procedures, flow control, control messages and memory. ' +
     'FILE may export "compliance", the options of the suite: open, options to open the module with; bad, a list of options that it must refuse; ' +
     'transparent, false if it changes, joins or drops ordinary messages; patience, microseconds that it holds them back at the most; ' +
-    'message, a function that makes a message it passes on. Exit code 3 if a rule is broken.',
+    'message, a function that makes a message it passes on. Exit code 3 if a rule is broken. ' +
+    'FILE is imported twice, first in a thread: if that needs more processor time than --timeout (3 s at least), or waits six times as long, the exit code is 78.',
   arguments: [{ name: 'FILE', summary: 'an ES module that exports a ModuleInfo, or an installed package' }],
   options: {
     options: {

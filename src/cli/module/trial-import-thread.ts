@@ -1,0 +1,7 @@
+/** The thread of `trial-import.ts`. Its message starts the time limit. */
+import { parentPort, workerData } from 'node:worker_threads'
+import { importFile } from '../../node/module-loader.ts'
+
+await importFile(workerData as string, process.cwd(), () => parentPort?.postMessage('importing'))
+// The file may have started timers.
+process.exit()

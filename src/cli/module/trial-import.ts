@@ -1,0 +1,48 @@
+/** Imports a module file in a thread first: only there can code that loops during the import be stopped. */
+import { Worker } from 'node:worker_threads'
+import { StackError } from '../../base/errors.ts'
+
+/** Node's exit code for a top-level `await` that nothing can settle. */
+const UNSETTLED_AWAIT = 13
+/** The limit counts processor time, since a busy machine stretches an import. One that only waits may take this many times as long. */
+const WAIT_FACTOR = 6
+const POLL_MS = 100
+
+/**
+ * Other failures are left to the real import, which names their line.
+ * @throws StackError `ERR_BAD_CONFIG` if the import does not end; the reason of `signal`
+ */
+export async function trialImport(file: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted()
+  const options = { workerData: file, execArgv: [], stdout: true, stderr: true }
+  const thread = new Worker(new URL('./trial-import-thread.js', import.meta.url), options)
+  // The real import prints the same again.
+  thread.stdout.resume()
+  thread.stderr.resume()
+  let timer: NodeJS.Timeout | undefined
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const endless = (how: string, hint: string): void =>
+        reject(new StackError('ERR_BAD_CONFIG', `the module file ${file} does not load: ${how}`, { hint }))
+      thread.once('message', () => {
+        const how = `its import does not end within ${timeoutMs / 1_000} s`
+        const hint = 'look for a loop or an "await" outside of its functions; --timeout allows more time'
+        const [usage, start] = [process.cpuUsage(), performance.now()]
+        timer = setInterval(() => {
+          const { user, system } = process.cpuUsage(usage)
+          const spentMs = Math.max((user + system) / 1_000, (performance.now() - start) / WAIT_FACTOR)
+          if (spentMs >= timeoutMs) endless(how, hint)
+        }, POLL_MS)
+      })
+      thread.on('error', () => resolve())
+      thread.on('exit', code => {
+        if (code !== UNSETTLED_AWAIT) resolve()
+        else endless('its import waits for ever', 'look for an "await" outside of its functions')
+      })
+      signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+    })
+  } finally {
+    clearInterval(timer)
+    await thread.terminate()
+  }
+}
