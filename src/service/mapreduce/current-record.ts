@@ -5,22 +5,28 @@
 import { RecordFailure } from './record-failure.ts'
 import { decode } from './text.ts'
 
-/** Numbers at the start of the memory: records begun so far, the position, and bytes of text (-1: no function runs). */
-const [COUNT, POSITION, SIZE] = [0, 1, 2]
-const HEAD_BYTES = 3 * Float64Array.BYTES_PER_ELEMENT
+/** Numbers at the start of the memory: records begun so far, the position, bytes of text (-1: no function runs), bytes of the range's text. */
+const [COUNT, POSITION, SIZE, RANGE_SIZE] = [0, 1, 2, 3]
+const HEAD_BYTES = 4 * Float64Array.BYTES_PER_ELEMENT
 /** `--skip` finds a key by its text, and a line by its position: little of a line is enough. */
 const KEY_BYTES = 1_600
 const LINE_BYTES = 64
+const RANGE_BYTES = 600
+
+/** The record at which a task is stuck. For a step that gets many at once: a text that names their range. */
+export type StuckAt = RecordFailure | string
 
 export class CurrentRecord {
   readonly memory: SharedArrayBuffer
   private readonly numbers: Float64Array
   private readonly text: Buffer
+  private readonly range: Buffer
 
-  constructor(memory = new SharedArrayBuffer(HEAD_BYTES + KEY_BYTES)) {
+  constructor(memory = new SharedArrayBuffer(HEAD_BYTES + KEY_BYTES + RANGE_BYTES)) {
     this.memory = memory
-    this.numbers = new Float64Array(memory, 0, 3)
-    this.text = Buffer.from(memory, HEAD_BYTES)
+    this.numbers = new Float64Array(memory, 0, 4)
+    this.text = Buffer.from(memory, HEAD_BYTES, KEY_BYTES)
+    this.range = Buffer.from(memory, HEAD_BYTES + KEY_BYTES)
   }
 
   /** @param position - of a line in its file; -1 for a key */
@@ -37,18 +43,26 @@ export class CurrentRecord {
     this.numbers[SIZE] = -1
   }
 
+  /** @param text - names the input of a program or of `mapBytes`; '' when that step is over */
+  setRange(text: string): void {
+    this.numbers[RANGE_SIZE] = this.range.write(text)
+  }
+
   get count(): number {
     return this.numbers[COUNT]!
   }
 
-  /** Valid while {@link count} stands still. Null if no function runs. */
-  read(): RecordFailure | null {
+  /** Valid while {@link count} stands still. Null if no step runs. */
+  read(): StuckAt | null {
     const size = this.numbers[SIZE]!
     return size < 0
-      ? null
+      ? this.range.toString('utf8', 0, this.numbers[RANGE_SIZE]) || null
       : new RecordFailure(this.numbers[POSITION]!, decode(this.text, 0, size), 'it does not end')
   }
 }
 
 /** The current record of this thread, which runs one task at a time. */
 export const currentRecord = new CurrentRecord()
+
+export const bytesGiven = (step: string, from: number, to: number, file: string): string =>
+  `${step} was given bytes ${from} to ${to - 1} of ${file}`

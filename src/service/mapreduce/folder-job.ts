@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StuckAt } from './current-record.ts'
 import { publishFolder } from './host-output.ts'
 import { partName } from './job-keys.ts'
 import { jobSpecXdr, mapIndexXdr } from './mapreduce-codecs.ts'
@@ -84,13 +85,16 @@ export class FolderJob {
   private async run<T>(task: ThreadTask): Promise<T> {
     const { timeoutMs } = this.spec
     const hung = new AbortController()
-    let stuck: RecordFailure | null = null
+    let stuck: StuckAt | null = null
     const giveUp = (): void => {
-      const error = new StackError('ERR_TIMED_OUT', `no progress for ${timeoutMs / 1_000} s`)
-      hung.abort(stuck === null ? error : new RecordFailure(stuck.position, stuck.text, error))
+      const range = typeof stuck === 'string' ? `; ${stuck}` : ''
+      const error = new StackError('ERR_TIMED_OUT', `no progress for ${timeoutMs / 1_000} s${range}`)
+      hung.abort(
+        stuck instanceof RecordFailure ? new RecordFailure(stuck.position, stuck.text, error) : error,
+      )
     }
-    const onStuck = (record: RecordFailure | null): void => {
-      stuck = record
+    const onStuck = (at: StuckAt | null): void => {
+      stuck = at
     }
     const timer = setTimeout(giveUp, timeoutMs)
     const threads = new Threads()

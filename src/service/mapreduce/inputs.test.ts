@@ -72,4 +72,29 @@ describe.skipIf(!isBuilt)('jobs on threads', () => {
     const job = run({ map, inputs: [write('lines', 'a\nb\nc\n')], maps: 1, timeoutMs: 3_000 })
     await expect(job).rejects.toMatchObject({ position: 2, text: 'b', message: 'no progress for 3 s' })
   })
+
+  it('mapBytes and programs that never end name the bytes or keys that they were given', async () => {
+    const path = write('range', 'b\t1\na\t1\nc\t1\n')
+    const forever = write(
+      'bytes.mjs',
+      'export function mapBytes() { for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0) }',
+    )
+    const expectRange = async (
+      steps: Pick<GivenJob, 'map' | 'combine' | 'reduce'>,
+      range: string,
+    ): Promise<void> => {
+      let message = ''
+      // On a busy machine the time may be over before the step has begun.
+      for (let timeoutMs = 1_000; timeoutMs <= 64_000 && !message.endsWith(range); timeoutMs *= 2)
+        message = await run({ ...steps, inputs: [path], maps: 1, timeoutMs }).catch(error => error.message)
+      expect(message.replace(/^no progress for \d+ s; /, '')).toBe(range)
+    }
+    const keys = 'was given the keys from "a" to "c"'
+    await Promise.all([
+      expectRange({ map: forever }, `mapBytes was given bytes 0 to 11 of ${path}`),
+      expectRange({ map: 'sleep 600' }, `the program was given bytes 0 to 11 of ${path}`),
+      expectRange({ map: 'cat', combine: 'sleep 600', reduce: 'cat' }, `the program that combines ${keys}`),
+      expectRange({ map: 'cat', reduce: 'sleep 600' }, `the program ${keys}`),
+    ])
+  })
 })

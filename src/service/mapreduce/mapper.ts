@@ -1,6 +1,6 @@
 /** Runs what users give as map, over the lines of a part of a file. */
 import type { Source } from './bytes-source.ts'
-import { currentRecord } from './current-record.ts'
+import { bytesGiven, currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type Functions, type Origin } from './functions.ts'
 import { eachLine, type Lines, linesOf, nextLine } from './lines.ts'
 import { RecordFailure } from './record-failure.ts'
@@ -30,6 +30,7 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
     for (const batch of batches) {
       const { bytes, position } = batch
       let { from } = batch
+      currentRecord.setRange(bytesGiven('mapBytes', position + from, position + batch.to, origin.file))
       if (skip.size > 0)
         eachLine(batch, (start, _, next) => {
           if (!skip.has(position + start)) return
@@ -42,6 +43,7 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
         // Emitting records again is harmless: the task has already failed.
         throw failingLine(batch, from, line => mapPart(bytes, line.from, line.to, emit, origin)) ?? error
       }
+      currentRecord.setRange('')
     }
   }
 }

@@ -171,7 +171,8 @@ class JobMaster {
         if (made !== null && workers.isKnown && !workers.has(made.worker)) plan.gone(made.worker)
       for (const attempt of plan.hung(this.nowMs)) {
         const reason = `no progress for ${this.spec.timeoutMs / 1_000} s at ${attempt.worker.name}`
-        this.fail(attempt, reason, this.reports.get(attempt))
+        const report = this.reports.get(attempt)
+        this.fail(attempt, report?.problem ? `${reason}; ${report.problem}` : reason, report)
         this.stop(attempt)
       }
       for (const attempt of plan.begin(this.nowMs, seats)) void this.follow(attempt)

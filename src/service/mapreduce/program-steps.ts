@@ -1,5 +1,6 @@
 /** Programs as map, combine and reduce. */
 import type { Combine } from './collect.ts'
+import { bytesGiven, currentRecord } from './current-record.ts'
 import type { Origin } from './functions.ts'
 import { eachLine, type Lines } from './lines.ts'
 import type { Mapper } from './mapper.ts'
@@ -11,6 +12,9 @@ import { LineWriter } from './writer.ts'
 
 const CR = 13
 const LF = 10
+const TAB = 9
+/** Longest part of a key in a message, in bytes. */
+const KEY_SHOWN = 60
 const CHUNK_BYTES = 262_144
 
 /** As Hadoop names them; the second one is from before its version 2. */
@@ -23,15 +27,47 @@ export const programMapper =
   (command: string, folder = '.'): Mapper =>
   async (batches, taker, origin, skip) => {
     const line = (bytes: Buffer, from: number, to: number): void => taker.line(bytes, from, to)
-    const chunks = chunksOf(batches, skip)
+    const chunks = chunksOf(notingBytes(batches, origin), skip)
     const first = chunks.next()
     // Hadoop, too, ignores what a program writes that gets nothing.
     if (first.done === true) return
-    await runProgram(
+    await runStep(
       { command, folder, environment: environmentOf(origin), line },
       withFirst(first.value, chunks),
     )
   }
+
+/** The range that was noted for the program ends with it. */
+const runStep: typeof runProgram = (place, input) =>
+  runProgram(place, input).finally(() => currentRecord.setRange(''))
+
+/** A program may hold back any of its input, so the range begins with the first line. */
+function* notingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lines> {
+  let start: number | undefined
+  for (const batch of batches) {
+    start ??= batch.position + batch.from
+    currentRecord.setRange(bytesGiven('the program', start, batch.position + batch.to, file))
+    yield batch
+  }
+}
+
+/** @param chunks - whole lines, each with its LF */
+function* notingKeys(program: string, chunks: Iterable<Buffer>): Generator<Buffer> {
+  let first: string | undefined
+  for (const chunk of chunks) {
+    first ??= keyAt(chunk, 0)
+    const last = keyAt(chunk, chunk.subarray(0, -1).lastIndexOf(LF) + 1)
+    currentRecord.setRange(`${program} was given the keys from ${first} to ${last}`)
+    yield chunk
+  }
+}
+
+/** The key of the line that begins at `from`, in quotes. */
+function keyAt(lines: Buffer, from: number): string {
+  const shown = lines.subarray(from, from + KEY_SHOWN + 1)
+  const end = shown.findIndex(byte => byte === TAB || byte === LF)
+  return JSON.stringify(printable(end < 0 ? `${decode(shown, 0, KEY_SHOWN)}...` : decode(shown, 0, end)))
+}
 
 function* withFirst(first: Buffer, rest: Iterable<Buffer>): Generator<Buffer> {
   yield first
@@ -61,11 +97,11 @@ export function* chunksOf(batches: Iterable<Lines>, skip: ReadonlySet<number>): 
 export const programReducer =
   (command: string, folder = '.'): Reducer =>
   async (merge, output, skip) => {
-    const chunks = mergedLines(merge, skip)
+    const chunks = notingKeys('the program', mergedLines(merge, skip))
     const first = chunks.next()
     if (first.done === true) return
     const line = (bytes: Buffer, from: number, to: number): void => output.line(bytes, from, to)
-    await runProgram({ command, folder, environment: {}, line }, withFirst(first.value, chunks))
+    await runStep({ command, folder, environment: {}, line }, withFirst(first.value, chunks))
   }
 
 function* mergedLines(merge: Merge, skip: ReadonlySet<string>): Generator<Buffer> {
@@ -93,6 +129,9 @@ export const programCombine = (command: string, folder = '.'): Combine => ({
     })
     const line = (text: Buffer, from: number, to: number): void => into.line(text, from, to)
     for (const { lines } of outputs)
-      await runProgram({ command, folder, environment: {}, line }, [lines.bytes.subarray(0, lines.size)])
+      await runStep(
+        { command, folder, environment: {}, line },
+        notingKeys('the program that combines', [lines.bytes.subarray(0, lines.size)]),
+      )
   },
 })

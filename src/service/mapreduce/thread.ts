@@ -61,6 +61,7 @@ async function act(task: ThreadTask): Promise<unknown> {
   if (task.kind === 'end') return endPrograms() ?? null
   const { spec } = task
   currentRecord.end()
+  currentRecord.setRange('')
   tell({ kind: 'began', memory: currentRecord.memory })
   const steps = await loadSteps(spec)
   const isDurable = task.kind === 'reduce' || spec.reduces === 0 || task.isShared === true

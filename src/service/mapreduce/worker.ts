@@ -6,6 +6,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
+import type { StuckAt } from './current-record.ts'
 import { draftOf, draftPart, specKey } from './job-keys.ts'
 import { jobSpecXdr } from './mapreduce-codecs.ts'
 import type { MapreduceV1Service } from './mapreduce-server.ts'
@@ -66,7 +67,7 @@ interface Try {
   askedMs: number
   progress: number
   /** The record from which a function has not returned lately. */
-  stuck: RecordFailure | null
+  stuck: StuckAt | null
   report: Report | null
   parts: readonly RunPart[]
 }
@@ -139,7 +140,9 @@ export class MapReduceWorker implements MapreduceV1Service {
     if (attempt.report === null)
       await Promise.race([attempt.ended, pause(this.given.host.runtime, ANSWER_MS)])
     const { progress, task, stuck } = attempt
-    const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress, bad: badRecords(task, stuck) })
+    // A range is no bad record: `--skip` cannot leave it out.
+    const where = typeof stuck === 'string' ? { problem: stuck } : { bad: badRecords(task, stuck) }
+    const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress, ...where })
     return { ...report, attempt: attempt.name }
   }
 
@@ -342,8 +345,8 @@ const workOf = (attempt: Try) => ({
   onProgress: (progress: number): void => {
     attempt.progress += progress
   },
-  onStuck: (record: RecordFailure | null): void => {
-    attempt.stuck = record
+  onStuck: (at: StuckAt | null): void => {
+    attempt.stuck = at
   },
 })
 

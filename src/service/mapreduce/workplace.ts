@@ -1,6 +1,6 @@
 /** The resources that a worker runs its tasks with: threads and files, or memory in simulations. */
+import type { StuckAt } from './current-record.ts'
 import type { JobSpec } from './mapreduce-types.ts'
-import type { RecordFailure } from './record-failure.ts'
 import type { RunPart } from './records.ts'
 import type { Hottest } from './task.ts'
 
@@ -10,8 +10,8 @@ export interface Work {
   readonly signal: AbortSignal
   /** Called with a number that grows. */
   readonly onProgress: (progress: number) => void
-  /** Called with the record from which a function has not returned lately, and with null when it has. */
-  readonly onStuck?: (record: RecordFailure | null) => void
+  /** Called with the record or range from which a step has not returned lately, and with null when it has. */
+  readonly onStuck?: (at: StuckAt | null) => void
 }
 
 export interface MapWork extends Work {
