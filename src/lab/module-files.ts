@@ -2,9 +2,10 @@
 
 import { isAbsolute } from 'node:path'
 import * as v from 'valibot'
+import { checkModules } from '../node/check-modules.ts'
 import { checkOwnServices } from '../node/check-own-services.ts'
 import { servicesSchema } from '../node/config-services.ts'
-import { importFile, loadModuleFile } from '../node/module-loader.ts'
+import { importFile } from '../node/module-loader.ts'
 import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
 const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : Object.keys(push)[0]!)
@@ -12,19 +13,18 @@ const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : O
 /**
  * Loads the files into this process, each once.
  * @param nodes - those of the lab that are to start
- * @throws StackError `ERR_BAD_CONFIG` of the first that does not load, with its line
+ * @throws StackError `ERR_BAD_CONFIG` of the first that does not load, with its line; `ERR_NOT_FOUND` for a module that no file has
  */
 export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
-  const pushed = nodes.flatMap(node => [
-    ...(node.load ?? []),
-    ...[
+  for (const node of nodes) {
+    const pushed = [
       ...node.modules,
       ...Object.values(node.autopush ?? {}).flat(),
       ...linksOf(topology, node.name).flatMap(({ modules = [] }) => modules),
-    ].map(fileOf),
-  ])
-  // A lab file that was read has whole paths; all else are names.
-  for (const file of new Set(pushed.filter(isAbsolute))) await loadModuleFile(file)
+    ].map(push => ({ module: fileOf(push) }))
+    // A lab file that was read has whole paths; all else are names.
+    if (node.kind !== 'linux') await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/')
+  }
   for (const file of new Set(nodes.flatMap(programsOf).filter(isAbsolute))) await importFile(file, '/')
   for (const { name, services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
     await checkOwnServices(v.parse(servicesSchema, services), '/', `nodes.${name}.`)

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { tryShim } from '../../host/shim.ts'
@@ -96,6 +96,35 @@ describe('cli/node run', () => {
       code: 0,
       stdout: `${file}: node n1, 1 link: nothing wrong\n`,
     })
+  })
+
+  it('--dry-run refuses a module that is neither built in nor in a file of the node or lab', async () => {
+    const module = join(dirname(file), 'hop.mjs')
+    writeFileSync(
+      module,
+      `const side = { put() {} }
+      export const hop = { name: 'hop', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`,
+    )
+    const link = (name: string): string =>
+      `links: [{name: w0, driver: wire, wire: lan, modules: [${name}]}]\n`
+    const node = (text: string) => run(`node run ${configFile('dry', text)} --dry-run`)
+    const lab = (name: string) => {
+      const path = join(dirname(file), 'dry.lab.yaml')
+      const links = `links: [{endpoints: [a, b], modules: [${name}]}]`
+      writeFileSync(
+        path,
+        `version: 1\nname: dry\nmode: inproc\nmodules: [hop.mjs]\nnodes: {a: {}, b: {}}\n${links}`,
+      )
+      return run(`lab up ${path} --dry-run`)
+    }
+    const refusal = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
+    expect(await node(link('hop'))).toMatchObject(refusal('link w0: no module named "hop"'))
+    expect(await node('autopush: {tcp: [impiar]}\n')).toMatchObject(refusal('did you mean "impair"?'))
+    expect(await node(link('./none.mjs'))).toMatchObject(refusal('there is no module file'))
+    expect(await lab('hpo')).toMatchObject(refusal('node a: no module named "hpo"'))
+    for (const text of [`modules: [hop.mjs]\n${link('hop')}`, link('./hop.mjs, hop, ether, impair')])
+      expect(await node(text)).toMatchObject({ code: 0 })
+    expect(await lab('hop')).toMatchObject({ code: 0 })
   })
 
   it('all or nothing: a link that cannot be had leaves no link, no socket', async () => {

@@ -36,7 +36,7 @@ const nodeRun: CommandSpec = {
       max: 1_023,
       summary: 'write a line of JSON to this descriptor when ready, and close it',
     },
-    'dry-run': { type: 'flag', summary: 'only check FILE' },
+    'dry-run': { type: 'flag', summary: 'only check FILE, and load the files of its modules' },
   },
   examples: [
     { command: 'node run docs/examples/nodes/n1.yaml', text: 'as root, or where the device may be opened' },

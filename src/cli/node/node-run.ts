@@ -9,6 +9,7 @@ import { parseJson } from '../../base/json.ts'
 import { assertFree } from '../../host/socket-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import { Uncaught } from '../../host/uncaught.ts'
+import { checkModules } from '../../node/check-modules.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { validNodeConfig } from '../../node/config-meaning.ts'
@@ -33,6 +34,11 @@ export const nodeRun: CommandRun = async invocation => {
   const file = args.required('FILE')
   const config = withPort(await readConfig(file), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   if (args.flag('dry-run')) {
+    const pushes = Object.fromEntries([
+      ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
+      ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
+    ])
+    await checkModules(config.modules, pushes, dirname(file))
     await checkOwnServices(config.services, dirname(file))
     out.report(
       { file, config },
