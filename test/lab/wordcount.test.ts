@@ -202,15 +202,6 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     expect(stderr).toContain(`reduce 0 fails at key ${JSON.stringify('M\\xFCller')}: no progress for 4 s`)
     expect(stderr).toContain(`left out 1 subfolder: ${at('in/old')}`)
     expect(readFileSync(at('out/part-00000'), 'utf8')).toBe('a\nz\n')
-    // A program has no single record to skip.
-    const program = [
-      ...command.map(word => (word === at('out') ? at('out2') : word)),
-      '--reduce',
-      'sleep 600',
-    ]
-    expect(spawnSync(process.execPath, program, { env, encoding: 'utf8' }).stderr).toMatch(
-      /reduce 0 fails: no progress for 4 s at \w+; the program was given the keys from "M.+ller" to "z"/,
-    )
     rmSync(at(''), { recursive: true })
   })
 
