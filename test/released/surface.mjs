@@ -42,7 +42,7 @@ function declaredClasses(root) {
       const namesOf = (/** @type {typeof all} */ some) => new Set(some.map(({ member }) => member))
       found.push({ name, members: namesOf(all), hidden: namesOf(all.filter(({ access }) => access)) })
     }
-  return found
+  return found.sort((a, b) => a.members.size - b.members.size)
 }
 
 const CLASS = /^export declare (?:abstract )?class (\w+)([\s\S]*?)^\}$/gm
@@ -61,7 +61,7 @@ function describeExport(value, classes) {
   if (typeof value !== 'function') return typeof value
   if (!/^class\b/.test(Function.prototype.toString.call(value))) return 'function'
   const all = [...members(value).map(name => `static ${name}`), ...members(value.prototype)]
-  // Several classes may have one name.
+  // Several classes may have one name: it is the smallest that has all of its members.
   const declared = classes.find(
     one => one.name === value.name && members(value.prototype).every(name => one.members.has(name)),
   )
