@@ -1,5 +1,4 @@
 /** Lab files of every release come up in namespaces. */
-import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -8,11 +7,13 @@ import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const RELEASED = fileURLToPath(new URL('../released', import.meta.url))
 const MAIN = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const LABS = readdirSync(RELEASED)
-  .filter(name => /^\d/.test(name))
-  .flatMap(release =>
-    readdirSync(join(RELEASED, release, 'examples/labs')).map(file => [release, file] as const),
-  )
+/** Labs that keep no data, and have the name of their file. test/released reads all others. */
+const LABS = [
+  ['0.1.0', 'inetd.yaml'],
+  ['0.1.0', 'pair.yaml'],
+  ['0.2.0', 'cipher.yaml'],
+  ['0.2.0', 'farm.yaml'],
+] as const
 const reason = missing('shim', 'namespaces', 'tun')
 
 let state = NO_STATE
