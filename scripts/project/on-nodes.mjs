@@ -7,6 +7,8 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 
 const VERSIONS = [22, 24, 26]
+/** Versions that run the tests of the sockets. All other stages run on the oldest that is supported. */
+const WITH_TESTS = process.env['PUTNEXT_NIGHTLY'] === '1' ? VERSIONS : VERSIONS.slice(-1)
 const TESTS = ['src/socket', 'src/kernel']
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
 const REPORTERS = ['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs']
@@ -51,7 +53,10 @@ const expected = simulate(process.execPath)
 const all = VERSIONS.flatMap(version => {
   const node = `build/peers/node_modules/node-${version}/bin/node`
   if (existsSync(node))
-    return [compareTrace(node, expected), runTests(node, resolve(`build/test/node-${version}.json`))]
+    return [
+      compareTrace(node, expected),
+      ...(WITH_TESTS.includes(version) ? [runTests(node, resolve(`build/test/node-${version}.json`))] : []),
+    ]
   const name = `the tests of the sockets and a simulated lab on Node ${version}`
   return [
     { passed: 0, failures: [], skipped: [{ name, reason: 'scripts/install-peers could not bring it' }] },

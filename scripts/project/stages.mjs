@@ -80,15 +80,15 @@ export const STAGES = [
   },
   {
     name: 'fuzz',
-    title: 'fuzz, 2.5 s for each parser',
-    command: ['scripts/fuzz', '--seconds', '2.5'],
+    title: 'fuzz, 1 s for each parser, 4 s with --nightly',
+    command: ['scripts/fuzz', '--seconds', process.argv.includes('--nightly') ? '4' : '1'],
     // Others take longer, and wait for the same.
     after: ['peers'],
     slow: true,
   },
   {
     name: 'nodes',
-    title: 'sockets and simulations on Node 22, 24 and 26',
+    title: 'simulations on Node 22, 24 and 26; sockets on 26, with --nightly on all',
     command: [node, 'scripts/project/on-nodes.mjs'],
     after: ['peers'],
     counts: true,

@@ -10,7 +10,7 @@ import { findDoubled, keepTimes, keptTimes, TIMES } from './test-times.mjs'
 const FOLDER = 'build/test'
 
 /** A stage that hangs fails, with time left for CI to say so. */
-const STAGE_LIMIT_MINUTES = 30
+const STAGE_LIMIT_MINUTES = 45
 
 /** Stages at once: one more than processors, since those that use devices and namespaces wait much. */
 const AT_ONCE = availableParallelism() + 1
@@ -37,7 +37,7 @@ Ends with the commands that repeat what failed, what was skipped and why, and a 
   --quick        leave out the slow stages: ${STAGES.filter(stage => stage.slow)
     .map(stage => stage.name)
     .join(', ')}
-  --nightly      all seeds of the campaigns, not a quarter of them, and the planted mistakes
+  --nightly      all seeds of the campaigns, not a quarter of them; longer fuzzing, all versions of Node, the planted mistakes
   --keep-times   write the time of each file to ${TIMES}; later runs name a file whose time has doubled
   --help         this text
 

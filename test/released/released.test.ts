@@ -33,6 +33,8 @@ const SAID: Readonly<Record<string, RegExp>> = {
   'web.mjs': /^200: 2000000 bytes, the same$/m,
 }
 
+let surface: ReturnType<typeof describeSurface> | undefined
+
 const hasModules = (path: string): boolean => /\bmodules:/.test(readFileSync(path, 'utf8'))
 
 it('both releases are recorded', () => expect(RELEASES).toEqual(['0.1.0', '0.2.0']))
@@ -48,7 +50,7 @@ describe.skipIf(reason !== '').each(RELEASES)(titled('release %s', reason), rele
     'exports, commands, options, exit codes, keys of files, settings and control port are all there',
     async () => {
       const released = JSON.parse(readFileSync(at('surface.json'), 'utf8'))
-      expect(missingFrom(released, await describeSurface(ROOT))).toEqual([])
+      expect(missingFrom(released, await (surface ??= describeSurface(ROOT)))).toEqual([])
     },
     LIMIT_MS,
   )

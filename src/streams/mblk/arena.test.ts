@@ -97,7 +97,11 @@ describe('mblk/arena', () => {
     mp.rptr += 9
     mp.wptr += 19
     freemsg(mp)
-    expect({ ...arena.take(1)! }).toEqual(fresh)
+    // By identity: a deep comparison would walk through the whole arena.
+    const stale = Object.entries(arena.take(1)!).filter(
+      ([key, value]) => value !== fresh[key as keyof typeof fresh],
+    )
+    expect(stale.map(([key]) => key)).toEqual([])
   })
 
   it('exhaustion: a larger size serves, then null, counted; after a free there is a block again', () => {
