@@ -65,7 +65,8 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
         { address: 'fd77:1::2', lost: 0 },
       ])
     expect(report.warnings).toContain('1 round decides nothing: take at least 5')
-    expect(said[0]).toMatch(/^\[0\/4\] udp, round 1 of 1: /)
+    // In a fresh clone, a line about compiling comes first.
+    expect(said.find(line => line.startsWith('['))).toMatch(/^\[0\/4\] udp, round 1 of 1: /)
   })
 
   it('leaves nothing when it is interrupted in the middle of a load', async () => {
