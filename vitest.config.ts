@@ -10,7 +10,7 @@ const CAMPAIGNS = [
 ]
 
 /** They test the campaigns: each mistake is put into the code alone, and has to be found. That takes minutes, and changes seldom. */
-const MISTAKES = ['test/{campaigns,raft}/*mistakes.test.ts']
+const MISTAKES = ['test/{campaigns,store/raft}/*mistakes.test.ts']
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
 const CAPTURES = ['test/interop/{rpc,tcp}/capture.test.ts']
