@@ -1,4 +1,6 @@
 /** The table of all commands, in the order of help. Data only: nothing here imports what a command does. */
+
+import { FARM } from './balancer/farm-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
@@ -8,7 +10,6 @@ import { SHELLS, type Shell } from './completion.ts'
 import { DOCTOR, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
 import { ELECTION } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
-import { FARM } from './farm/farm-commands.ts'
 import { FS_COMMANDS } from './fs/fs-commands.ts'
 import { JOB_COMMANDS } from './job/job-commands.ts'
 import { JOURNAL_COMMANDS } from './journal/journal-commands.ts'

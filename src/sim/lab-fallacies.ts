@@ -3,9 +3,10 @@ import { hostOf } from '../lab/addressing.ts'
 import type { FallacyName } from '../lab/fallacies.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { type LabEvent, nodeOf } from '../lab/topology.ts'
+import { fallacies } from '../lecture/fallacies/fallacies.ts'
+import type { Ending, Scene } from '../lecture/fallacies/scene.ts'
 import { RpcError } from '../rpc/index.ts'
-import { fallacies } from './fallacies/fallacies.ts'
-import type { Ending, Scene } from './fallacies/scene.ts'
+import { Names } from '../service/naming/names.ts'
 import { endOf } from './lab-programs.ts'
 import type { World } from './world.ts'
 
@@ -48,6 +49,7 @@ export class LabFallacies {
       addresses: names.map(name => hostOf(nodeOf(this.lab.topology, name).addresses[0]!)),
       ...(times === undefined ? {} : { times: Number(times) }),
       say: this.say,
+      names: (store, node) => new Names(store, node.runtime),
     })
     this.say(`the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`)
     const first = await this.play('the naive program', naive, scene)

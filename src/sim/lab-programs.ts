@@ -36,5 +36,5 @@ export function pause({ runtime: { clock, timers } }: Node, ms: number): Promise
   return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
-export const endOf = ({ runtime }: Node): Promise<void> =>
+export const endOf = ({ runtime }: Pick<Node, 'runtime'>): Promise<void> =>
   new Promise(resolve => void runtime.ends.add(resolve))

@@ -1,5 +1,6 @@
 /** Stores on machines of their own that speak to each other without a network, so that a test decides what arrives. */
 import { Prng } from '../../src/base/prng.ts'
+import { THREE_PHASE } from '../../src/lecture/commit/protocol.ts'
 import { timersOf } from '../../src/machine/timers.ts'
 import { World } from '../../src/sim/world.ts'
 import { StoreClient } from '../../src/store/client/client.ts'
@@ -54,7 +55,7 @@ export class StoreGroup {
     const common = { store: () => store, peerAt, wallMs }
     const coordinator = new Coordinator({ ...common, random, clock, timers })
     const participant = new Participant(common)
-    const sites = new StoreSites({ ...common, random, clock, timers })
+    const sites = new StoreSites({ ...common, random, clock, timers, threePhase: THREE_PHASE })
     const parts = { coordinator, participant, sites, wallMs }
     const service = new StoreService(() => store, name, { clock, timers }, parts)
     const client = new StoreClient(service, { cluster: store.cluster, name, address, port: 1 })

@@ -141,6 +141,7 @@ async function open(
   if ('url' in given)
     return (await import('../etcd-client/store-server.ts')).EtcdStoreServer.start(host, given)
   const { StoreServer } = await import('../../store/server/server.ts')
+  const { THREE_PHASE } = await import('../../lecture/commit/protocol.ts')
   const { replicated, electionMs, ...rest } = given
   const member = replicated === true ? { replicated: { address: address() ?? '127.0.0.1', electionMs } } : {}
   return StoreServer.start(host, {
@@ -149,5 +150,6 @@ async function open(
     name: given.name ?? name,
     directory: path(given.directory),
     disk,
+    threePhase: THREE_PHASE,
   })
 }

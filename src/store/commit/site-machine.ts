@@ -1,9 +1,7 @@
 /** A site of either protocol, as a store runs it: its messages as they travel, and what a store keeps of it. */
-import { unreachable } from '../../base/assert.ts'
-import { CommitProtocol, type SiteSays, type SiteState } from '../protocol/store-types.ts'
+import type { SiteSays, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
 import type { Envelope, SiteSet, Step } from './sites.ts'
-import * as threePhase from './three-phase.ts'
 
 export type Kept = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
 
@@ -24,7 +22,16 @@ export interface SiteMachine {
   goOn(reached: SiteSet): readonly Said[]
 }
 
-interface Rules<S, M> {
+/** A protocol by which stores decide among themselves. */
+export interface SiteProtocol {
+  start(self: number, count: number, isWilling: boolean): SiteMachine
+  /** Continues from the state that a store kept. */
+  restart(kept: SiteState): SiteMachine
+  /** The message with which a site announces the decision. */
+  decision(isCommitted: boolean): SiteSays
+}
+
+export interface SiteRules<S, M> {
   begin(site: S): Step<S, M>
   receive(site: S, envelope: Envelope<M>): Step<S, M>
   goOn(site: S, reached: SiteSet): Step<S, M>
@@ -34,11 +41,11 @@ interface Rules<S, M> {
   read(says: SiteSays): M | null
 }
 
-class Machine<S extends { readonly self: number }, M> implements SiteMachine {
-  private readonly rules: Rules<S, M>
+export class RuledSite<S extends { readonly self: number }, M> implements SiteMachine {
+  private readonly rules: SiteRules<S, M>
   private site: S
 
-  constructor(rules: Rules<S, M>, site: S) {
+  constructor(rules: SiteRules<S, M>, site: S) {
     this.rules = rules
     this.site = site
   }
@@ -68,9 +75,9 @@ class Machine<S extends { readonly self: number }, M> implements SiteMachine {
   }
 }
 
-const NOTHING: SiteSays = { kind: '', phase: '', round: 0, attempt: 0 }
+export const NOTHING: SiteSays = { kind: '', phase: '', round: 0, attempt: 0 }
 
-const E3PC: Rules<e3pc.Site, e3pc.Message> = {
+const E3PC_RULES: SiteRules<e3pc.Site, e3pc.Message> = {
   begin: e3pc.begin,
   receive: e3pc.receive,
   goOn: e3pc.elect,
@@ -106,46 +113,14 @@ const E3PC: Rules<e3pc.Site, e3pc.Message> = {
 
 const isPhase = (text: string): text is e3pc.Phase => e3pc.PHASES.includes(text as e3pc.Phase)
 
-const THREE_PHASE: Rules<threePhase.Site, threePhase.Message> = {
-  begin: threePhase.begin,
-  receive: threePhase.receive,
-  goOn: threePhase.notice,
-  kept: ({ kept }) => ({ phase: kept, elected: 0, attempt: 0 }),
-  write: kind => ({ ...NOTHING, kind }),
-  read: ({ kind }) =>
-    (threePhase.MESSAGES as readonly string[]).includes(kind) ? (kind as threePhase.Message) : null,
-}
-
-export function startMachine(
-  protocol: CommitProtocol,
-  self: number,
-  count: number,
-  isWilling: boolean,
-): SiteMachine {
-  switch (protocol) {
-    case CommitProtocol.E3PC:
-      return new Machine(E3PC, e3pc.startSite(self, count, isWilling))
-    case CommitProtocol.THREE_PHASE:
-      return new Machine(THREE_PHASE, threePhase.startSite(self, count, isWilling))
-    default:
-      return unreachable(protocol)
-  }
-}
-
-/** Goes on with what a store kept. */
-export function restartMachine({ protocol, self, sites, phase, elected, attempt }: SiteState): SiteMachine {
-  if (protocol === CommitProtocol.E3PC) {
+export const E3PC: SiteProtocol = {
+  start: (self, count, isWilling) => new RuledSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
+  restart: ({ self, sites, phase, elected, attempt }) => {
     const kept = { phase: phase as e3pc.Phase, elected, attempt }
-    return new Machine(E3PC, e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept }))
-  }
-  const site = { ...threePhase.startSite(self, sites.length, true), kept: phase as threePhase.Phase }
-  return new Machine(THREE_PHASE, threePhase.restart(site).site)
-}
-
-/** The message with which a site announces the decision. */
-export function decisionSays(protocol: CommitProtocol, isCommitted: boolean): SiteSays {
-  if (protocol === CommitProtocol.THREE_PHASE) return THREE_PHASE.write(isCommitted ? 'commit' : 'abort')
-  return E3PC.write({ kind: 'decided', phase: isCommitted ? 'committed' : 'aborted' })
+    return new RuledSite(E3PC_RULES, e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept }))
+  },
+  decision: isCommitted =>
+    E3PC_RULES.write({ kind: 'decided', phase: isCommitted ? 'committed' : 'aborted' }),
 }
 
 /** @returns whether it was committed; null if the message carries no decision */

@@ -21,14 +21,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
-import {
-  decisionIn,
-  decisionSays,
-  restartMachine,
-  type Said,
-  type SiteMachine,
-  startMachine,
-} from './site-machine.ts'
+import { decisionIn, E3PC, type Said, type SiteMachine, type SiteProtocol } from './site-machine.ts'
 import { type SiteSet, setOf } from './sites.ts'
 import type { PeerAt } from './store-peer.ts'
 
@@ -39,6 +32,8 @@ export interface StoreSitesOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly wallMs: () => number
+  /** Textbook three-phase commit, from `src/lecture`. Without it, a store refuses that protocol. */
+  readonly threePhase?: SiteProtocol | undefined
 }
 
 /** After so long without news a site goes on alone. */
@@ -92,7 +87,7 @@ export class StoreSites {
     const about = { id, protocol, sites, self: 0, atMs: wallMs() }
     const live = this.add(
       about,
-      startMachine(protocol, 0, parts.length, true),
+      this.protocol(protocol).start(0, parts.length, true),
       parts.map(({ change }) => change),
     )
     const decided = new Promise<void>(resolve => live.onDecided.push(resolve))
@@ -100,6 +95,14 @@ export class StoreSites {
     await Promise.race([decided, this.pause(DECISION_MS)])
     if (!isOver(live)) return UNDECIDED
     return live.machine.kept.phase === 'committed' ? '' : live.refusal
+  }
+
+  private protocol(which: CommitProtocol): SiteProtocol {
+    const protocol = which === CommitProtocol.E3PC ? E3PC : this.options.threePhase
+    if (protocol !== undefined) return protocol
+    throw new StackError('ERR_BAD_ARGUMENT', 'this store does not run three-phase commit', {
+      hint: 'use e3pc',
+    })
   }
 
   private add(about: About, machine: SiteMachine, changes: readonly Change[] = []): Live {
@@ -120,7 +123,7 @@ export class StoreSites {
     const about = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
     const live = this.find(id)
     if (live === null && (await this.isKnown(about, from, says))) return
-    const site = live ?? this.add(about, startMachine(protocol, to, sites.length, true))
+    const site = live ?? this.add(about, this.protocol(protocol).start(to, sites.length, true))
     site.heardAt = this.options.clock.now()
     // A site that asks does not know the decision.
     if (decisionIn(says) === null) site.untold.add(from)
@@ -137,7 +140,8 @@ export class StoreSites {
     const isCommitted = decisionIn(says)
     if (isCommitted === null) {
       // A manual decision for this store is not passed on to others.
-      if (known?.byHand === null) void this.send(about, from, decisionSays(about.protocol, known.isCommitted))
+      if (known?.byHand === null)
+        void this.send(about, from, this.protocol(about.protocol).decision(known.isCommitted))
       return known !== undefined
     }
     if (known !== undefined && known.byHand !== null)
@@ -150,7 +154,7 @@ export class StoreSites {
     const live = this.live.get(txnName(id))
     if (live !== undefined) return live
     const kept = this.options.store().joint.siteOf(id)
-    return kept === undefined ? null : this.add(kept, restartMachine(kept))
+    return kept === undefined ? null : this.add(kept, this.protocol(kept.protocol).restart(kept))
   }
 
   private async step(
@@ -176,7 +180,7 @@ export class StoreSites {
     try {
       if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
         // The same again, with a no.
-        live.machine = startMachine(about.protocol, about.self, about.sites.length, false)
+        live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
         said = act(live.machine)
       }
       if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
@@ -252,7 +256,7 @@ export class StoreSites {
     const { about, machine, untold } = live
     if (live.isTelling) return
     live.isTelling = true
-    const says = decisionSays(about.protocol, machine.kept.phase === 'committed')
+    const says = this.protocol(about.protocol).decision(machine.kept.phase === 'committed')
     await Promise.all(
       [...untold].map(async to => {
         if (await this.send(about, to, says)) untold.delete(to)
@@ -271,7 +275,7 @@ export class StoreSites {
   /** Goes on with what stands still. Called now and then. */
   lookAgain(): void {
     for (const site of this.options.store().joint.sites)
-      if (!this.live.has(txnName(site.id))) this.add(site, restartMachine(site))
+      if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
     const { clock, random } = this.options
     for (const live of this.live.values())
       if (isOver(live)) void this.tell(live)

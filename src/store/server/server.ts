@@ -7,7 +7,7 @@ import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { Peers } from '../commit/peers.ts'
-import { StoreSites } from '../commit/store-sites.ts'
+import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { storeV1Service } from '../protocol/store-server.ts'
@@ -34,7 +34,7 @@ const MEMBER_CALLS = 4_096
 /** Calls on a connection that are not counted for its client: queries from other stores. */
 const OTHER_CALLS = 256
 
-export interface StoreServerOptions {
+export interface StoreServerOptions extends Pick<StoreSitesOptions, 'threePhase'> {
   readonly disk: Disk
   readonly directory: string
   /** Name of the store's owner. */
@@ -70,7 +70,7 @@ export class StoreServer {
   private isFull = false
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
-    const { directory, limits, replicated, port = STORE_PORT, ...options } = given
+    const { directory, limits, replicated, threePhase, port = STORE_PORT, ...options } = given
     const { clock, timers, identity: random } = host.runtime
     this.host = host
     this.replicaSettings = replicated === undefined ? null : { ...replicated, port }
@@ -100,7 +100,7 @@ export class StoreServer {
     this.parts = {
       coordinator: new Coordinator({ ...common, random, clock, timers }),
       participant: new Participant(common),
-      sites: new StoreSites({ ...common, random, clock, timers }),
+      sites: new StoreSites({ ...common, random, clock, timers, threePhase }),
       wallMs,
     }
     // That it is being opened anew is in the log already, once and not for each call.

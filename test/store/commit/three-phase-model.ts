@@ -3,6 +3,7 @@
  * reach any more, but only when all that those had sent has arrived or is lost.
  */
 
+import * as threePhase from '../../../src/lecture/commit/three-phase.ts'
 import type { Model, Move } from '../../../src/sim/checkers/explore.ts'
 import {
   allOf,
@@ -13,7 +14,6 @@ import {
   setOf,
   sitesOf,
 } from '../../../src/store/commit/sites.ts'
-import * as threePhase from '../../../src/store/commit/three-phase.ts'
 import { nameOf, problemOf, setName } from './commit-problems.ts'
 
 export interface ThreePhaseWorld {

@@ -1,9 +1,17 @@
-import type { Node } from '../../node/node.ts'
 import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrVoid } from '../../rpc/xdr/index.ts'
-import { Names } from '../../service/naming/names.ts'
 import { connectStore } from '../../store/client/remote.ts'
-import { at, type Ending, type Fallacy, PORT, procedure, type Scene, serve, sleep } from './scene.ts'
+import {
+  at,
+  type Ending,
+  type Fallacy,
+  PORT,
+  procedure,
+  type Scene,
+  type SceneNode,
+  serve,
+  sleep,
+} from './scene.ts'
 
 const ASK = procedure('ASK', 1, xdrVoid, xdrVoid)
 const TIMES = 20
@@ -15,13 +23,14 @@ const RETRY_MS = 100
 type Find = () => Promise<string | undefined>
 
 /** Runs on a node, and others find it by its name. @returns ends it */
-async function offer(node: Node, address: string, storeAddress: string): Promise<() => Promise<void>> {
+async function offer(scene: Scene, index: number): Promise<() => Promise<void>> {
+  const [node, address] = [scene.nodes[index]!, scene.addresses[index]!]
   const server = await serve(
     node,
     rpcHandler(ASK, () => {}),
   )
-  const store = await connectStore(node, { address: storeAddress })
-  const names = new Names(store, node.runtime)
+  const store = await connectStore(node, { address: scene.addresses[1]! })
+  const names = scene.names(store, node)
   await names.register('clock', { name: node.name, addresses: [address], port: PORT })
   return async () => {
     await names.close()
@@ -30,7 +39,7 @@ async function offer(node: Node, address: string, storeAddress: string): Promise
   }
 }
 
-async function ask(node: Node, address: string): Promise<boolean> {
+async function ask(node: SceneNode, address: string): Promise<boolean> {
   const place = { ...at(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
   const client = await RpcClient.connect(node, { ...place, lazy: true })
   try {
@@ -45,14 +54,14 @@ async function ask(node: Node, address: string): Promise<boolean> {
 
 /** After half of the questions the service moves to another node. */
 async function play(scene: Scene, find: Find, attempts: number): Promise<Ending> {
-  const { nodes, addresses, times = TIMES, say } = scene
-  let end = await offer(nodes[2]!, addresses[2]!, addresses[1]!)
+  const { nodes, times = TIMES, say } = scene
+  let end = await offer(scene, 2)
   let answered = 0
   try {
     for (let time = 0; time < times; time++) {
       if (time === times >> 1) {
         await end()
-        end = await offer(nodes[3]!, addresses[3]!, addresses[1]!)
+        end = await offer(scene, 3)
         say(`the service moves from ${nodes[2]!.name} to ${nodes[3]!.name}`)
       }
       for (let attempt = 1; attempt <= attempts; attempt++) {
@@ -82,7 +91,7 @@ function naive(scene: Scene): Promise<Ending> {
 async function ours(scene: Scene): Promise<Ending> {
   const [node, address] = [scene.nodes[0]!, scene.addresses[1]!]
   const store = await connectStore(node, { address })
-  const names = new Names(store, node.runtime)
+  const names = scene.names(store, node)
   try {
     return await play(scene, async () => (await names.find('clock'))[0]?.addresses[0], ATTEMPTS_MAX)
   } finally {

@@ -1,8 +1,7 @@
-import type { Node } from '../../node/node.ts'
 import type { StoreClient } from '../../store/client/client.ts'
+import { pause } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
-import { pause } from '../lab-programs.ts'
-import type { Ending, Fallacy, Scene } from './scene.ts'
+import type { Ending, Fallacy, Scene, SceneNode } from './scene.ts'
 
 const KEY = 'config'
 const TIMES = 10
@@ -35,9 +34,9 @@ async function administer(
 ): Promise<Ending> {
   const people = nodes.slice(0, 2)
   const stores = await Promise.all(people.map(node => connectStore(node, { address: addresses[2]! })))
-  const addAll = async (node: Node, store: StoreClient): Promise<void> => {
+  const addAll = async (node: SceneNode, store: StoreClient): Promise<void> => {
     for (let time = 1; time <= times; time++) {
-      await pause(node, node.runtime.random.below(PAUSE_MS))
+      await pause(node.runtime, node.runtime.random.below(PAUSE_MS))
       await add(store, `${node.name}-${time}`)
     }
   }

@@ -1,9 +1,8 @@
-import type { Node } from '../../node/node.ts'
 import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrBool, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { Leases } from '../../store/lease/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './scene.ts'
+import { at, type Ending, type Fallacy, procedure, type Scene, type SceneNode, serve } from './scene.ts'
 
 const LOCK = procedure('LOCK', 1, xdrVoid, xdrInt)
 const OPEN = procedure('OPEN', 2, xdrInt, xdrBool)
@@ -54,7 +53,7 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
 }
 
 /** Every other one is near to a cookie that the forger has got itself. */
-function forgery(own: Uint8Array, guess: number, { runtime: { random } }: Node): Uint8Array {
+function forgery(own: Uint8Array, guess: number, { runtime: { random } }: SceneNode): Uint8Array {
   if (guess % 2 === 0) return own.map(() => random.below(256))
   const [low, high] = [guess >> 1, guess >> 9]
   return own.map((byte, place) => byte - (place === 15 ? low : place === 14 ? high : 0))

@@ -1,10 +1,9 @@
 /** The setting for the programs of a story: nodes of a lab in virtual time, and calls between them. */
 
-import type { Node } from '../../node/node.ts'
-import { type RpcHandler, type RpcProcedure, RpcServer } from '../../rpc/index.ts'
+import { type RpcHandler, type RpcProcedure, RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'
-import { pause } from '../lab-programs.ts'
-import type { World } from '../world.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { pause } from '../../store/client/leader-link.ts'
 
 export const PORT = 7_300
 const PROGRAM = 0x2000_0f00
@@ -18,14 +17,30 @@ export interface Ending {
   readonly figures: Readonly<Record<string, number>>
 }
 
+export interface SceneNode extends SocketHost {
+  readonly name: string
+}
+
+/** The part of `putnext/naming` that a story uses. */
+interface SceneNames {
+  register(service: string, instance: { name: string; addresses: string[]; port: number }): Promise<unknown>
+  find(service: string): Promise<readonly { readonly addresses: readonly string[] }[]>
+  close(): Promise<void>
+}
+
 export interface Scene {
-  readonly world: World
+  /** Virtual time, and the traffic of all links so far. */
+  readonly world: {
+    readonly nowMs: number
+    readonly trace: { readonly packets: number; readonly bytes: number }
+  }
   /** In the order of the event. */
-  readonly nodes: readonly Node[]
+  readonly nodes: readonly SceneNode[]
   readonly addresses: readonly string[]
   /** How often the programs do what they do; absent for the usual number. */
   readonly times?: number
   readonly say: (text: string) => void
+  readonly names: (store: StoreClient, node: SceneNode) => SceneNames
 }
 
 export interface Fallacy {
@@ -53,12 +68,12 @@ export function procedure<A, R>(
 export const at = (address: string) => ({ address, port: PORT, program: PROGRAM, version: 1 }) as const
 
 /** Answers calls on a node, until the server is closed. */
-export async function serve(node: Node, ...handlers: readonly RpcHandler[]): Promise<RpcServer> {
+export async function serve(node: SceneNode, ...handlers: readonly RpcHandler[]): Promise<RpcServer> {
   const server = new RpcServer(node).add({ name: 'STORY', program: PROGRAM, version: 1, handlers })
   await server.listen({ port: PORT })
   return server
 }
 
-export const sleep = (scene: Scene, ms: number): Promise<void> => pause(scene.nodes[0]!, ms)
+export const sleep = (scene: Scene, ms: number): Promise<void> => pause(scene.nodes[0]!.runtime, ms)
 
 export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`

@@ -1,5 +1,4 @@
 /** Each fallacy with a program that believes it, and ours. */
-import type { FallacyName } from '../../lab/fallacies.ts'
 import { administrator } from './administrator.ts'
 import { bandwidth } from './bandwidth.ts'
 import { cost } from './cost.ts'
@@ -10,7 +9,7 @@ import type { Fallacy } from './scene.ts'
 import { secure } from './secure.ts'
 import { topology } from './topology.ts'
 
-export const fallacies: Readonly<Record<FallacyName, Fallacy>> = {
+export const fallacies = {
   reliable,
   latency,
   bandwidth,
@@ -19,4 +18,4 @@ export const fallacies: Readonly<Record<FallacyName, Fallacy>> = {
   administrator,
   cost,
   homogeneous,
-}
+} satisfies Record<string, Fallacy>

@@ -3,11 +3,20 @@
  * among the sites that it reaches, which finishes: it commits if any site was prepared, and aborts otherwise.
  *
  * It never blocks, and that is its flaw: it assumes that a site that does not answer is dead. If a link was cut
- * instead, one side may commit while the other aborts. So this is for teaching; `e3pc.ts` is for real use. See Skeen,
+ * instead, one side may commit while the other aborts. So this is for teaching; E3PC is for real use. See Skeen,
  * "Nonblocking commit protocols" (1981).
  */
 import { unreachable } from '../../base/assert.ts'
-import { allOf, type Envelope, has, type SiteSet, type Step, setOf, sitesOf, toAll } from './sites.ts'
+import {
+  allOf,
+  type Envelope,
+  has,
+  type SiteSet,
+  type Step,
+  setOf,
+  sitesOf,
+  toAll,
+} from '../../store/commit/sites.ts'
 
 export type Phase = 'idle' | 'waiting' | 'prepared' | 'committed' | 'aborted'
 

@@ -1,13 +1,13 @@
 /** Each lab of docs/examples/labs/fallacies: the program that believes the sentence breaks, ours does not, and the story has the figures. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { PAGES } from '../../../test/support/fallacy-pages.ts'
-import { FALLACIES } from '../../lab/fallacies.ts'
-import { parseLab, readLab } from '../../lab/lab-file.ts'
-import { simulateLab } from '../lab.ts'
-import type { BeliefReport } from '../lab-fallacies.ts'
+import { PAGES } from '../../test/support/fallacy-pages.ts'
+import { FALLACIES } from '../lab/fallacies.ts'
+import { parseLab, readLab } from '../lab/lab-file.ts'
+import { simulateLab } from './lab.ts'
+import type { BeliefReport } from './lab-fallacies.ts'
 
-const FOLDER = new URL('../../../docs/examples/labs/fallacies/', import.meta.url).pathname
+const FOLDER = new URL('../../docs/examples/labs/fallacies/', import.meta.url).pathname
 
 async function story(name: string, seed?: number): Promise<BeliefReport & { said: string[] }> {
   const said: string[] = []
@@ -31,8 +31,10 @@ describe('the fallacies of distributed computing', () => {
     const unindented = (code: string): string => code.replace(/^ +/gm, '').trim()
     for (const [name, page] of PAGES) {
       const file = name.replace(/^\d-(.*)$/, '$1.ts')
-      expect(page).toContain(`src/sim/fallacies/${file})`)
-      const source = unindented(readFileSync(new URL(file, import.meta.url), 'utf8'))
+      expect(page).toContain(`src/lecture/fallacies/${file})`)
+      const source = unindented(
+        readFileSync(new URL(`../lecture/fallacies/${file}`, import.meta.url), 'utf8'),
+      )
       const programs = [...page.matchAll(/```ts\n([^`]*)```/g)].map(([, code]) => code!)
       expect(programs).toHaveLength(2)
       for (const part of programs.flatMap(code => code.split('\n\n')))

@@ -1,0 +1,29 @@
+/** Textbook three-phase commit in the form that a store runs. */
+import { NOTHING, RuledSite, type SiteProtocol, type SiteRules } from '../../store/commit/site-machine.ts'
+import {
+  begin,
+  MESSAGES,
+  type Message,
+  notice,
+  type Phase,
+  receive,
+  restart,
+  type Site,
+  startSite,
+} from './three-phase.ts'
+
+const RULES: SiteRules<Site, Message> = {
+  begin,
+  receive,
+  goOn: notice,
+  kept: ({ kept }) => ({ phase: kept, elected: 0, attempt: 0 }),
+  write: kind => ({ ...NOTHING, kind }),
+  read: ({ kind }) => MESSAGES.find(known => known === kind) ?? null,
+}
+
+export const THREE_PHASE: SiteProtocol = {
+  start: (self, count, isWilling) => new RuledSite(RULES, startSite(self, count, isWilling)),
+  restart: ({ self, sites, phase }) =>
+    new RuledSite(RULES, restart({ ...startSite(self, sites.length, true), kept: phase as Phase }).site),
+  decision: isCommitted => RULES.write(isCommitted ? 'commit' : 'abort'),
+}
