@@ -1,4 +1,4 @@
-// Datagrams cut into three fragments and put together again. Prints what that allocated, as JSON.
+// Datagrams cut into three fragments and, with the argument `join`, put together again. Prints what that allocated, as JSON.
 
 import { instant } from '../../src/base/time.ts'
 import { fragment } from '../../src/inet/ip/fragment.ts'
@@ -12,6 +12,7 @@ import { measureAllocation } from './allocation.ts'
 
 const DATAGRAMS = 333_334
 const SIZE = 3_000
+const joins = process.argv[2] === 'join'
 
 const arena = new Arena({ sizeBytes: 8 * 1024 * 1024 })
 const reassembly = new Reassembly({ onExpire: freemsg })
@@ -24,7 +25,7 @@ let family: 4 | 6 = 4
 let whole = 0
 
 const emit = (mp: Mblk): void => {
-  const datagram = reassembly.input(mp, family, instant(now))
+  const datagram = joins ? reassembly.input(mp, family, instant(now)) : mp
   if (datagram === null) return
   whole++
   freemsg(datagram)
@@ -38,7 +39,8 @@ function loop(datagrams: number): void {
     const mp = copymsg(packets[i & 1]!)!
     fragment(mp, family, 1_500, i, emit)
   }
-  if (whole !== datagrams) throw new Error(`only ${whole} of ${datagrams} were put together`)
+  if (whole !== (joins ? 1 : 3) * datagrams)
+    throw new Error(`${whole} packets came of ${datagrams} datagrams`)
 }
 
 const measured = await measureAllocation(DATAGRAMS, loop)

@@ -31,6 +31,11 @@ describe('heap', () => {
     },
   )
 
+  it('10^6 fragments that are put together leave nothing behind', () => {
+    const output = execFileSync(process.execPath, [join(BUILD, 'fragments.js'), 'join'], { cwd: ROOT })
+    expect((JSON.parse(output.toString()) as Allocation).kept).toBeLessThan(512 * 1024)
+  })
+
   it('10^6 null calls and replies, as messages and records, allocate nothing', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'rpc.js')], { cwd: ROOT })
     const { bytesPerRun, collections, kept } = JSON.parse(output.toString()) as Allocation

@@ -11,6 +11,7 @@ import { adjmsg, dropEmptyHead } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import {
   FRAGMENT_HEADER_SIZE,
+  type FragmentFields,
   IPV4_CHECKSUM,
   IPV4_DONT_FRAGMENT,
   IPV4_FRAGMENT,
@@ -20,7 +21,12 @@ import {
   IPV6_PAYLOAD_LENGTH,
   u16,
 } from './fragment-check.ts'
-import type { Datagram } from './fragment-table.ts'
+
+/** A fragment that waits. Only the one at offset 0 still has its headers. */
+export interface Piece {
+  readonly mp: Mblk
+  readonly fields: FragmentFields
+}
 
 /** Headers of a fragment that is copied into smaller blocks have to fit the first of them. */
 export const COMPACT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
@@ -36,14 +42,6 @@ export function pinnedBytes(mp: BorrowedMblk): number {
 export function withoutHeader(mp: Mblk, headerBytes: number): Mblk {
   adjmsg(mp, headerBytes)
   return dropEmptyHead(mp)
-}
-
-export function freePieces(datagram: Datagram): void {
-  for (let i = 0; i < datagram.count; i++) {
-    const mp = datagram.pieces[i]!
-    if (mp !== null) freemsg(mp)
-    datagram.pieces[i] = null
-  }
 }
 
 /** A copy in blocks of frame size. @param mp - borrowed @returns null when no block is left */
@@ -108,12 +106,12 @@ export function combineCodepoints(seen: number): number {
   return (seen & 1) !== 0 ? ECN_CONFLICT : CE
 }
 
-/** Links pieces 1 and up behind the first, in order, walking each only once. */
-export function chainPieces(head: Mblk, datagram: Datagram): void {
+/** Links the pieces behind `head`, walking each only once. */
+export function chainPieces(head: Mblk, pieces: readonly Piece[]): void {
   let tail = head
-  for (let i = 1; i < datagram.count; i++) {
+  for (const { mp } of pieces) {
     while (tail.cont !== null) tail = tail.cont
-    tail.cont = datagram.take(i)
+    tail.cont = mp
   }
 }
 
@@ -122,35 +120,39 @@ function put16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 1] = value
 }
 
-export function repairHeader4(head: UniqueMblk, datagram: Datagram, codepoint: number): void {
+export function repairHeader4(
+  head: UniqueMblk,
+  first: FragmentFields,
+  dataBytes: number,
+  codepoint: number,
+): Mblk {
   const bytes = head.dblk.bytes
   const at = head.rptr
   if (codepoint >= 0) bytes[at + IPV4_TYPE_OF_SERVICE] = bytes[at + IPV4_TYPE_OF_SERVICE]! | codepoint
-  put16(bytes, at + IPV4_TOTAL_LENGTH, datagram.headerBytes + datagram.end)
+  put16(bytes, at + IPV4_TOTAL_LENGTH, first.headerBytes + dataBytes)
   put16(bytes, at + IPV4_FRAGMENT, u16(bytes, at + IPV4_FRAGMENT) & IPV4_DONT_FRAGMENT)
   put16(bytes, at + IPV4_CHECKSUM, 0)
-  put16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + datagram.headerBytes)))
+  put16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + first.headerBytes)))
+  return head
 }
 
-export function repairHeader6(head: UniqueMblk, datagram: Datagram, codepoint: number): Mblk {
-  const { fragmentHeaderAt, nextHeaderAt, nextHeader, end } = datagram
-  if (codepoint >= 0) head.dblk.bytes[head.rptr + 1]! |= codepoint << 4
-  const length = fragmentHeaderAt - IPV6_HEADER_SIZE + end
-  return removeFragmentHeader(head, fragmentHeaderAt, nextHeaderAt, nextHeader, length)
-}
-
-/** Moves what stands before the fragment header over it. @param mp - consumed */
-export function removeFragmentHeader(
-  mp: UniqueMblk,
-  fragmentHeaderAt: number,
-  nextHeaderAt: number,
-  nextHeader: number,
-  payloadLength: number,
+export function repairHeader6(
+  head: UniqueMblk,
+  first: FragmentFields,
+  dataBytes: number,
+  codepoint: number,
 ): Mblk {
+  if (codepoint >= 0) head.dblk.bytes[head.rptr + 1]! |= codepoint << 4
+  return removeFragmentHeader(head, first, dataBytes)
+}
+
+/** Moves the headers before the fragment header over it. @param mp - consumed */
+export function removeFragmentHeader(mp: UniqueMblk, first: FragmentFields, dataBytes: number): Mblk {
+  const { fragmentHeaderAt, nextHeaderAt, nextHeader } = first
   const bytes = mp.dblk.bytes
   const from = mp.rptr
   bytes[from + nextHeaderAt] = nextHeader
-  put16(bytes, from + IPV6_PAYLOAD_LENGTH, payloadLength)
+  put16(bytes, from + IPV6_PAYLOAD_LENGTH, fragmentHeaderAt - IPV6_HEADER_SIZE + dataBytes)
   copyBytes(mp.dblk.arena, 'stack', bytes, from + FRAGMENT_HEADER_SIZE, bytes, from, fragmentHeaderAt)
   mp.rptr += FRAGMENT_HEADER_SIZE
   return mp

@@ -5,7 +5,6 @@
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { type BorrowedMblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import { FragmentKey } from './fragment-table.ts'
 
 /** Why one fragment is refused; each is a counter. */
 export type FragmentFault =
@@ -37,7 +36,6 @@ export const IPV4_FRAGMENT = 6
 export const IPV4_PROTOCOL = 9
 export const IPV4_CHECKSUM = 10
 const IPV4_SOURCE = 12
-const IPV4_DESTINATION = 16
 export const IPV4_DONT_FRAGMENT = 0x4000
 export const IPV4_MORE_FRAGMENTS = 0x2000
 export const IPV4_OFFSET_MASK = 0x1fff
@@ -46,7 +44,6 @@ export const IPV4_OFFSET_MASK = 0x1fff
 export const IPV6_PAYLOAD_LENGTH = 4
 export const IPV6_NEXT_HEADER = 6
 const IPV6_SOURCE = 8
-const IPV6_DESTINATION = 24
 /** Fragment header fields, in bytes from that header. */
 export const FRAGMENT_OFFSET = 2
 export const FRAGMENT_IDENTIFICATION = 4
@@ -73,8 +70,11 @@ const TRANSPORT_HEADER_SIZE: Readonly<Record<number, number>> = {
   136: 8,
 }
 
-/** A fragment's fields; one record serves all. */
-export class FragmentFields extends FragmentKey {
+export class FragmentFields {
+  /** Identity of the datagram: addresses, identification, and for IPv4 the protocol. */
+  key = ''
+  /** Sender that is charged: an IPv4 address, or an IPv6 /64, since a host with one address in it can use them all. */
+  sender = ''
   /** Bytes in front of the data: the IP header, for IPv6 all up to and with the fragment header. */
   headerBytes = 0
   fragmentHeaderAt = 0
@@ -93,9 +93,9 @@ export function u16(bytes: ReadonlyBytes, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!
 }
 
-function word(bytes: ReadonlyBytes, at: number): number {
-  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
-}
+/** Eight bytes as a part of a key. */
+const keyPart = (bytes: ReadonlyBytes, at: number): string =>
+  String.fromCharCode(u16(bytes, at), u16(bytes, at + 2), u16(bytes, at + 4), u16(bytes, at + 6))
 
 /**
  * Reads an IPv4 fragment.
@@ -111,15 +111,12 @@ export function readFragment4(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   if (headerBytes < IPV4_HEADER_SIZE || headerBytes > contiguous) return 'fragment-malformed'
   if (total < headerBytes || total !== messageBytes(mp)) return 'fragment-malformed'
   const flags = u16(bytes, rptr + IPV4_FRAGMENT)
-  fields.family = 4
-  fields.protocol = bytes[rptr + IPV4_PROTOCOL]!
-  fields.identification = u16(bytes, rptr + IPV4_IDENTIFICATION)
-  fields.source0 = word(bytes, rptr + IPV4_SOURCE)
-  fields.destination0 = word(bytes, rptr + IPV4_DESTINATION)
-  fields.source1 = fields.source2 = fields.source3 = 0
-  fields.destination1 = fields.destination2 = fields.destination3 = 0
+  const protocol = bytes[rptr + IPV4_PROTOCOL]!
+  const addresses = keyPart(bytes, rptr + IPV4_SOURCE)
+  fields.sender = addresses.slice(0, 2)
+  fields.key = addresses + String.fromCharCode(protocol, u16(bytes, rptr + IPV4_IDENTIFICATION))
   fields.headerBytes = headerBytes
-  fields.nextHeader = fields.protocol
+  fields.nextHeader = protocol
   fields.codepoint = bytes[rptr + IPV4_TYPE_OF_SERVICE]! & 3
   fields.start = (flags & IPV4_OFFSET_MASK) << 3
   fields.end = fields.start + total - headerBytes
@@ -128,9 +125,9 @@ export function readFragment4(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   if (fault !== null) return fault
   // RFC 1858 §3.2.2 and RFC 3128 §2: a fragment that begins 8 bytes into a TCP header is an attempt to change its
   // flags.
-  if (fields.start === 8 && fields.protocol === TCP) return 'fragment-tiny'
+  if (fields.start === 8 && protocol === TCP) return 'fragment-tiny'
   if (fields.start !== 0 || !fields.more) return null
-  return transportFits(mp, headerBytes, fields.end, fields.protocol) ? null : 'fragment-tiny'
+  return transportFits(mp, headerBytes, fields.end, protocol) ? null : 'fragment-tiny'
 }
 
 /**
@@ -147,10 +144,10 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   if (!findFragmentHeader(bytes, rptr, contiguous, fields)) return 'fragment-malformed'
   const at = rptr + fields.fragmentHeaderAt
   const offset = u16(bytes, at + FRAGMENT_OFFSET)
-  fields.family = 6
-  fields.protocol = 0
-  fields.identification = word(bytes, at + FRAGMENT_IDENTIFICATION)
-  readAddresses6(bytes, rptr, fields)
+  const id = at + FRAGMENT_IDENTIFICATION
+  fields.sender = keyPart(bytes, rptr + IPV6_SOURCE)
+  fields.key = String.fromCharCode(u16(bytes, id), u16(bytes, id + 2))
+  for (let i = IPV6_SOURCE; i < IPV6_HEADER_SIZE; i += 8) fields.key += keyPart(bytes, rptr + i)
   fields.headerBytes = fields.fragmentHeaderAt + FRAGMENT_HEADER_SIZE
   fields.nextHeader = bytes[at]!
   fields.codepoint = (bytes[rptr + 1]! >> 4) & 3
@@ -163,17 +160,6 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   if (fault !== null) return fault
   if (fields.start === 8 && fields.nextHeader === TCP) return 'fragment-tiny'
   return fields.start === 0 ? checkHeaderChain(mp, fields) : null
-}
-
-function readAddresses6(bytes: ReadonlyBytes, rptr: number, fields: FragmentFields): void {
-  fields.source0 = word(bytes, rptr + IPV6_SOURCE)
-  fields.source1 = word(bytes, rptr + IPV6_SOURCE + 4)
-  fields.source2 = word(bytes, rptr + IPV6_SOURCE + 8)
-  fields.source3 = word(bytes, rptr + IPV6_SOURCE + 12)
-  fields.destination0 = word(bytes, rptr + IPV6_DESTINATION)
-  fields.destination1 = word(bytes, rptr + IPV6_DESTINATION + 4)
-  fields.destination2 = word(bytes, rptr + IPV6_DESTINATION + 8)
-  fields.destination3 = word(bytes, rptr + IPV6_DESTINATION + 12)
 }
 
 /** Only hop-by-hop, routing and destination options may stand before the fragment header. */

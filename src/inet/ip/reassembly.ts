@@ -3,8 +3,12 @@
  * 8021, RFC 7112, RFC 1858, RFC 3128, RFC 3168 §5.3, RFC 1122 §3.3.2, and the cause of CVE-2018-5391.
  *
  * Nothing is copied: the data blocks of the fragments are chained, and each is charged for the memory that it pins, not
- * for its data. Finding the place of a fragment is logarithmic. Two fragments that overlap discard their datagram, in
+ * for its data. Two fragments that overlap discard their datagram, in
  * both families: no legitimate sender makes them, and preferring either one would disagree with some other system.
+ *
+ * Fragments are rare, so unlike the rest of IP this allocates a few small objects for each. Senders choose the keys of
+ * both maps. The keys are strings, which V8 hashes with a secret (numbers it does not), and `limits.datagrams` bounds
+ * each map, and so the cost of a lookup.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -20,7 +24,7 @@ import {
   combineCodepoints,
   copyIntoFrames,
   ECN_CONFLICT,
-  freePieces,
+  type Piece,
   pinnedBytes,
   removeFragmentHeader,
   repairHeader4,
@@ -38,9 +42,7 @@ import {
   PACKET_BYTES_MAX,
   readFragment4,
   readFragment6,
-  u16,
 } from './fragment-check.ts'
-import { type Datagram, type FragmentSource, FragmentTable } from './fragment-table.ts'
 
 /**
  * Counters. Every incoming fragment ends up in one of those marked with a dot or in `fragments-reassembled`, or is
@@ -108,7 +110,7 @@ export const REASSEMBLY_LIMITS: ReassemblyLimits = {
 
 export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
-  /** A secret number for the hash; without it, an attacker who chooses the keys can make lookups slow. */
+  /** A secret number that becomes part of each key, in addition to the secret of V8's hash. */
   readonly seed?: number
   /** A datagram took too long, and its first fragment is known: takes it, for an ICMP time exceeded with code 1. */
   readonly onExpire: (first: Mblk) => void
@@ -122,31 +124,61 @@ export interface ReassemblyOptions {
 /** Blocks that pin so many times what they hold are copied into smaller ones. */
 const WASTE_MAX = 2
 
+interface Sender {
+  readonly key: string
+  /** Its datagrams, oldest first. */
+  readonly datagrams: Set<Datagram>
+  /** Memory that its fragments pin, in bytes. */
+  bytes: number
+}
+
+/** A datagram of which some fragments have arrived. */
+interface Datagram {
+  readonly key: string
+  readonly sender: Sender
+  readonly expiresAt: Instant
+  /** Fragments in the order of their data. Empty once the datagram is discarded: later fragments are dropped. */
+  readonly pieces: Piece[]
+  /** Memory that the pieces pin, in bytes. */
+  bytes: number
+  /** Bytes of data that have arrived, without headers. */
+  received: number
+  /** Bytes of data in all; -1 until the last fragment has arrived. */
+  end: number
+  /** A bit for each ECN codepoint that was seen. */
+  codepoints: number
+}
+
+const oldestOf = (datagrams: { values(): Iterator<Datagram> }): Datagram | undefined =>
+  datagrams.values().next().value
+
 export class Reassembly {
   readonly counters: Counters<ReassemblyCounter> = makeCounters(REASSEMBLY_COUNTERS)
   readonly limits: ReassemblyLimits
-  private readonly table: FragmentTable
-  private readonly fields = new FragmentFields()
-  private readonly onExpire: ReassemblyOptions['onExpire']
-  private readonly onParameterProblem: ReassemblyOptions['onParameterProblem']
+  /** Datagrams by key, oldest first. All have the same timeout, so they also expire in this order. */
+  private readonly waiting = new Map<string, Datagram>()
+  private readonly senders = new Map<string, Sender>()
+  private readonly salt: string
+  private readonly options: ReassemblyOptions
+  private pinned = 0
 
   /** @throws StackError `ERR_BAD_CONFIG` for limits that cannot be */
   constructor(options: ReassemblyOptions) {
     this.limits = { ...REASSEMBLY_LIMITS, ...options.limits }
     checkLimits(this.limits)
-    this.table = new FragmentTable(options.seed ?? 0)
-    this.onExpire = options.onExpire
-    this.onParameterProblem = options.onParameterProblem
+    const { seed = 0 } = options
+    this.salt = String.fromCharCode(seed >>> 16, seed)
+    this.options = options
   }
 
   /** Memory that waiting fragments pin, in bytes. */
   get bytes(): number {
-    return this.table.bytes
+    return this.pinned
   }
 
   /** Datagrams that wait, those refused included. */
   get datagrams(): number {
-    return this.table.size
+    return this.waiting.size
   }
 
   /**
@@ -157,53 +189,74 @@ export class Reassembly {
    * null while it is incomplete, and when the fragment was refused
    */
   input(mp: Mblk, family: 4 | 6, now: Instant): Mblk | null {
-    const { counters, fields } = this
-    counters['fragments-in']++
+    this.counters['fragments-in']++
+    const fields = new FragmentFields()
     const fault = family === 4 ? readFragment4(mp, fields) : readFragment6(mp, fields)
-    if (fault !== null) return this.refuse(mp, fault)
-    if (family === 6 && fields.start === 0 && !fields.more) return this.atomic(mp)
-    const datagram = this.table.find(fields)
-    if (datagram === null) return this.store(mp, null, 0, now)
-    if (datagram.discarded) return this.drop(mp, 'fragment-of-discarded')
-    const reason = this.contradiction(datagram)
-    if (reason !== null) return this.discard(datagram, mp, reason)
-    const position = datagram.position(fields.start)
-    if (this.overlaps(datagram, position)) {
-      if (this.isDuplicate(datagram, position, mp)) return this.drop(mp, 'fragment-duplicate')
-      return this.discard(datagram, mp, 'fragment-overlap')
+    if (fault !== null) return family === 4 ? this.drop(mp, fault) : this.refuse6(mp, fields, fault)
+    if (family === 6 && fields.start === 0 && !fields.more) return this.atomic(mp, fields)
+    const known = this.waiting.get(this.salt + fields.key)
+    const reason = known === undefined ? null : this.conflict(known, mp, fields)
+    if (reason !== null) {
+      if (reason !== 'fragment-duplicate' && reason !== 'fragment-of-discarded') this.discard(known!)
+      return this.drop(mp, reason)
     }
-    if (datagram.count >= this.limits.fragments) return this.discard(datagram, mp, 'fragment-too-many')
-    return this.store(mp, datagram, position, now)
+    const datagram = this.store(mp, fields, known, now)
+    return datagram !== null && datagram.received === datagram.end ? this.assemble(datagram, family) : null
   }
 
   /** When {@link expire} has something to do; null if nothing waits. */
   pollAt(): Instant | null {
-    return this.table.oldest === null ? null : this.table.oldest.expiresAt
+    return oldestOf(this.waiting)?.expiresAt ?? null
   }
 
   /** Gives up what took too long. */
   expire(now: Instant): void {
-    for (let at = this.table.oldest; at !== null && at.expiresAt <= now; at = this.table.oldest) {
-      if (!at.discarded) this.counters['datagrams-expired']++
-      this.counters['fragments-expired'] += at.count
-      const first = at.hasFirst ? at.take(0) : null
-      this.forget(at)
-      if (first !== null) this.onExpire(first)
+    for (const datagram of this.waiting.values()) {
+      if (datagram.expiresAt > now) return
+      const { pieces } = datagram
+      if (pieces.length > 0) this.counters['datagrams-expired']++
+      this.counters['fragments-expired'] += pieces.length
+      const first = pieces[0]?.fields.start === 0 ? pieces.shift() : undefined
+      this.forget(datagram)
+      if (first !== undefined) this.options.onExpire(first.mp)
     }
   }
 
   /** Frees everything, without reporting errors. */
   clear(): void {
-    for (let at = this.table.oldest; at !== null; at = this.table.oldest) {
-      this.counters['fragments-evicted'] += at.count
-      this.forget(at)
-    }
+    for (const datagram of this.waiting.values()) this.evict(datagram)
   }
 
-  /** Frees the pieces that a datagram still has, and takes it out of the table. */
+  private add(fields: FragmentFields, now: Instant): Datagram {
+    const senderKey = this.salt + fields.sender
+    const sender = this.senders.get(senderKey) ?? { key: senderKey, datagrams: new Set(), bytes: 0 }
+    const key = this.salt + fields.key
+    const expiresAt = after(now, this.limits.timeout)
+    const datagram = { key, sender, expiresAt, pieces: [], bytes: 0, received: 0, end: -1, codepoints: 0 }
+    this.waiting.set(key, datagram)
+    this.senders.set(senderKey, sender)
+    sender.datagrams.add(datagram)
+    return datagram
+  }
+
+  private charge(datagram: Datagram, bytes: number): void {
+    datagram.bytes += bytes
+    datagram.sender.bytes += bytes
+    this.pinned += bytes
+  }
+
+  private freePieces(datagram: Datagram): void {
+    for (const { mp } of datagram.pieces.splice(0)) freemsg(mp)
+    this.charge(datagram, -datagram.bytes)
+  }
+
+  /** Frees the pieces that a datagram still has, and removes it. */
   private forget(datagram: Datagram): void {
-    freePieces(datagram)
-    this.table.remove(datagram)
+    const { sender } = datagram
+    this.freePieces(datagram)
+    this.waiting.delete(datagram.key)
+    sender.datagrams.delete(datagram)
+    if (sender.datagrams.size === 0) this.senders.delete(sender.key)
   }
 
   private drop(mp: Mblk, reason: ReassemblyCounter): null {
@@ -212,64 +265,54 @@ export class Reassembly {
     return null
   }
 
-  /** Refuses a fragment that is invalid in itself, and notifies an IPv6 sender where the RFC requires that. */
-  private refuse(mp: Mblk, fault: FragmentFault): null {
+  /** Refuses an IPv6 fragment that is invalid in itself, and notifies its sender where the RFC requires that. */
+  private refuse6(mp: Mblk, fields: FragmentFields, fault: FragmentFault): null {
     this.counters[fault]++
-    const tell = this.onParameterProblem
-    if (tell === undefined || this.fields.family !== 6) freemsg(mp)
-    else if (fault === 'fragment-length') tell(mp, 0, IPV6_PAYLOAD_LENGTH)
-    else if (fault === 'fragment-too-long') tell(mp, 0, this.fields.fragmentHeaderAt + FRAGMENT_OFFSET)
-    else if (fault === 'fragment-header-chain') tell(mp, 3, 0)
+    const { onParameterProblem: notify = freemsg } = this.options
+    if (fault === 'fragment-length') notify(mp, 0, IPV6_PAYLOAD_LENGTH)
+    else if (fault === 'fragment-too-long') notify(mp, 0, fields.fragmentHeaderAt + FRAGMENT_OFFSET)
+    else if (fault === 'fragment-header-chain') notify(mp, 3, 0)
     else freemsg(mp)
     return null
   }
 
-  /**
-   * Refuses a fragment and its whole datagram. The datagram stays in the table, empty, until its time is over: RFC 5722 §4
-   * wants that fragments not yet received are dropped too.
-   */
-  private discard(datagram: Datagram, mp: Mblk, reason: ReassemblyCounter): null {
-    this.abandon(datagram)
-    return this.drop(mp, reason)
-  }
-
-  private abandon(datagram: Datagram): void {
+  /** The datagram stays, empty, until it expires: RFC 5722 §4 wants that fragments not yet received are dropped too. */
+  private discard(datagram: Datagram): void {
     this.counters['datagrams-discarded']++
-    this.counters['fragments-discarded'] += datagram.count
-    freePieces(datagram)
-    this.table.charge(datagram, -datagram.bytes)
-    datagram.reset()
-    datagram.discarded = true
+    this.counters['fragments-discarded'] += datagram.pieces.length
+    this.freePieces(datagram)
   }
 
-  /** Checks the fragment against the end of the datagram that other fragments imply. */
-  private contradiction(datagram: Datagram): ReassemblyCounter | null {
-    const { more, end } = this.fields
-    if (more) return datagram.end >= 0 && end >= datagram.end ? 'fragment-past-end' : null
-    if (datagram.end >= 0 && end !== datagram.end) return 'fragment-two-ends'
-    return datagram.reach > end ? 'fragment-past-end' : null
+  /** Why a fragment does not fit those that arrived before; null if it does. */
+  private conflict(
+    { pieces, end: total }: Datagram,
+    mp: Mblk,
+    fields: FragmentFields,
+  ): ReassemblyCounter | null {
+    const { start, end, more } = fields
+    if (pieces.length === 0) return 'fragment-of-discarded'
+    if (!more && total >= 0 && end !== total) return 'fragment-two-ends'
+    if (more ? total >= 0 && end >= total : pieces.at(-1)!.fields.end > end) return 'fragment-past-end'
+    const before = pieces[positionOf(pieces, end) - 1]
+    if (before === undefined || before.fields.end <= start)
+      return pieces.length >= this.limits.fragments ? 'fragment-too-many' : null
+    // RFC 8200 §4.5: an exact duplicate may be dropped alone. The same place with other bytes is an overlap.
+    const isDuplicate =
+      before.fields.start === start &&
+      before.fields.end === end &&
+      (more || total === end) &&
+      sameData(before.mp, start === 0 ? before.fields.headerBytes : 0, mp, fields.headerBytes, end - start)
+    return isDuplicate ? 'fragment-duplicate' : 'fragment-overlap'
   }
 
-  private overlaps(datagram: Datagram, position: number): boolean {
-    const { order, starts, ends } = datagram
-    if (position > 0 && ends[order[position - 1]!]! > this.fields.start) return true
-    return position < datagram.count && starts[order[position]!]! < this.fields.end
-  }
-
-  /** RFC 8200 §4.5: an exact duplicate may be dropped alone. The same place with other bytes is an overlap. */
-  private isDuplicate(datagram: Datagram, position: number, mp: Mblk): boolean {
-    const { start, end, more } = this.fields
-    if (position >= datagram.count || (!more && datagram.end !== end)) return false
-    const slot = datagram.order[position]!
-    if (datagram.starts[slot] !== start || datagram.ends[slot] !== end) return false
-    const kept = datagram.pieces[slot]!
-    return sameData(kept, start === 0 ? datagram.headerBytes : 0, mp, this.fields.headerBytes, end - start)
-  }
-
-  /** Keeps a fragment, if there is room. @param datagram - null if it is the first to come */
-  private store(mp: Mblk, datagram: Datagram | null, position: number, now: Instant): Mblk | null {
-    const { fields, table } = this
-    const piece = this.compact(mp)
+  /** Keeps a fragment, if there is room. @returns its datagram, or null if the fragment was dropped */
+  private store(
+    mp: Mblk,
+    fields: FragmentFields,
+    known: Datagram | undefined,
+    now: Instant,
+  ): Datagram | null {
+    const piece = this.compact(mp, fields)
     if (piece === null) return null
     // A fragment may come with a sum that the device was to finish; the datagram's is verified by the transport.
     piece.offload = 0
@@ -279,50 +322,39 @@ export class Reassembly {
     // A queued fragment has no current holder, so it is not freed with a module that fails meanwhile.
     data.at = null
     const pinned = pinnedBytes(data)
-    if (!this.makeRoom(pinned, datagram === null)) return this.drop(data, 'fragment-memory')
+    if (pinned > this.limits.sourceBytes) return this.drop(data, 'fragment-memory')
+    this.makeRoom(known?.sender ?? this.senders.get(this.salt + fields.sender), pinned, known === undefined)
     // Making room may have cost the datagram itself.
-    if (datagram !== null && !datagram.live) return this.drop(data, 'fragment-memory')
-    const kept = datagram ?? table.add(fields, after(now, this.limits.timeout))
-    kept.insert(position, data, fields.start, fields.end)
-    table.charge(kept, pinned)
-    kept.codepoints |= 1 << fields.codepoint
-    if (!fields.more) kept.end = fields.end
-    if (fields.start === 0) {
-      kept.headerBytes = fields.headerBytes
-      kept.fragmentHeaderAt = fields.fragmentHeaderAt
-      kept.nextHeaderAt = fields.nextHeaderAt
-      kept.nextHeader = fields.nextHeader
-    }
-    return kept.received === kept.end ? this.assemble(kept) : null
+    if (known?.pieces.length === 0) return this.drop(data, 'fragment-memory')
+    const datagram = known ?? this.add(fields, now)
+    datagram.pieces.splice(positionOf(datagram.pieces, fields.start), 0, { mp: data, fields })
+    this.charge(datagram, pinned)
+    datagram.received += fields.end - fields.start
+    datagram.codepoints |= 1 << fields.codepoint
+    if (!fields.more) datagram.end = fields.end
+    return datagram
   }
 
-  /** Evicts datagrams until one more fragment fits. @returns false if it is too large for any room */
-  private makeRoom(pinned: number, isNew: boolean): boolean {
-    const { limits, table } = this
-    if (pinned > limits.sourceBytes) return false
-    const source = table.findSource(this.fields)
-    if (source !== null) this.evictOfSource(source, pinned, isNew)
-    if (isNew && table.size >= limits.datagrams) this.evict(table.oldest!, 'datagrams-evicted-memory')
-    if (table.bytes + pinned <= limits.bytesHigh) return true
-    while (table.oldest !== null && table.bytes + pinned > limits.bytesLow)
-      this.evict(table.oldest, 'datagrams-evicted-memory')
-    return true
+  /** Evicts datagrams until one more fragment fits. A sender that has used its share loses its own first. */
+  private makeRoom(sender: Sender | undefined, pinned: number, isNew: boolean): void {
+    const { limits, waiting } = this
+    const isOverShare = ({ bytes, datagrams }: Sender): boolean =>
+      bytes + pinned > limits.sourceBytes || (isNew && datagrams.size >= limits.datagrams >> 1)
+    while (sender !== undefined && isOverShare(sender))
+      this.evictOldest(sender.datagrams, 'datagrams-evicted-source')
+    if (isNew && waiting.size >= limits.datagrams) this.evictOldest(waiting, 'datagrams-evicted-memory')
+    if (this.pinned + pinned <= limits.bytesHigh) return
+    while (waiting.size > 0 && this.pinned + pinned > limits.bytesLow)
+      this.evictOldest(waiting, 'datagrams-evicted-memory')
   }
 
-  /** A sender that has its share makes room among its own. */
-  private evictOfSource(source: FragmentSource, pinned: number, isNew: boolean): void {
-    const datagramsMax = this.limits.datagrams >> 1
-    while (
-      source.oldest !== null &&
-      (source.bytes + pinned > this.limits.sourceBytes || (isNew && source.datagrams >= datagramsMax))
-    ) {
-      this.evict(source.oldest, 'datagrams-evicted-source')
-    }
-  }
-
-  private evict(datagram: Datagram, reason: ReassemblyCounter): void {
+  private evictOldest(among: Set<Datagram> | Map<string, Datagram>, reason: ReassemblyCounter): void {
     this.counters[reason]++
-    this.counters['fragments-evicted'] += datagram.count
+    this.evict(oldestOf(among)!)
+  }
+
+  private evict(datagram: Datagram): void {
+    this.counters['fragments-evicted'] += datagram.pieces.length
     this.forget(datagram)
   }
 
@@ -331,10 +363,10 @@ export class Reassembly {
    * that reads every packet into a block for super-packets makes that necessary.
    * @param mp - consumed
    */
-  private compact(mp: Mblk): Mblk | null {
+  private compact(mp: Mblk, fields: FragmentFields): Mblk | null {
     const size = messageBytes(mp)
     if (pinnedBytes(mp) <= WASTE_MAX * Math.max(size, FRAME_BLOCK_BYTES)) return mp
-    if (this.fields.headerBytes > COMPACT_BYTES) return mp
+    if (fields.headerBytes > COMPACT_BYTES) return mp
     const copy = copyIntoFrames(mp, size)
     if (copy === null) return this.drop(mp, 'fragment-no-buffers')
     this.counters['fragments-compacted']++
@@ -343,55 +375,55 @@ export class Reassembly {
   }
 
   /** Chains the pieces of a complete datagram behind the first one's header. */
-  private assemble(datagram: Datagram): Mblk | null {
+  private assemble(datagram: Datagram, family: 4 | 6): Mblk | null {
+    const { pieces, end } = datagram
     const codepoint = combineCodepoints(datagram.codepoints)
     if (codepoint === ECN_CONFLICT) return this.fail(datagram, 'fragment-ecn')
     // Only now the header that counts, the first fragment's, is surely known.
-    const ahead = datagram.family === 4 ? datagram.headerBytes : datagram.fragmentHeaderAt - IPV6_HEADER_SIZE
-    if (ahead + datagram.end > PACKET_BYTES_MAX) return this.fail(datagram, 'fragment-too-long')
-    const head = unshare(datagram.take(0))
+    const first = pieces[0]!.fields
+    const ahead = family === 4 ? first.headerBytes : first.fragmentHeaderAt - IPV6_HEADER_SIZE
+    if (ahead + end > PACKET_BYTES_MAX) return this.fail(datagram, 'fragment-too-long')
+    const head = unshare(pieces.shift()!.mp)
     if (head === null) {
-      this.lose(datagram)
+      this.counters['fragment-no-buffers']++
+      this.discard(datagram)
+      this.forget(datagram)
       return null
     }
-    chainPieces(head, datagram)
-    if (datagram.family === 4) repairHeader4(head, datagram, codepoint)
-    const whole = datagram.family === 4 ? head : repairHeader6(head, datagram, codepoint)
-    this.counters['fragments-reassembled'] += datagram.count
+    this.counters['fragments-reassembled'] += 1 + pieces.length
     this.counters['datagrams-reassembled']++
-    this.table.remove(datagram)
-    return whole
+    chainPieces(head, pieces.splice(0))
+    this.forget(datagram)
+    return (family === 4 ? repairHeader4 : repairHeader6)(head, first, end, codepoint)
   }
 
-  /** A complete datagram that must not be: the fragment that completed it counts as refused, the others as discarded. */
+  /** Refuses a complete datagram: the fragment that completed it counts as refused, the others as discarded. */
   private fail(datagram: Datagram, reason: ReassemblyCounter): null {
-    this.abandon(datagram)
+    this.discard(datagram)
     this.counters['fragments-discarded']--
     this.counters[reason]++
     return null
   }
 
-  /** The first piece is gone for lack of a block; the rest follows. */
-  private lose(datagram: Datagram): void {
-    this.counters['fragment-no-buffers']++
-    this.counters['fragments-discarded'] += datagram.count - 1
-    this.counters['datagrams-discarded']++
-    this.forget(datagram)
-  }
-
   /** RFC 6946: an atomic fragment is a whole datagram; only its fragment header goes. */
-  private atomic(mp: Mblk): Mblk | null {
-    const { fields, counters } = this
+  private atomic(mp: Mblk, fields: FragmentFields): Mblk | null {
     const head = unshare(mp)
-    if (head === null) {
-      counters['fragment-no-buffers']++
-      return null
-    }
-    counters['fragments-atomic']++
+    this.counters[head === null ? 'fragment-no-buffers' : 'fragments-atomic']++
+    if (head === null) return null
     if ((head.offload & OFFLOAD_CSUM_NEEDED) !== 0) head.csumStart -= FRAGMENT_HEADER_SIZE
-    const length = u16(head.bytes, head.rptr + IPV6_PAYLOAD_LENGTH) - FRAGMENT_HEADER_SIZE
-    return removeFragmentHeader(head, fields.fragmentHeaderAt, fields.nextHeaderAt, fields.nextHeader, length)
+    return removeFragmentHeader(head, fields, fields.end)
   }
+}
+
+/** Number of pieces that begin before `offset`. A binary search: the sender chooses the order (CVE-2018-5391). */
+function positionOf(pieces: readonly Piece[], offset: number): number {
+  let low = 0
+  for (let high = pieces.length; low < high; ) {
+    const middle = (low + high) >> 1
+    if (pieces[middle]!.fields.start < offset) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 function checkLimits(limits: ReassemblyLimits): void {
