@@ -12,9 +12,9 @@ import { PLAN } from './figures-plan.mjs'
 
 /**
  * @typedef {typeof import('../../src/bench/documents.ts')} Bench
- * @typedef {import('../../src/bench/run.ts').Run} Run
- * @typedef {import('../../src/bench/run.ts').Scenario} Scenario
- * @typedef {import('../../src/bench/requirements.ts').Requirement} Requirement
+ * @typedef {import('../../src/bench/run.ts').BenchRun} Run
+ * @typedef {import('../../src/bench/run.ts').ScenarioTable} Scenario
+ * @typedef {import('../../src/bench/requirements.ts').BenchRequirement} Requirement
  * @typedef {{ readonly file: string, readonly report: import('../../src/bench/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
  */
 
@@ -135,7 +135,7 @@ function runsTable(saved) {
 
 /** What each scenario had to show: a missed limit is bold, one that could not be decided has a question mark. @param {Bench} bench @param {readonly Told[]} saved */
 function limitsTable(bench, saved) {
-  const { digits, exact, roundsOf, median, nameOf } = bench
+  const { digits, exact, roundsOf, median, figureName } = bench
   /** @param {Told} told @param {Requirement} requirement @returns {string[]} */
   const row = ({ run, scenario }, { name, measured, unit, limit, verdict }) => {
     const ratio = run.ratios.find(one => one.name === name)
@@ -147,7 +147,7 @@ function limitsTable(bench, saved) {
     return [
       ratio === undefined
         ? `${TITLES[run.kind]} ${arm === undefined ? name : `${scenario.name}, ${arm}: ${figure}`}`
-        : `${TITLES[run.kind]} ${scenario.name === run.kind ? '' : `${scenario.name}, `}${ratio.arm}: ${nameOf(ratio.figure)}`,
+        : `${TITLES[run.kind]} ${scenario.name === run.kind ? '' : `${scenario.name}, `}${ratio.arm}: ${figureName(ratio.figure)}`,
       ratio === undefined
         ? `${digits(measured)} ${arm === undefined ? unit : ''}`.trim()
         : value(ratio.arm, ratio.figure),

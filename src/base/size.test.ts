@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { bytesOf } from './size.ts'
+import { parseBytes } from './size.ts'
 
 it.each([
   ['65536', 65_536],
@@ -17,5 +17,5 @@ it.each([
   ['8Gb/s', Number.NaN],
   ['-1', Number.NaN],
 ])('base/size: %s', (text, bytes) => {
-  expect(bytesOf(text)).toBe(bytes)
+  expect(parseBytes(text)).toBe(bytes)
 })

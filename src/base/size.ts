@@ -6,7 +6,7 @@ const PREFIXES = ['', 'k', 'm', 'g', 't']
  * `64MiB`, `64Mi`, `64M` and `64m` are the same; `64MB` is 64 million, as for GNU's programs.
  * @returns bytes; NaN if it is no size
  */
-export function bytesOf(text: string): number {
+export function parseBytes(text: string): number {
   const match = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i?b|i)?|b)?$/i.exec(text)
   if (match === null) return Number.NaN
   const [, number, prefix = '', rest = ''] = match

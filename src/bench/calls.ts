@@ -25,7 +25,7 @@ export const PORT_CALLS = 8_080
 const BODY = 'hello\n'
 
 /** Calls of ours need a stack, be it the kernel's. */
-export const hostOf = (kind: CallKind | undefined, host: SocketHost | null): SocketHost | null =>
+export const socketHostOf = (kind: CallKind | undefined, host: SocketHost | null): SocketHost | null =>
   host === null && kind === 'rpc' ? kernelHost() : host
 
 /** @param host - null for Node's own sockets @param address - where it listens on those */

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { changeOf, compareRuns, comparisonText } from './compare.ts'
 import type { CopiesResult } from './copies-result.ts'
-import { infoOf } from './figures.ts'
-import { type Summary, summarize } from './statistics.ts'
+import { figureInfo } from './figures.ts'
+import { type Summary, summarizeSamples } from './statistics.ts'
 
 const read = (path: string): unknown =>
   JSON.parse(readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8'))
@@ -16,32 +16,34 @@ const CONCLUSIONS = 11 + 8
 const scaled = (value: unknown, by: (sample: number) => number): unknown => {
   if (Array.isArray(value)) return value.map(one => scaled(one, by))
   if (value === null || typeof value !== 'object') return value
-  if ('median' in value) return summarize((value as Summary).samples.map(by))
+  if ('median' in value) return summarizeSamples((value as Summary).samples.map(by))
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, scaled(one, by)]))
 }
 
 describe('bench/compare', () => {
   it('ranges that overlap cannot be told apart', () => {
-    const a = summarize([10, 11, 12, 13, 14])
-    expect(changeOf(a, summarize([13, 15, 16, 17, 18]), 'more', 0.05)).toBe('unclear')
-    expect(changeOf(a, summarize([15, 16, 17, 18, 19]), 'more', 0.05)).toBe('better')
-    expect(changeOf(a, summarize([15, 16, 17, 18, 19]), 'less', 0.05)).toBe('worse')
-    expect(changeOf(a, summarize([5, 6, 7, 8, 9]), 'less', 0.05)).toBe('better')
-    expect(changeOf(a, summarize([5, 6, 7, 8, 9]), null, 0.05)).toBe('changed')
+    const a = summarizeSamples([10, 11, 12, 13, 14])
+    expect(changeOf(a, summarizeSamples([13, 15, 16, 17, 18]), 'more', 0.05)).toBe('unclear')
+    expect(changeOf(a, summarizeSamples([15, 16, 17, 18, 19]), 'more', 0.05)).toBe('better')
+    expect(changeOf(a, summarizeSamples([15, 16, 17, 18, 19]), 'less', 0.05)).toBe('worse')
+    expect(changeOf(a, summarizeSamples([5, 6, 7, 8, 9]), 'less', 0.05)).toBe('better')
+    expect(changeOf(a, summarizeSamples([5, 6, 7, 8, 9]), null, 0.05)).toBe('changed')
   })
 
   it('what is within the tolerance is the same, whether ranges overlap or not', () => {
-    const a = summarize([100, 100.1, 100.2, 100.3, 100.4])
-    expect(changeOf(a, summarize([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.05)).toBe('same')
-    expect(changeOf(a, summarize([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.01)).toBe('better')
+    const a = summarizeSamples([100, 100.1, 100.2, 100.3, 100.4])
+    expect(changeOf(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.05)).toBe('same')
+    expect(changeOf(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.01)).toBe('better')
     expect(changeOf(a, a, 'more', 0)).toBe('unclear')
     expect(changeOf(a, a, 'more', 0.05)).toBe('same')
   })
 
   it('few rounds decide nothing, but a count is a count', () => {
-    expect(changeOf(summarize([10, 11, 12]), summarize([20, 21, 22]), 'more', 0.05)).toBe('unclear')
-    expect(changeOf(summarize([0, 0, 0]), summarize([1, 1, 1]), 'less', 0.05)).toBe('worse')
-    expect(changeOf(summarize([0, 0, 0]), summarize([0, 0, 0]), 'less', 0.05)).toBe('same')
+    expect(changeOf(summarizeSamples([10, 11, 12]), summarizeSamples([20, 21, 22]), 'more', 0.05)).toBe(
+      'unclear',
+    )
+    expect(changeOf(summarizeSamples([0, 0, 0]), summarizeSamples([1, 1, 1]), 'less', 0.05)).toBe('worse')
+    expect(changeOf(summarizeSamples([0, 0, 0]), summarizeSamples([0, 0, 0]), 'less', 0.05)).toBe('same')
   })
 
   it('a report that lost a part is damaged, and the part is named', () => {
@@ -77,7 +79,7 @@ describe('bench/compare', () => {
   })
 
   it('values around 0 have no ratio', () => {
-    const a = { ...SAMPLE, moduleSlope: summarize([-0.1, 0, 0.1, 0.1, 0.2]) }
+    const a = { ...SAMPLE, moduleSlope: summarizeSamples([-0.1, 0, 0.1, 0.1, 0.2]) }
     const { rows } = compareRuns(a, a, { names: NAMES })
     expect(rows.find(({ name }) => name === 'modules: each module, time, ns')).toMatchObject({
       ratio: null,
@@ -177,12 +179,16 @@ describe('bench/compare', () => {
 
   it('figures of bench tcp are read by their names', () => {
     expect(
-      ['receive Gbit/s', 'connections/s', 'Jain index', 'goodput Mbit/s'].map(name => infoOf(name).better),
+      ['receive Gbit/s', 'connections/s', 'Jain index', 'goodput Mbit/s'].map(
+        name => figureInfo(name).better,
+      ),
     ).toEqual(Array(4).fill('more'))
     expect(
-      ['ping-pong p50 µs', 'copied bytes', 'bytes a connection', 'failed'].map(name => infoOf(name).better),
+      ['ping-pong p50 µs', 'copied bytes', 'bytes a connection', 'failed'].map(
+        name => figureInfo(name).better,
+      ),
     ).toEqual(Array(4).fill('less'))
-    expect(infoOf('their Gbit/s').better).toBeNull()
+    expect(figureInfo('their Gbit/s').better).toBeNull()
   })
 
   it('a conclusion that one run could not draw has not moved', () => {

@@ -3,15 +3,15 @@
  * taken in turn, so that nothing can be said by round: ranges decide, and only what is larger than a tolerance counts.
  */
 import { StackError } from '../base/errors.ts'
-import { type Better, type Figure, infoOf, nameOf } from './figures.ts'
+import { type BenchFigure, type Better, figureInfo, figureName } from './figures.ts'
 import { digits, rangeText } from './numbers.ts'
-import { type Run, runOf } from './run.ts'
+import { type BenchRun, runOf } from './run.ts'
 import { type BenchReport, reportIn } from './saved.ts'
-import { ROUNDS_MIN, type Summary, summarize } from './statistics.ts'
+import { ROUNDS_MIN, type Summary, summarizeSamples } from './statistics.ts'
 import { cellOf, textTable, verdictText } from './tables.ts'
 
 /** How the second run compares with the first. `unclear`: the ranges overlap, or there are too few rounds. */
-export type Change = 'better' | 'worse' | 'same' | 'changed' | 'unclear'
+export type Trend = 'better' | 'worse' | 'same' | 'changed' | 'unclear'
 
 interface ComparedRow {
   readonly name: string
@@ -22,7 +22,7 @@ interface ComparedRow {
   readonly ratio: number | null
   /** The smallest and the largest that the rounds allow. */
   readonly range: readonly [number, number] | null
-  readonly change: Change
+  readonly change: Trend
 }
 
 export interface Comparison {
@@ -99,11 +99,11 @@ export function compareRuns(
   }
 }
 
-const byName = ({ figures }: Run): Map<string, Figure> =>
-  new Map(figures.map(one => [`${one.scenario}: ${one.arm}, ${nameOf(one.figure)}`, one]))
+const byName = ({ figures }: BenchRun): Map<string, BenchFigure> =>
+  new Map(figures.map(one => [`${one.scenario}: ${one.arm}, ${figureName(one.figure)}`, one]))
 
 /** Verdicts of the requirements and of the comparisons within the run, by name. */
-const conclusionsOf = ({ requirements, ratios }: Run): Map<string, string> =>
+const conclusionsOf = ({ requirements, ratios }: BenchRun): Map<string, string> =>
   new Map(
     [...requirements, ...ratios.filter(({ verdict }) => verdict !== '')].map(one => [one.name, one.verdict]),
   )
@@ -119,16 +119,21 @@ function headOf(report: BenchReport, name: string): RunHead {
   }
 }
 
-function rowOf(name: string, { figure, rounds }: Figure, other: Figure, tolerance: number): ComparedRow {
-  const [a, b] = [summarize(rounds), summarize(other.rounds)]
-  const { better } = infoOf(figure)
+function rowOf(
+  name: string,
+  { figure, rounds }: BenchFigure,
+  other: BenchFigure,
+  tolerance: number,
+): ComparedRow {
+  const [a, b] = [summarizeSamples(rounds), summarizeSamples(other.rounds)]
+  const { better } = figureInfo(figure)
   const ratio = a.min > 0 && b.min > 0 ? b.median / a.median : null
   const range = ratio === null ? null : ([b.min / a.max, b.max / a.min] as const)
   return { name, better, a, b, ratio, range, change: changeOf(a, b, better, tolerance) }
 }
 
 /** @param tolerance - a part of 1 */
-export function changeOf(a: Summary, b: Summary, better: Better, tolerance: number): Change {
+export function changeOf(a: Summary, b: Summary, better: Better, tolerance: number): Trend {
   const isCount = a.spread === 0 && b.spread === 0
   if (isCount && a.median === b.median) return 'same'
   const near = (x: number, y: number): boolean => Math.abs(x - y) <= tolerance * Math.abs(y)
@@ -167,7 +172,7 @@ function warningsOf(a: BenchReport, b: BenchReport): string[] {
 
 // ---- for people
 
-const changeText = (change: Change): string => (change === 'worse' ? 'WORSE' : verdictText(change))
+const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
 
 /** @param all - every figure; without it only those that changed */
 export function comparisonText(comparison: Comparison, all: boolean): string {

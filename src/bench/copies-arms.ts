@@ -5,9 +5,9 @@ import { readCalls } from './copies-meter.ts'
 import type { CopiesArmId, CopiesCheck, CopiesFigure, InProcessArm } from './copies-result.ts'
 import { STEPS } from './copies-steps.ts'
 import type { EndOptions, EndUsed } from './end.ts'
-import type { LoadTimes, Part } from './harness.ts'
+import type { ArmProcess, LoadTimes } from './harness.ts'
 import type { Way } from './message-program.ts'
-import { at, FAR, NEAR, type Place, runPeer } from './peers.ts'
+import { atEnd, FAR, NEAR, type PeerSite, runPeer } from './peers.ts'
 import { EndProcess, type PeerProcess } from './processes.ts'
 import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
@@ -17,8 +17,8 @@ import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
 export type Figures = Readonly<Partial<Record<CopiesFigure, number>>>
 
 /** How an arm moves bytes. */
-export interface Transfer {
-  readonly parts: readonly Part[]
+export interface ArmTransfer {
+  readonly parts: readonly ArmProcess[]
   /** The only size that it has; any by default. */
   readonly onlyBytes?: number
   /** Transfers known bytes; absent for an arm that is not verified. */
@@ -77,7 +77,7 @@ function asked(
   program: EndProcess,
   beside: readonly EndProcess[],
   peers: readonly PeerProcess[],
-): Transfer & Required<Pick<Transfer, 'check'>> {
+): ArmTransfer & Required<Pick<ArmTransfer, 'check'>> {
   return {
     parts: [...beside, program, ...peers],
     check: () => program.ask<CopiesCheck>({ ask: 'check' }, PATIENCE_MS * 2),
@@ -98,19 +98,19 @@ function asked(
 function linkOf(
   { site }: CopiesSite,
   id: string,
-): { place: Place | null; namespace: string | null; peers: PeerProcess[] } {
+): { place: PeerSite | null; namespace: string | null; peers: PeerProcess[] } {
   if (site === null) return { place: null, namespace: null, peers: [] }
   const place = devicePlace(site, `copies${id}`)
-  const one = (mode: string, port: number): PeerProcess => service(at(place, 'near'), mode, NEAR, port)
+  const one = (mode: string, port: number): PeerProcess => service(atEnd(place, 'near'), mode, NEAR, port)
   const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
   return { place, namespace: place.namespace, peers }
 }
 
-const side = (place: Place | null, end: 'near' | 'far'): Place | null =>
-  place === null ? null : at(place, end)
+const side = (place: PeerSite | null, end: 'near' | 'far'): PeerSite | null =>
+  place === null ? null : atEnd(place, end)
 
 /** `c` to `h`: program and stack in one process. */
-export function inProcess(shared: CopiesSite, id: InProcessArm): Transfer {
+export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const steps = STEPS[id]
   const program = { by: 'messages', peer: NEAR, head: steps.head } as const
@@ -126,7 +126,7 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): Transfer {
 }
 
 /** `a` and `b`: the stack of `g` in a process of its own, the program in another, on the processor of the other end. */
-export function behindPort(shared: CopiesSite, id: 'a' | 'b'): Transfer {
+export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }
   const end = (which: 'near' | 'far', options: EndOptions) =>
@@ -141,14 +141,14 @@ function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
   const pair = site === null ? null : pairOf(site, `copies${id}`)
   const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
   const port = (usual: number): number => ports[id]?.[usual] ?? usual
-  const right = pair === null ? null : at(pair.right, 'near')
+  const right = pair === null ? null : atEnd(pair.right, 'near')
   const one = (mode: string, usual: number): PeerProcess => service(right, mode, address, port(usual))
   const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO)]
-  return { left: pair === null ? null : at(pair.left, 'far'), address, port, peers }
+  return { left: pair === null ? null : atEnd(pair.left, 'far'), address, port, peers }
 }
 
 /** Node's own sockets. */
-export function nodeSockets(shared: CopiesSite): Transfer {
+export function nodeSockets(shared: CopiesSite): ArmTransfer {
   const { left, address, peers } = kernelPlace(shared, 'nodenet')
   const program = { by: 'sockets', peer: address, ports: shared.ports.nodenet ?? {} } as const
   const { check: _, ...transfer } = asked(new EndProcess(left, { program }), [], peers)
@@ -165,18 +165,18 @@ const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures =
 })
 
 /** C at both ends. */
-export function kernelSockets(shared: CopiesSite): Transfer {
+export function kernelSockets(shared: CopiesSite): ArmTransfer {
   const { left, address, port, peers } = kernelPlace(shared, 'kernel')
   return {
     parts: peers,
     send: async (bytes, times) => {
       const args = ['send', address, String(port(PORT_DISCARD)), `--bytes=${bytes}`]
-      const told = await runPeer(left, 'tcp-load', args, times)
-      const gbitPerSecond = told['gbitPerSecond']!
+      const reported = await runPeer(left, 'tcp-load', args, times)
+      const gbitPerSecond = reported['gbitPerSecond']!
       return {
         gbitPerSecond,
-        cpuNsPerByte: nanosecondsPerByte(told['cpu']!, gbitPerSecond),
-        syscallsPerMb: (told['calls']! / told['bytes']!) * 1e6,
+        cpuNsPerByte: nanosecondsPerByte(reported['cpu']!, gbitPerSecond),
+        syscallsPerMb: (reported['calls']! / reported['bytes']!) * 1e6,
       }
     },
     pingpong: async times =>
@@ -185,11 +185,11 @@ export function kernelSockets(shared: CopiesSite): Transfer {
 }
 
 /** `tun-tcp` sends to the kernel: the least that the device asks for. */
-export function rawTun(site: BenchSite): Transfer {
+export function rawTun(site: BenchSite): ArmTransfer {
   const place = devicePlace(site, 'copiesraw')
   const peer = tunTcp(site, place, HOUR)
   const load = (mode: string, port: number, times: LoadTimes) =>
-    runPeer(at(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
+    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
   return {
     parts: [peer],
     // It fills super-segments from one buffer: there is no size of a message.

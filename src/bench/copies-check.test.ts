@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { checkNodeConfig } from '../node/config.ts'
 import { Node } from '../node/node.ts'
-import { copiesPerDatagram, copyTotals } from './copies-check.ts'
+import { copiesByPlace, copiesPerDatagram } from './copies-check.ts'
 
 describe('bench/copies-check', () => {
   it('reads what a node tells, by place', async () => {
@@ -12,7 +12,7 @@ describe('bench/copies-check', () => {
     copies.kernel.calls = 7
     copies.kernel.bytes = 700
     copies.edge.calls = 2
-    const totals = copyTotals(node.metrics())
+    const totals = copiesByPlace(node.metrics())
     await node.close()
     expect(totals.kernel).toEqual({ calls: 7, bytes: 700 })
     expect(totals.edge.calls).toBe(2)
@@ -20,7 +20,7 @@ describe('bench/copies-check', () => {
   })
 
   it('a place that a node does not tell of is an error, not 0', () => {
-    expect(() => copyTotals('putnext_copies_total{place="stack"} 0\n')).toThrow(/at stack/)
+    expect(() => copiesByPlace('putnext_copies_total{place="stack"} 0\n')).toThrow(/at stack/)
   })
 
   it('one copy among a million datagrams is seen', () => {

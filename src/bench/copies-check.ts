@@ -8,7 +8,7 @@ interface CopyTotal {
 }
 
 /** Since the stack began. */
-export type CopyTotals = Readonly<Record<CopyPlace, CopyTotal>>
+export type CopiesByPlace = Readonly<Record<CopyPlace, CopyTotal>>
 
 const SAMPLE = /^(putnext_copies_total|putnext_copied_bytes_total)\{place="(\w+)"\} (\S+)$/gm
 
@@ -16,7 +16,7 @@ const SAMPLE = /^(putnext_copies_total|putnext_copied_bytes_total)\{place="(\w+)
  * @param metrics - what `GET /metrics` of a node answers
  * @throws StackError `ERR_PROTOCOL` if a place is missing
  */
-export function copyTotals(metrics: string): CopyTotals {
+export function copiesByPlace(metrics: string): CopiesByPlace {
   const found = new Map<string, number>()
   for (const [, name, place, value] of metrics.matchAll(SAMPLE)) found.set(`${name} ${place}`, Number(value))
   const read = (name: string, place: CopyPlace): number => {
@@ -35,14 +35,14 @@ export function copyTotals(metrics: string): CopyTotals {
 /** Copies made while a number of datagrams were echoed. */
 export interface CopiesPerDatagram {
   readonly datagrams: number
-  readonly perDatagram: CopyTotals
+  readonly perDatagram: CopiesByPlace
   /** In the stack and at its edge, altogether: must be 0. */
   readonly userSpaceCalls: number
 }
 
 export function copiesPerDatagram(
-  before: CopyTotals,
-  after: CopyTotals,
+  before: CopiesByPlace,
+  after: CopiesByPlace,
   datagrams: number,
 ): CopiesPerDatagram {
   const per = (place: CopyPlace): CopyTotal => ({

@@ -4,7 +4,7 @@ import { figuresOf } from './copies-arms.ts'
 import { type CopiesMeasured, copiesResult, crossoverOf, orderOf } from './copies-report.ts'
 import type { CopiesArmId, CopiesResult } from './copies-result.ts'
 import type { EndUsed } from './end.ts'
-import { FIGURES, type Figure } from './figures.ts'
+import { type BenchFigure, FIGURES } from './figures.ts'
 import { describeMachine } from './machine.ts'
 import { runOf } from './run.ts'
 import { runText } from './tables.ts'
@@ -22,7 +22,7 @@ const rounds = (...gbit: number[]): Figures[] =>
     copiedIpc: 0,
   }))
 
-const figuresAt = (size: number | 'turns', arm: string, given: readonly Figures[]): Figure[] =>
+const figuresAt = (size: number | 'turns', arm: string, given: readonly Figures[]): BenchFigure[] =>
   Object.keys(given[0]!).map(figure => ({
     scenario: String(size),
     arm,
@@ -30,7 +30,7 @@ const figuresAt = (size: number | 'turns', arm: string, given: readonly Figures[
     rounds: given.map(round => round[figure as keyof Figures]!),
   }))
 
-const arm = (id: CopiesArmId, figures: readonly Figures[]): Figure[] => [
+const arm = (id: CopiesArmId, figures: readonly Figures[]): BenchFigure[] => [
   ...figuresAt(BYTES, id, figures),
   ...figuresAt(
     'turns',
@@ -39,7 +39,7 @@ const arm = (id: CopiesArmId, figures: readonly Figures[]): Figure[] => [
   ),
 ]
 
-function resultOf(arms: readonly Figure[][], given: Partial<CopiesMeasured> = {}): CopiesResult {
+function resultOf(arms: readonly BenchFigure[][], given: Partial<CopiesMeasured> = {}): CopiesResult {
   return copiesResult({
     machine: { ...describeMachine(), busy: false },
     commit: null,
@@ -112,7 +112,7 @@ describe('bench/copies-report', () => {
   })
 
   it('the crossover is the size from which on every round is for going without the copy', () => {
-    const bySize = (id: string, ...times: number[]): Figure[] =>
+    const bySize = (id: string, ...times: number[]): BenchFigure[] =>
       times.flatMap((cpuNsPerByte, i) => figuresAt(64 << (4 * i), id, Array(5).fill({ cpuNsPerByte })))
     const crossing = (copying: number[], not: number[]) =>
       crossoverOf([...bySize('write', ...copying), ...bySize('sendOwned', ...not)], 'write', 'sendOwned')

@@ -1,5 +1,6 @@
 /** From what the arms gave, round by round, to the document: medians, steps, the crossover, what was required and why it is not so. */
 import {
+  type ArmOrder,
   COPIES_VERSION,
   type CopiesArm,
   type CopiesArmId,
@@ -11,21 +12,28 @@ import {
   type CopiesResult,
   type CopiesRun,
   type CopiesSeries,
-  type Order,
 } from './copies-result.ts'
 import { ARM_TEXTS, COMPARED, COPIES_ARMS } from './copies-steps.ts'
-import { FIGURES, type Figure } from './figures.ts'
+import { type BenchFigure, FIGURES } from './figures.ts'
 import { warningsOf } from './machine.ts'
 import type { ModulesReport } from './modules.ts'
 import { digits } from './numbers.ts'
 import { once, overRounds } from './requirements.ts'
 import { armLabel } from './run.ts'
-import { compare, compareCommon, judge, type Limit, type Ratio, ROUNDS_MIN, summarize } from './statistics.ts'
+import {
+  compare,
+  compareCommon,
+  judge,
+  type Limit,
+  type Ratio,
+  ROUNDS_MIN,
+  summarizeSamples,
+} from './statistics.ts'
 import { roundsOf } from './tables.ts'
 
 export interface CopiesMeasured extends CopiesRun {
   /** By size of the messages as their scenario, or `turns`. Ways to write at the program's edge are arms, too. */
-  readonly figures: readonly Figure[]
+  readonly figures: readonly BenchFigure[]
   readonly checks: ReadonlyMap<CopiesArmId, CopiesCheck>
   readonly modules: ModulesReport | null
 }
@@ -43,7 +51,7 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
     figures: Object.fromEntries(
       (Object.keys(FIGURES) as CopiesFigure[]).flatMap(name => {
         const samples = samplesOf(figures, messageBytes, id, name) ?? samplesOf(figures, 'turns', id, name)
-        return samples === null ? [] : [[name, summarize(samples)]]
+        return samples === null ? [] : [[name, summarizeSamples(samples)]]
       }),
     ),
   }))
@@ -68,7 +76,7 @@ const titleOf = (id: CopiesArmId): string => armLabel(id, ARM_TEXTS[id].title)
 
 /** @returns null if a round has not the figure */
 function samplesOf(
-  figures: readonly Figure[],
+  figures: readonly BenchFigure[],
   size: number | 'turns',
   arm: string,
   name: CopiesFigure,
@@ -78,7 +86,7 @@ function samplesOf(
 }
 
 /** Message sizes of an arm, ascending. */
-const sizesOf = (figures: readonly Figure[], arm: string): number[] =>
+const sizesOf = (figures: readonly BenchFigure[], arm: string): number[] =>
   [...new Set(figures.filter(one => one.arm === arm).map(({ scenario }) => Number(scenario)))]
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
@@ -105,7 +113,7 @@ const SERIES = [
   ],
 ] as const
 
-function seriesOf(figures: readonly Figure[], modules: ModulesReport | null): CopiesSeries[] {
+function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null): CopiesSeries[] {
   const titles: Readonly<Record<string, string>> = EDGES
   const x = { title: 'size of a message', unit: 'bytes', scale: 'log' } as const
   const series = SERIES.map(([id, title, figure, ids]): CopiesSeries => {
@@ -114,7 +122,7 @@ function seriesOf(figures: readonly Figure[], modules: ModulesReport | null): Co
       title: titles[arm] ?? ARM_TEXTS[arm as CopiesArmId].title,
       points: sizesOf(figures, arm).flatMap(size => {
         const samples = samplesOf(figures, size, arm, figure)
-        return samples === null ? [] : [{ x: size, y: summarize(samples) }]
+        return samples === null ? [] : [{ x: size, y: summarizeSamples(samples) }]
       }),
     }))
     // An arm with only one point gets no line.
@@ -137,7 +145,7 @@ function seriesOf(figures: readonly Figure[], modules: ModulesReport | null): Co
 // ---- what the rounds say
 
 /** @param ratios - by round, above 1 for faster */
-export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): Order {
+export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {
   if (judge(ratios, { atLeast: 1 }, roundsMin) === 'held') return 'faster'
   return judge(ratios, { atMost: 1 }, roundsMin) === 'held' ? 'slower' : 'unclear'
 }
@@ -147,7 +155,7 @@ export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): Orde
  * @param copying - the arm with the copy @returns null if one of the two is not there
  */
 export function crossoverOf(
-  figures: readonly Figure[],
+  figures: readonly BenchFigure[],
   copying: string,
   not: string,
 ): CopiesCrossover | null {
@@ -165,7 +173,7 @@ export function crossoverOf(
   return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
 }
 
-function comparisonsOf(figures: readonly Figure[], messageBytes: number): CopiesComparison[] {
+function comparisonsOf(figures: readonly BenchFigure[], messageBytes: number): CopiesComparison[] {
   const ratio = (arm: CopiesArmId, against: CopiesArmId, figure: CopiesFigure): Ratio | null => {
     const [over, under] = [arm, against].map(id => samplesOf(figures, messageBytes, id, figure))
     return over == null || under == null || over.length !== under.length ? null : compare(over, under)
@@ -182,7 +190,7 @@ function comparisonsOf(figures: readonly Figure[], messageBytes: number): Copies
 // ---- requirements
 
 function requirementsOf(
-  figures: readonly Figure[],
+  figures: readonly BenchFigure[],
   comparisons: readonly CopiesComparison[],
   messageBytes: number,
 ): CopiesRequirement[] {

@@ -1,6 +1,6 @@
 /** The result of `putnext bench copies`: one JSON document that the report is drawn from, and that two runs are compared by. */
 import type { FIGURES } from './figures.ts'
-import type { Machine } from './machine.ts'
+import type { MachineInfo } from './machine.ts'
 import type { Limit, Ratio, Summary, Verdict } from './statistics.ts'
 
 /** Format version of this document; a reader refuses other versions. */
@@ -81,11 +81,11 @@ export interface CopiesCrossover {
   /** The largest size at which every round says that copying is faster; null if there is none. */
   readonly copyWinsUpTo: number | null
   /** By size: time per byte with a copy over time per byte without, above 1 where not copying wins. */
-  readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: Order }[]
+  readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: ArmOrder }[]
 }
 
 /** How one arm compares with another: `unclear` if the rounds contradict each other, or are too few. */
-export type Order = 'faster' | 'slower' | 'unclear'
+export type ArmOrder = 'faster' | 'slower' | 'unclear'
 
 /** One step of the experiment: what is different between two arms, and what that is worth. */
 export interface CopiesComparison {
@@ -96,7 +96,7 @@ export interface CopiesComparison {
   readonly figure: 'gbitPerSecond'
   /** `arm` over `against`, by round. */
   readonly ratio: Ratio
-  readonly verdict: Order
+  readonly verdict: ArmOrder
   /** Processor time per byte outside the kernel, `arm` over `against`. Helps to explain the verdict. */
   readonly user: Ratio | null
 }
@@ -119,7 +119,7 @@ interface CopiesOperation {
 
 /** Metadata of a run. */
 export interface CopiesRun {
-  readonly machine: Machine
+  readonly machine: MachineInfo
   /** Commit of the working copy, if this is one and git is installed. */
   readonly commit: string | null
   /** Commands that repeat the measurement; the first is this run's. */

@@ -23,7 +23,7 @@ import type { CopyHow } from './copy-module.ts'
 export type Offload = 'none' | 'checksum' | 'segmentation'
 
 /** Settings that define an arm of the experiment. */
-export interface Steps {
+export interface CopySteps {
   readonly head: CopyHow
   readonly transport: CopyHow
   readonly link: CopyHow
@@ -39,7 +39,7 @@ const MTU_USUAL = 1_500
 const PASS = { head: 'pass', transport: 'pass', link: 'pass' } as const
 const COPY = { head: 'copy', transport: 'copy', link: 'copy' } as const
 
-export const STEPS: Readonly<Record<InProcessArm, Steps>> = {
+export const STEPS: Readonly<Record<InProcessArm, CopySteps>> = {
   c: { ...COPY, offload: 'none', mtu: MTU_LARGE },
   d: { ...PASS, link: 'linearise', offload: 'none', mtu: MTU_LARGE },
   e: { ...PASS, offload: 'none', mtu: MTU_LARGE },

@@ -11,6 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { tryShim } from '../host/shim.ts'
 import {
+  type ArmTransfer,
   behindPort,
   type CopiesSite,
   type Figures,
@@ -18,7 +19,6 @@ import {
   kernelSockets,
   nodeSockets,
   rawTun,
-  type Transfer,
 } from './copies-arms.ts'
 import { METHOD } from './copies-method.ts'
 import { copiesResult } from './copies-report.ts'
@@ -258,13 +258,13 @@ function commandsOf({
   return [`${command} --json > copies.json`, `${command} -o copies.html`]
 }
 
-type Made = readonly [CopiesArmId, (() => Transfer) | string]
+type Made = readonly [CopiesArmId, (() => ArmTransfer) | string]
 
 /** Arms by id, or why one cannot be measured here. @param noPeers - why there are no programs in C, null if there are */
 function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
   const { site } = shared
-  const needsPeers = (make: () => Transfer): Made[1] => noPeers ?? make
-  const onLink = site === null ? (make: () => Transfer): Made[1] => make : needsPeers
+  const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
+  const onLink = site === null ? (make: () => ArmTransfer): Made[1] => make : needsPeers
   const ports = ['a', 'b'] as const
   return [
     ...ports.map(
@@ -291,7 +291,13 @@ interface Beside {
 }
 
 /** Its figures are named by line, size of a message (or `turns`) and figure: one run has many of them. */
-function armOf(id: CopiesArmId, transfer: Transfer, plan: CopiesPlan, begunAt: number, beside: Beside): Arm {
+function armOf(
+  id: CopiesArmId,
+  transfer: ArmTransfer,
+  plan: CopiesPlan,
+  begunAt: number,
+  beside: Beside,
+): Arm {
   const { title } = ARM_TEXTS[id]
   const { sizes, edgeSizes, mainSeconds, turnSeconds, warmupSeconds, firstWarmupSeconds } = plan
   const begin = async (): Promise<void> => {

@@ -28,7 +28,7 @@ import {
  */
 export type CopyHow = 'pass' | 'copy' | 'linearise'
 
-export interface CopyOptions {
+export interface CopyModuleOptions {
   /** `pass` by default. */
   readonly how?: CopyHow
   /** `LINK_*` bits that are hidden from the modules above; none by default. */
@@ -49,7 +49,7 @@ export const copyModule: ModuleInfo<CopyState> = {
   hiwat: 65_536,
   lowat: 16_384,
   open: (_q, options) => {
-    const { how = 'pass', hide = 0 } = (options ?? {}) as CopyOptions
+    const { how = 'pass', hide = 0 } = (options ?? {}) as CopyModuleOptions
     return { how, hide, counters: makeCounters(COUNTERS) }
   },
   close: () => {},

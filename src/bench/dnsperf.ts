@@ -2,7 +2,7 @@
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import type { LoadTimes } from './harness.ts'
-import { outputIn, type Place } from './peers.ts'
+import { outputIn, type PeerSite } from './peers.ts'
 
 /** Extra time allowed beyond the requested duration, in ms: dnsperf waits for lost answers. */
 const PATIENCE_MS = 15_000
@@ -17,7 +17,7 @@ export function requireDnsperf(): void {
 
 /** @param queries - path of a file with a name and a type in each line @returns answered queries a second */
 export async function runDnsperf(
-  place: Place,
+  place: PeerSite,
   server: string,
   queries: string,
   { seconds, signal }: Pick<LoadTimes, 'seconds' | 'signal'>,

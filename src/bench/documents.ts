@@ -1,5 +1,5 @@
 /** Exports for programs that write documents from saved runs, such as scripts/figures. */
-export { nameOf } from './figures.ts'
+export { figureName } from './figures.ts'
 export { digits } from './numbers.ts'
 export { copiesFigures } from './report/copies-figures.ts'
 export { runOf } from './run.ts'

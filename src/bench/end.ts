@@ -13,14 +13,14 @@ import type { SocketHost } from '../socket/host.ts'
 import { TcpConnection } from '../socket/tcp-endpoint.ts'
 import { Arena } from '../streams/mblk/arena.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type CallKind, hostOf, openCalls, serveCalls } from './calls.ts'
+import { type CallKind, openCalls, serveCalls, socketHostOf } from './calls.ts'
 import { Meter, type Used, type Window } from './copies-meter.ts'
 import { FRAME_PART_BYTES } from './copies-pattern.ts'
 import { type CopyHow, copyModule } from './copy-module.ts'
 import { flight, type LoadSeconds, localTurns, turns } from './loads.ts'
-import { MessageProgram, type Program, type Way } from './message-program.ts'
+import { type MeasuredProgram, MessageProgram, type Way } from './message-program.ts'
 import { answerQuestions } from './questions.ts'
-import { type Net, serveSockets, serveStreams } from './services.ts'
+import { type NetModule, serveSockets, serveStreams } from './services.ts'
 import { SocketProgram } from './socket-program.ts'
 import { type BenchStack, openStack, type StackOptions } from './stack.ts'
 import { quantile } from './statistics.ts'
@@ -86,7 +86,7 @@ const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
 const stack = await openOwn(options)
-const host = hostOf(options.calls?.kind, await openHost(options, stack))
+const host = socketHostOf(options.calls?.kind, await openHost(options, stack))
 const program = await openProgram(options, host)
 const meter = new Meter(host?.runtime.arena.copies ?? null)
 
@@ -113,12 +113,12 @@ async function openHost({ port }: EndOptions, own: BenchStack | null): Promise<S
 async function openProgram(
   { program: given, stack: on }: EndOptions,
   of: SocketHost | null,
-): Promise<Program | null> {
+): Promise<MeasuredProgram | null> {
   if (given === undefined) return null
   const { by, peer, ports = {}, head, isRepeated = false, isServer = false } = given
   if (by === 'sockets') {
     const { netOn } = await import('../socket/net.ts')
-    const net = of === null ? kernelNet : (netOn(of) as unknown as Net)
+    const net = of === null ? kernelNet : (netOn(of) as unknown as NetModule)
     if (isServer) await serveSockets(net)
     return new SocketProgram(net, peer, port => ports[port] ?? port, isRepeated ? REPEATED_BYTES : undefined)
   }
@@ -161,7 +161,7 @@ async function answer(question: EndQuestion): Promise<unknown> {
   }
 }
 
-async function sent(by: Program, question: EndQuestion & { readonly ask: 'send' }): Promise<EndUsed> {
+async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask: 'send' }): Promise<EndUsed> {
   const { bytes, way = 'messages', connections = 1 } = question
   const sending = await by.send(bytes, way, connections)
   const looks: { packets: number | null; each: readonly number[] }[] = []

@@ -10,9 +10,9 @@ import {
   PARTS,
 } from './farm-capacity.ts'
 import type { OnProgress } from './progress.ts'
-import { once, type Requirement } from './requirements.ts'
+import { type BenchRequirement, once } from './requirements.ts'
 import type { ScenarioReport } from './scenario-run.ts'
-import { summarize } from './statistics.ts'
+import { summarizeSamples } from './statistics.ts'
 
 export const SIZES = [1, 2, 4, 8, 16, 32, 64, 100] as const
 const MODES: Readonly<Record<FarmMode, string>> = { nat: 'translation', direct: 'direct return' }
@@ -29,7 +29,7 @@ const BOTTLENECKS = {
 
 export interface Growth {
   readonly report: ScenarioReport
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
 }
 
 /** One look decides: in virtual time all are the same. @throws the abort's reason */
@@ -39,7 +39,7 @@ export async function measureGrowth(
   sizes: readonly number[] = SIZES,
 ): Promise<Growth> {
   const arms: ScenarioReport['arms'][number][] = []
-  const requirements: Requirement[] = []
+  const requirements: BenchRequirement[] = []
   for (const mode of ['nat', 'direct'] as const) {
     onProgress(`capacity: ${MODES[mode]}, up to ${sizes.at(-1)} servers`)
     const found = await farmCapacity(mode, sizes, FARM_COSTS, signal)
@@ -65,11 +65,11 @@ function armOf(
   mode: FarmMode,
   { bottleneck, busy, requestsPerSecond, servers }: Capacity,
 ): ScenarioReport['arms'][number] {
-  const shares = PARTS.map(part => [`busy: ${part}, %`, summarize([Math.min(100, 100 * busy[part])])])
+  const shares = PARTS.map(part => [`busy: ${part}, %`, summarizeSamples([Math.min(100, 100 * busy[part])])])
   return {
     name: `${mode}${servers}`,
     title: `${MODES[mode]}, ${counted(servers, 'server')}`,
-    figures: { 'requests/s': summarize([requestsPerSecond]), ...Object.fromEntries(shares) },
+    figures: { 'requests/s': summarizeSamples([requestsPerSecond]), ...Object.fromEntries(shares) },
     words: { bottleneck: BOTTLENECKS[bottleneck] },
   }
 }

@@ -1,7 +1,7 @@
 /** The result type common to all benchmarks, and how its quantities are named and interpreted. */
 
 /** One quantity of one arm, a value for each round. */
-export interface Figure {
+export interface BenchFigure {
   readonly scenario: string
   readonly arm: string
   /** A key of {@link FIGURES}, or a name with its unit in it: `receive Gbit/s`. */
@@ -49,7 +49,7 @@ function betterOf(name: string): Better {
   return /[a-z]\/s\b|index|^held/i.test(name) ? 'more' : 'less'
 }
 
-export const infoOf = (figure: string): FigureInfo =>
+export const figureInfo = (figure: string): FigureInfo =>
   (FIGURES as Readonly<Record<string, FigureInfo>>)[figure] ?? {
     title: figure,
     unit: '',
@@ -57,7 +57,7 @@ export const infoOf = (figure: string): FigureInfo =>
   }
 
 /** With its unit. */
-export function nameOf(figure: string): string {
-  const { title, unit } = infoOf(figure)
+export function figureName(figure: string): string {
+  const { title, unit } = figureInfo(figure)
   return unit === '' ? title : `${title}, ${unit}`
 }

@@ -1,7 +1,7 @@
 /** Runs scenarios: their arms in turn each round, each started anew, measured and ended. Every benchmark goes through here. */
 import { StackError } from '../base/errors.ts'
-import type { Figure } from './figures.ts'
-import { type OnProgress, Progress } from './progress.ts'
+import type { BenchFigure } from './figures.ts'
+import { BenchProgress, type OnProgress } from './progress.ts'
 import { rotated } from './statistics.ts'
 
 /** How long a load of a round runs; its warm-up comes first and does not count. */
@@ -12,7 +12,7 @@ export interface LoadTimes {
 }
 
 /** A process of an arm. */
-export interface Part {
+export interface ArmProcess {
   start(): Promise<void>
   /** Harmless if it was not started. */
   stop(): Promise<unknown>
@@ -23,7 +23,7 @@ export interface Arm {
   readonly name: string
   readonly title: string
   /** Started in this order, ended in the other one. */
-  readonly parts: readonly Part[]
+  readonly parts: readonly ArmProcess[]
   /** Once they have started: what no figure is taken of. */
   readonly begin?: () => Promise<void>
   /** @returns figures by name */
@@ -49,11 +49,11 @@ export interface MeasureOptions extends LoadTimes {
 }
 
 /** @throws what an arm throws; the abort's reason. No process stays behind. */
-export async function measure(scenarios: readonly ArmsOf[], options: MeasureOptions): Promise<Figure[]> {
+export async function measure(scenarios: readonly ArmsOf[], options: MeasureOptions): Promise<BenchFigure[]> {
   const { rounds, signal, stepSeconds, keep = false } = options
   const steps = scenarios.reduce((sum, { arms }) => sum + arms.length * rounds, 0)
-  const progress = new Progress(steps, steps * stepSeconds * 1_000, options.onProgress)
-  const figures = new Map<string, Figure & { readonly rounds: number[] }>()
+  const progress = new BenchProgress(steps, steps * stepSeconds * 1_000, options.onProgress)
+  const figures = new Map<string, BenchFigure & { readonly rounds: number[] }>()
   const running = new Set<Arm>()
   const left = new Set<Arm>()
   const end = async (arm: Arm): Promise<void> => {

@@ -5,13 +5,13 @@
 import { type CallKind, PORT_CALLS } from './calls.ts'
 import type { Arm, LoadTimes } from './harness.ts'
 import type { FlightResult } from './loads.ts'
-import { at } from './peers.ts'
+import { atEnd } from './peers.ts'
 import { EndProcess } from './processes.ts'
 import { hasGrpc } from './rpc-grpc.ts'
 import {
+  type BenchScenario,
   chooseScenarios,
   runScenarios,
-  type Scenario,
   type ScenarioOptions,
   type TcpReport,
 } from './scenario-run.ts'
@@ -35,7 +35,8 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   })
   const client = new EndProcess(left, { calls: { kind, address: null } })
   const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
-    if (kind === 'http1') return runWrk(at(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
+    if (kind === 'http1')
+      return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
     const { seconds, warmupSeconds } = times
     const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
     const limitMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
@@ -53,7 +54,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   }
 }
 
-const scenario = (name: CallKind, title: string, server: string, atLeast: number): Scenario => ({
+const scenario = (name: CallKind, title: string, server: string, atLeast: number): BenchScenario => ({
   name,
   title,
   demands: [ONE_RATE, MANY_RATE].map(figure => ({
@@ -68,7 +69,7 @@ const scenario = (name: CallKind, title: string, server: string, atLeast: number
   ],
 })
 
-const SCENARIOS: readonly Scenario[] = [
+const SCENARIOS: readonly BenchScenario[] = [
   scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 1),
   scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2', 0.9),
   scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js', 0.9),

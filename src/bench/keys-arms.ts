@@ -1,8 +1,8 @@
 /** A store and etcd with many keys, each alone on a node: what they keep in memory, and how long they need to be there again. */
 import { join } from 'node:path'
-import type { Arm, Part } from './harness.ts'
+import type { Arm, ArmProcess } from './harness.ts'
 import { residentBytes } from './heap.ts'
-import { ETCD_PORT, EtcdMember, placeOf, stackOf } from './members-arms.ts'
+import { ETCD_PORT, EtcdProcess, memberSite, stackOf } from './members-arms.ts'
 import { StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { MembersPlace, StoreQuestion } from './store-end.ts'
@@ -12,12 +12,12 @@ export const RESIDENT = 'MB resident'
 /** Until all keys are there, or are read again. */
 const LONG_MS = 600_000
 
-interface Kept extends Part {
+interface Kept extends ArmProcess {
   readonly pid: number
 }
 
 export function storeKeysArm(site: BenchSite, keys: number): Arm {
-  const place = placeOf(site, 'keys')
+  const place = memberSite(site, 'keys')
   const folder = (name: string): string => join(site.directory, `keys-${name}`)
   const store = new StoreProcess(place, { folder: folder('s'), stack: stackOf(place, 1), isMember: true })
   const caller = new StoreProcess(place, { folder: folder('c'), stack: stackOf(place, 0), hasNoStore: true })
@@ -25,8 +25,8 @@ export function storeKeysArm(site: BenchSite, keys: number): Arm {
 }
 
 export function etcdKeysArm(site: BenchSite, keys: number): Arm {
-  const place = placeOf(site, 'etcdkeys')
-  const store = new EtcdMember(place, 0, join(site.directory, 'keys-etcd'), 1)
+  const place = memberSite(site, 'etcdkeys')
+  const store = new EtcdProcess(place, 0, join(site.directory, 'keys-etcd'), 1)
   const caller = new StoreProcess(place, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
   return keysArm('etcd', 'etcd', { store, caller, place: { ports: [ETCD_PORT] }, keys })
 }

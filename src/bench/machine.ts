@@ -6,7 +6,7 @@ import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
 /** Load per processor, before the measurement, above which something else was running. */
 const IDLE_LOAD = 0.5
 
-export interface Machine {
+export interface MachineInfo {
   readonly processor: string
   readonly processors: number
   readonly memoryBytes: number
@@ -22,7 +22,7 @@ export interface Machine {
   readonly startedAt: string
 }
 
-export function describeMachine(): Machine {
+export function describeMachine(): MachineInfo {
   const all = cpus()
   const load = loadavg()[0]!
   return {
@@ -41,7 +41,7 @@ export function describeMachine(): Machine {
 
 /** Why figures may be worth less than they look. @param figures - by what they are called */
 export function warningsOf(
-  { busy, load }: Machine,
+  { busy, load }: MachineInfo,
   rounds: number,
   figures: readonly (readonly [string, Pick<Summary, 'spread'>])[],
 ): string[] {

@@ -10,11 +10,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
-import type { Arm, Part } from './harness.ts'
+import type { Arm, ArmProcess } from './harness.ts'
 import {
+  type BenchScenario,
   chooseScenarios,
   runScenarios,
-  type Scenario,
   type ScenarioOptions,
   type TcpReport,
 } from './scenario-run.ts'
@@ -115,13 +115,13 @@ function nodesArm(name: string, title: string, place: Place, check: (lines: stri
       '--reduces',
       '2',
     ]
-    const told = await cli(
+    const reported = await cli(
       ['mapreduce', 'wordcount/n1', ...what, '-i', place.text, '-o', output, '--json'],
       signal,
     )
-    return (JSON.parse(told) as { result: { seconds: number } }).result.seconds
+    return (JSON.parse(reported) as { result: { seconds: number } }).result.seconds
   }
-  const part: Part = {
+  const part: ArmProcess = {
     start: async () => void (await cli(['lab', 'up', lab])),
     stop: () => cli(['lab', 'down', lab]),
   }
@@ -172,7 +172,7 @@ function armsOf(site: BenchSite): readonly Arm[] {
   ]
 }
 
-const SCENARIOS: readonly Scenario[] = [
+const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'words',
     title: 'words of 64 MiB counted, by four maps and two reduces',

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { findProgram } from '../host/privilege.ts'
 import { setSysctl } from '../host/sysctl.ts'
-import type { Arm, LoadTimes, Part } from './harness.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import type { FlightResult } from './loads.ts'
-import { type Place, spawnIn } from './peers.ts'
+import { type PeerSite, spawnIn } from './peers.ts'
 import { StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
@@ -37,12 +37,12 @@ export const MEMBER_FIGURES = CLIENTS.map(commitsBy)
 
 export const hasEtcd = (): boolean => findProgram(['etcd']) !== null
 
-export const stackOf = ({ namespace }: Place, number: number): StackOptions => ({
+export const stackOf = ({ namespace }: PeerSite, number: number): StackOptions => ({
   ...{ namespace, device: `tun${number}`, isRouted: true },
   ...{ address: `10.78.${number}.2`, peer: `10.78.${number}.1` },
 })
 
-export function placeOf(site: BenchSite, label: string): Place {
+export function memberSite(site: BenchSite, label: string): PeerSite {
   const place = site.namespace(label)
   setSysctl(place.shim, place.namespace, 'net.ipv4.ip_forward', 1)
   // The kernel says for a node that has gone that it is not there, once a second by default: here one ends every other second.
@@ -72,14 +72,14 @@ async function measured(
 }
 
 export interface Members {
-  readonly members: readonly Part[]
+  readonly members: readonly ArmProcess[]
   readonly caller: StoreProcess
   readonly place: MembersPlace
 }
 
 /** Our stores, each on a stack of its own, and their clients on another one. */
 export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
-  const place = placeOf(site, label)
+  const place = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i + 1)
   const folder = (number: number): string => join(site.directory, `${label}${number}`)
   const members = numbers.map(number => {
@@ -146,15 +146,15 @@ function endingLeaders(
   return { name, title, parts: [...members, caller], run }
 }
 
-export class EtcdMember implements Part {
-  private readonly place: Place
+export class EtcdProcess implements ArmProcess {
+  private readonly place: PeerSite
   private readonly number: number
   private readonly folder: string
   private readonly count: number
   private child: ChildProcess | null = null
 
   /** @param count - of all members */
-  constructor(place: Place, number: number, folder: string, count = MEMBERS) {
+  constructor(place: PeerSite, number: number, folder: string, count = MEMBERS) {
     this.count = count
     this.place = place
     this.number = number
@@ -197,11 +197,11 @@ export class EtcdMember implements Part {
 
 /** Debian's etcd on the kernel's loopback, asked by a client of gRPC that is faster than it. */
 function etcdsOf(site: BenchSite, label: string): Members {
-  const place = placeOf(site, label)
+  const place = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
   // Its files stay from round to round, as those of our stores do.
   const members = numbers.map(
-    number => new EtcdMember(place, number, join(site.directory, `${label}${number}`)),
+    number => new EtcdProcess(place, number, join(site.directory, `${label}${number}`)),
   )
   const caller = new StoreProcess(place, { folder: join(site.directory, label), hasNoStore: true })
   return { members, caller, place: { ports: numbers.map(number => ETCD_PORT + number) } }

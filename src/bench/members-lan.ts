@@ -1,9 +1,9 @@
 /** Three stores that agree, on Ethernet links as a lab has them and over TUN devices; all next to each other, or one behind a node that routes. */
 import { join } from 'node:path'
-import type { Arm, LoadTimes, Part } from './harness.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import type { FlightResult } from './loads.ts'
-import { commitsBy, placeOf, stackOf, storesOf } from './members-arms.ts'
-import type { Place } from './peers.ts'
+import { commitsBy, memberSite, stackOf, storesOf } from './members-arms.ts'
+import type { PeerSite } from './peers.ts'
 import { NodeProcess, StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
@@ -38,7 +38,7 @@ async function commits(
 function armOf(
   name: string,
   title: string,
-  members: readonly Part[],
+  members: readonly ArmProcess[],
   caller: StoreProcess,
   addresses: readonly string[],
 ): Arm {
@@ -61,8 +61,8 @@ export function tunMembersArm(site: BenchSite): Arm {
 
 /** The same with what {@link lanMembersArm} has more: one is in a namespace of its own, which a Putnext node joins to the others. */
 export function routedTunMembersArm(site: BenchSite): Arm {
-  const near = placeOf(site, 'tunnear')
-  const behind = placeOf(site, 'tunbehind')
+  const near = memberSite(site, 'tunnear')
+  const behind = memberSite(site, 'tunbehind')
   const links = [
     tunTo(near, 'near', '10.78.8', '10.78.3.0/24'),
     tunTo(behind, 'behind', '10.78.9', '10.78.0.0/16'),
@@ -93,7 +93,7 @@ export function routedTunMembersArm(site: BenchSite): Arm {
 }
 
 /** Joins a router to the kernel of a namespace. @param beyond - the destination that the kernel reaches through it */
-const tunTo = ({ namespace }: Place, name: string, net: string, beyond: string) => ({
+const tunTo = ({ namespace }: PeerSite, name: string, net: string, beyond: string) => ({
   ...{ name, driver: 'tun' as const, netns: namespace, addresses: [`${net}.2/24`] },
   kernel: { addresses: [`${net}.1/24`], routes: [{ to: beyond, via: `${net}.2` }] },
 })
@@ -102,7 +102,7 @@ const tunTo = ({ namespace }: Place, name: string, net: string, beyond: string) 
 class Segment {
   private readonly site: BenchSite
   private readonly label: string
-  private readonly fabric: Place
+  private readonly fabric: PeerSite
 
   constructor(site: BenchSite, label: string) {
     this.site = site
@@ -112,7 +112,7 @@ class Segment {
   }
 
   /** A namespace with an interface on it. */
-  place(name: string): Place {
+  place(name: string): PeerSite {
     const { fabric, label, site } = this
     const place = site.namespace(`${label}${name}`)
     site.control(fabric.namespace, control => {
@@ -133,7 +133,7 @@ class Segment {
   }
 }
 
-const onLan = ({ namespace }: Place, address: string, router = NEAR_ROUTER): StackOptions => ({
+const onLan = ({ namespace }: PeerSite, address: string, router = NEAR_ROUTER): StackOptions => ({
   ...{ namespace, device: DEVICE, isEthernet: true },
   ...{ address, peer: router, isRouted: true },
 })

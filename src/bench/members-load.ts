@@ -6,7 +6,7 @@ import { kvMethods, type RequestOp } from '../service/etcd/messages/kv.ts'
 import { GrpcClient } from '../service/grpc/client.ts'
 import type { SocketHost } from '../socket/host.ts'
 import { foundGroup, Group } from '../store/client/group.ts'
-import type { Place } from '../store/client/leader-link.ts'
+import type { StoreAddress } from '../store/client/leader-link.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
@@ -90,7 +90,7 @@ export async function foundMembers(host: SocketHost, addresses: readonly string[
   }
 }
 
-export const localPlaces = (ports: readonly number[]): Place[] =>
+export const localPlaces = (ports: readonly number[]): StoreAddress[] =>
   ports.map(port => ({ address: '127.0.0.1', port }))
 
 /** Longest time between two answers, in milliseconds, for a client that makes one call at a time. */
@@ -137,7 +137,7 @@ async function withinTime<T>(answer: Promise<T>): Promise<T> {
 /** Puts by gRPC, of a member that leads, which spares etcd a way. */
 export async function grpcPuts(
   host: SocketHost,
-  members: readonly Place[],
+  members: readonly StoreAddress[],
   clients: number,
 ): Promise<OneCall> {
   const place = await grpcLeader(host, members)
@@ -156,7 +156,11 @@ const grpcPut = (key: string): RequestOp => ({
 })
 
 /** Puts so many keys, some in each transaction. */
-export async function grpcFill(host: SocketHost, members: readonly Place[], keys: number): Promise<void> {
+export async function grpcFill(
+  host: SocketHost,
+  members: readonly StoreAddress[],
+  keys: number,
+): Promise<void> {
   const client = await GrpcClient.connect(host, await grpcLeader(host, members))
   let next = 0
   const fill = async (): Promise<void> => {
@@ -176,7 +180,11 @@ export async function grpcFill(host: SocketHost, members: readonly Place[], keys
 const grpcKey = (number: number): string => `key/${String(number).padStart(9, '0')}`
 
 /** Resolves when a key can be read. */
-export async function grpcGet(host: SocketHost, members: readonly Place[], key: number): Promise<void> {
+export async function grpcGet(
+  host: SocketHost,
+  members: readonly StoreAddress[],
+  key: number,
+): Promise<void> {
   const client = await GrpcClient.connect(host, await grpcLeader(host, members))
   const { kvs } = await client.call(kvMethods.range, { key: grpcKey(key) })
   client.close()
@@ -184,7 +192,7 @@ export async function grpcGet(host: SocketHost, members: readonly Place[], key: 
 }
 
 /** Resolves when every member has applied what the others have. */
-export async function grpcSettled(host: SocketHost, members: readonly Place[]): Promise<void> {
+export async function grpcSettled(host: SocketHost, members: readonly StoreAddress[]): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const applied = await Promise.all(members.map(place => appliedAt(host, place)))
     if (Math.max(...applied) === Math.min(...applied)) return
@@ -194,7 +202,7 @@ export async function grpcSettled(host: SocketHost, members: readonly Place[]): 
 }
 
 /** @returns NaN if it does not answer */
-async function appliedAt(host: SocketHost, place: Place): Promise<number> {
+async function appliedAt(host: SocketHost, place: StoreAddress): Promise<number> {
   try {
     const client = await GrpcClient.connect(host, place)
     const { raftAppliedIndex } = await client.call(maintenanceMethods.status, {})
@@ -205,7 +213,7 @@ async function appliedAt(host: SocketHost, place: Place): Promise<number> {
   }
 }
 
-export async function grpcLeader(host: SocketHost, members: readonly Place[]): Promise<Place> {
+export async function grpcLeader(host: SocketHost, members: readonly StoreAddress[]): Promise<StoreAddress> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     for (const place of members)
       try {

@@ -28,16 +28,16 @@ type ProgramConnection = Pick<
 /** How the program gives its bytes away: as messages, by a call that copies them, or as its own memory. */
 export type Way = 'messages' | 'write' | 'owned'
 
-export interface Sending {
+export interface MessageSender {
   /** Bytes that the other end of each connection has received so far. */
   readonly bytes: () => readonly number[]
   readonly stop: () => void
 }
 
 /** Operations that a measurement needs from a program. */
-export interface Program {
+export interface MeasuredProgram {
   /** Sends messages of one size on some connections, until it is stopped. */
-  send(bytes: number, way: Way, connections: number): Promise<Sending>
+  send(bytes: number, way: Way, connections: number): Promise<MessageSender>
   /** Transfers known bytes and has the other end report their digest. */
   check(): Promise<CopiesCheck>
   /** One byte at a time, there and back. @returns microseconds, ascending */
@@ -54,7 +54,7 @@ const SAMPLES_MAX = 1_000_000
 const PATTERN_BYTES = 4 * 1024 * 1024
 const MICROSECONDS = 1_000
 
-export class MessageProgram implements Program {
+export class MessageProgram implements MeasuredProgram {
   private readonly arena: Arena
   private readonly connect: (port: number) => ProgramConnection
   private readonly partBytes: number | undefined
@@ -79,7 +79,7 @@ export class MessageProgram implements Program {
     this.messagesMax = messagesMax
   }
 
-  async send(bytes: number, way: Way, connections = 1): Promise<Sending> {
+  async send(bytes: number, way: Way, connections = 1): Promise<MessageSender> {
     while (this.bulk.length < connections) this.bulk.push(await this.open(PORT_DISCARD))
     const used = this.bulk.slice(0, connections)
     const sources: { close(): void }[] = []

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { CopiesResult } from './copies-result.ts'
 import { moduleCost } from './module-cost.ts'
 import { copiesPage } from './report/copies-page.ts'
-import { compare, summarize } from './statistics.ts'
+import { compare, summarizeSamples } from './statistics.ts'
 
 const SAMPLE = JSON.parse(
   readFileSync(new URL('../../test/bench/copies-sample.json', import.meta.url), 'utf8'),
@@ -12,8 +12,8 @@ const SAMPLE = JSON.parse(
 /** The sample with a module that takes so much time, by round. */
 function withModule(times: readonly number[]): CopiesResult {
   const g = SAMPLE.arms.find(({ id }) => id === 'g')!
-  const cpuNsPerByte = summarize(times.map(() => 2))
-  const own = summarize(times.map(time => 2 * time))
+  const cpuNsPerByte = summarizeSamples(times.map(() => 2))
+  const own = summarizeSamples(times.map(time => 2 * time))
   const ratio = compare(
     times.map(() => 1),
     times,

@@ -13,12 +13,12 @@ import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { type Arm, measure } from './harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from './heap.ts'
-import { describeMachine, type Machine, warningsOf } from './machine.ts'
+import { describeMachine, type MachineInfo, warningsOf } from './machine.ts'
 import { NULL_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
 import type { OnProgress } from './progress.ts'
-import { byMedian, overRounds, type Requirement } from './requirements.ts'
-import { fitLine, type Summary, summarize } from './statistics.ts'
+import { type BenchRequirement, byMedian, overRounds } from './requirements.ts'
+import { fitLine, type Summary, summarizeSamples } from './statistics.ts'
 
 export interface ModulesBenchOptions {
   /** 7 by default, fewer than 5 decide nothing. */
@@ -33,7 +33,7 @@ export interface ModulesBenchOptions {
 
 export interface ModulesReport {
   readonly kind: 'modules'
-  readonly machine: Machine
+  readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
   /** Nanoseconds for a message from the head through so many modules to a driver that frees it, with its allocation. */
@@ -45,7 +45,7 @@ export interface ModulesReport {
   readonly memory: 'shim' | 'portable'
   /** Through all 16 modules, by round. */
   readonly heap: readonly HeapGrowth[]
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
   readonly warnings: readonly string[]
 }
 
@@ -113,19 +113,19 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
           through.map(one => one[round]!),
         ).slope,
     )
-    const slope = summarize(slopes)
+    const slope = summarizeSamples(slopes)
     const allocated = heap.map(({ allocatedPerPacket }) => allocatedPerPacket)
     return {
       kind: 'modules',
       machine,
       rounds,
       seconds,
-      points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarize(through[i]!) })),
+      points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarizeSamples(through[i]!) })),
       slope,
       operations: made.all.map(({ name, less }) => {
         const off = less === undefined ? undefined : roundsOf(less)
         const samples = roundsOf(name).map((price, round) => price - (off?.[round] ?? 0))
-        return { name, nanoseconds: summarize(samples) }
+        return { name, nanoseconds: summarizeSamples(samples) }
       }),
       memory: shim === null ? 'portable' : 'shim',
       heap,

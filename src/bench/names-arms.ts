@@ -8,15 +8,15 @@ import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import { runDnsperf } from './dnsperf.ts'
-import type { Arm, LoadTimes, Part } from './harness.ts'
-import type { ToldMs } from './names-end.ts'
-import { at, type Place, spawnIn } from './peers.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
+import type { NotifyTimes } from './names-end.ts'
+import { atEnd, type PeerSite, spawnIn } from './peers.ts'
 import { NamesProcess, NodeProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import { median } from './statistics.ts'
 
 export const QUERIES = 'queries/s'
-export const TOLD = 'ms to the last watcher'
+export const REPORTED = 'ms to the last watcher'
 const SLOWEST = 'slowest ms'
 
 const WATCHERS = 100
@@ -36,24 +36,24 @@ const RETRY_MS = 100
 const services = Array.from({ length: SERVICES }, (_, i) => `service-${i}`)
 
 interface Ends {
-  readonly client: Place
-  readonly server: Place
+  readonly client: PeerSite
+  readonly server: PeerSite
 }
 
 /** @param label - lower-case letters */
 function endsOf(site: BenchSite, label: string): Ends {
-  const client = at(site.namespace(`${label}client`), 'near')
-  const server = at(site.namespace(`${label}server`), 'far')
+  const client = atEnd(site.namespace(`${label}client`), 'near')
+  const server = atEnd(site.namespace(`${label}server`), 'far')
   site.control(client.namespace, control =>
     control.createVeth(DEVICE, { name: DEVICE, namespace: server.namespace, up: true }, { up: true }),
   )
   return { client, server }
 }
 
-const addressAt = (site: BenchSite, { namespace }: Place, address: string): void =>
+const addressAt = (site: BenchSite, { namespace }: PeerSite, address: string): void =>
   site.control(namespace, control => control.addAddress(DEVICE, `${address}/24`))
 
-function nodeOf(site: BenchSite, { namespace }: Place, label: string): NodeProcess {
+function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodeProcess {
   const directory = join(site.directory, label)
   mkdirSync(directory)
   const links = [{ name: DEVICE, driver: 'ethernet' as const, netns: namespace, addresses: [`${SERVER}/24`] }]
@@ -72,11 +72,11 @@ function nodeOf(site: BenchSite, { namespace }: Place, label: string): NodeProce
   })
 }
 
-class Dnsmasq implements Part {
-  private readonly place: Place
+class Dnsmasq implements ArmProcess {
+  private readonly place: PeerSite
   private child: ChildProcess | null = null
 
-  constructor(place: Place) {
+  constructor(place: PeerSite) {
     this.place = place
   }
 
@@ -99,7 +99,7 @@ class Dnsmasq implements Part {
 
 export const hasDnsmasq = (): boolean => findProgram(['dnsmasq']) !== null
 
-function queriesArm(site: BenchSite, name: string, title: string, { client }: Ends, server: Part): Arm {
+function queriesArm(site: BenchSite, name: string, title: string, { client }: Ends, server: ArmProcess): Arm {
   const file = join(site.directory, 'queries')
   writeFileSync(file, services.map(service => `${service}.${DOMAIN} A\n`).join(''))
   const rate = (seconds: number, signal?: AbortSignal): Promise<number> =>
@@ -142,15 +142,15 @@ export function watchersArm(site: BenchSite): Arm {
   const { namespace } = client
   const stack = { namespace, device: DEVICE, isEthernet: true, address: CLIENT }
   const watching = new NamesProcess(client, { stack, address: SERVER, watchers: WATCHERS })
-  const changesFor = (seconds: number, changes = 1): Promise<ToldMs> =>
+  const changesFor = (seconds: number, changes = 1): Promise<NotifyTimes> =>
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {
     ...{ name: 'node', title: `${WATCHERS} clients of a Putnext node` },
     parts: [nodeOf(site, server, 'watched-node'), watching],
     run: async ({ seconds, warmupSeconds }) => {
       if (warmupSeconds > 0) await changesFor(warmupSeconds, WARM_CHANGES)
-      const told = await changesFor(seconds)
-      return { [TOLD]: median(told), [SLOWEST]: Math.max(...told) }
+      const reported = await changesFor(seconds)
+      return { [REPORTED]: median(reported), [SLOWEST]: Math.max(...reported) }
     },
   }
 }

@@ -24,7 +24,7 @@ export interface NamesQuestion {
 }
 
 /** Time from each change until the last watcher was notified, in milliseconds. */
-export type ToldMs = readonly number[]
+export type NotifyTimes = readonly number[]
 
 const SERVICE = 'watched'
 /** Between two changes: services do not change all the time. */
@@ -50,26 +50,26 @@ async function begin(): Promise<Registration> {
 async function change(made: Registration, number: number): Promise<number> {
   wanted = String(number)
   missing = watchers
-  const told = new Promise<void>(resolve => {
+  const reported = new Promise<void>(resolve => {
     done = resolve
   })
   const start = performance.now()
   const changed = made.update({ text: { change: wanted } })
-  await told
+  await reported
   const ms = performance.now() - start
   await changed
   return ms
 }
 
 let changes = 0
-answerQuestions(async ({ seconds, changes: least }: NamesQuestion): Promise<ToldMs> => {
+answerQuestions(async ({ seconds, changes: least }: NamesQuestion): Promise<NotifyTimes> => {
   entry ??= begin()
   const made = await entry
   const end = performance.now() + seconds * 1_000
-  const told: number[] = []
-  while (performance.now() < end || told.length < least) {
+  const reported: number[] = []
+  while (performance.now() < end || reported.length < least) {
     await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
-    told.push(await change(made, ++changes))
+    reported.push(await change(made, ++changes))
   }
-  return told
+  return reported
 })

@@ -1,16 +1,16 @@
 /** `putnext bench names`: DNS answers compared with dnsmasq, and how soon a change reaches all watchers. Needs root. */
 import { requireDnsperf } from './dnsperf.ts'
-import { dnsmasqArm, hasDnsmasq, nodeQueriesArm, QUERIES, TOLD, watchersArm } from './names-arms.ts'
+import { dnsmasqArm, hasDnsmasq, nodeQueriesArm, QUERIES, REPORTED, watchersArm } from './names-arms.ts'
 import {
+  type BenchScenario,
   chooseScenarios,
   runScenarios,
-  type Scenario,
   type ScenarioOptions,
   type TcpReport,
 } from './scenario-run.ts'
 
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 2 }
-const TOLD_MS = 50
+const REPORTED_MS = 50
 
 /** @throws StackError `ERR_NOT_FOUND` without dnsperf; see {@link runScenarios} */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
@@ -19,7 +19,7 @@ export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   return runScenarios('names', chosen, 1, { ...TIMES, ...options })
 }
 
-const SCENARIOS: readonly Scenario[] = [
+const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'queries',
     title: 'DNS over UDP, 100 queries under way, for the addresses of 50 services',
@@ -29,7 +29,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     name: 'watchers',
     title: 'an entry changes, and 100 clients on another node watch it: until the last one knows',
-    demands: [{ figure: TOLD, arm: 'node', limit: { atMost: TOLD_MS } }],
+    demands: [{ figure: REPORTED, arm: 'node', limit: { atMost: REPORTED_MS } }],
     arms: site => [watchersArm(site)],
   },
 ]

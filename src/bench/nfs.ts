@@ -13,11 +13,11 @@ import {
 import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
-import type { Arm, LoadTimes, Part } from './harness.ts'
-import { at, FAR, NEAR, outputIn, type Place, TUN } from './peers.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
+import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from './peers.ts'
 import type { End } from './placement.ts'
 import { LoggingProcess, NodeProcess, RpcbindProcess } from './processes.ts'
-import { runScenarios, type Scenario, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
 import { pairOf, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from './tcp-site.ts'
 
@@ -38,8 +38,8 @@ const PIECE_BYTES = 1024 * 1024
 const TICK_MS = 10
 
 interface Served {
-  readonly client: Place
-  readonly parts: readonly Part[]
+  readonly client: PeerSite
+  readonly parts: readonly ArmProcess[]
   readonly server: { readonly pid: number }
   /** URL of the file with this name. */
   readonly url: (name: string) => string
@@ -76,7 +76,7 @@ class Reserve {
   }
 
   /** The kernel keeps what is freed for the processor that freed it. @param place - whose processor needs it next */
-  async release(place: Place): Promise<void> {
+  async release(place: PeerSite): Promise<void> {
     await outputIn(place, 'rm', ['-f', this.path], PATIENCE_MS, undefined)
   }
 }
@@ -99,7 +99,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
     user: End,
     { signal }: LoadTimes,
   ): Promise<Readonly<Record<string, number>>> => {
-    await memory.release(at(client, user))
+    await memory.release(atEnd(client, user))
     const before = [processorMs('self').children, processorMs(server.pid).own] as const
     const began = performance.now()
     await copy(from, to, signal)
@@ -145,7 +145,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
 }
 
 function ours(site: BenchSite, directory: string): Served {
-  const place = at(site.namespace('files'), 'near')
+  const place = atEnd(site.namespace('files'), 'near')
   tuneKernel(place)
   receiveAtEnd(place)
   const link = {
@@ -194,7 +194,7 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
   }
 }
 
-const scenario = (bytes: number): Scenario => ({
+const scenario = (bytes: number): BenchScenario => ({
   name: 'copy',
   title: `a file of ${bytes / 1_000_000} MB, to the server and back, by nfs-cp`,
   demands: [

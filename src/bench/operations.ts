@@ -21,7 +21,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 
 /** One thing that is priced. */
-export interface Operation {
+export interface PricedOperation {
   readonly name: string
   /** Name of an operation that is done on the way and taken off the price, if there is one. */
   readonly less?: string
@@ -30,7 +30,7 @@ export interface Operation {
 }
 
 interface Operations {
-  readonly all: readonly Operation[]
+  readonly all: readonly PricedOperation[]
   readonly close: () => void
 }
 
@@ -43,7 +43,7 @@ export function makeOperations(runtime: Runtime): Operations {
   const mp = filled(arena, PAYLOAD_BYTES)
   const two = makeChain(arena)
   const stream = Stream.open(runtime, discardDriver, { name: 'queue' })
-  const all: Operation[] = [
+  const all: PricedOperation[] = [
     { name: 'allocb + freeb', run: count => allocAndFree(arena, count) },
     { name: 'dupb + freeb', run: count => dupAndFree(mp, count) },
     { name: 'dupmsg of a chain of two + freemsg', run: count => dupChain(two, count) },
@@ -138,7 +138,7 @@ function queueAndTake(stream: Stream, mp: Mblk, count: number): void {
   }
 }
 
-function copyOperation(arena: Arena, bytes: number): Operation {
+function copyOperation(arena: Arena, bytes: number): PricedOperation {
   const run = (count: number): void => {
     const from = filled(arena, bytes)
     const to = filled(arena, bytes)

@@ -27,9 +27,9 @@ const PATIENCE_MS = 15_000
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
 /** `rpc-load` needs libtirpc and `sqlite-load` SQLite, so their callers check that they exist. */
-export type PeerName = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
+export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
 
-export const peerPath = (name: PeerName): string => `${ROOT}build/peers-bin/${name}`
+export const peerPath = (name: PeerProgram): string => `${ROOT}build/peers-bin/${name}`
 
 /** Compiles the peers if a source is newer; says so where that takes long. @throws StackError `ERR_NOT_FOUND` if they are not there and cannot be made */
 export async function buildPeers(onProgress?: OnProgress): Promise<void> {
@@ -48,7 +48,7 @@ export async function buildPeers(onProgress?: OnProgress): Promise<void> {
 }
 
 /** Where a peer runs. */
-export interface Place {
+export interface PeerSite {
   readonly shim: Shim
   /** Path of a network namespace. */
   readonly namespace: string
@@ -57,11 +57,11 @@ export interface Place {
 }
 
 /** The same place on an end's own processor. */
-export const at = (place: Place, end: End): Place => ({ ...place, end })
+export const atEnd = (place: PeerSite, end: End): PeerSite => ({ ...place, end })
 
 /** A new process is in the namespace of the thread that makes it. @param place - null for where this process is */
 export function spawnIn(
-  place: Place | null,
+  place: PeerSite | null,
   command: string,
   args: readonly string[],
   options: SpawnOptions,
@@ -78,7 +78,7 @@ interface Ended {
 
 /** Runs a program to its end; it is killed when `signal` is aborted or the time is over. */
 async function runIn(
-  place: Place | null,
+  place: PeerSite | null,
   command: string,
   args: readonly string[],
   timeoutMs: number,
@@ -111,7 +111,7 @@ async function textOf(stream: NodeJS.ReadableStream): Promise<string> {
 
 /** Runs a program to its end. @returns what it printed @throws StackError `ERR_HOST` if it failed */
 export async function outputIn(
-  place: Place,
+  place: PeerSite,
   command: string,
   args: readonly string[],
   timeoutMs: number,
@@ -128,8 +128,8 @@ export async function outputIn(
  * @throws StackError `ERR_HOST` if it failed
  */
 export async function runPeer(
-  place: Place | null,
-  name: PeerName,
+  place: PeerSite | null,
+  name: PeerProgram,
   args: readonly string[],
   { seconds, warmupSeconds, signal }: LoadTimes,
 ): Promise<Record<string, number>> {
@@ -137,9 +137,9 @@ export async function runPeer(
   const timeoutMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
   const { code, stdout, stderr } = await runIn(place, peerPath(name), all, timeoutMs, signal)
   const last = stdout.trim().split('\n').at(-1) ?? ''
-  const told = last.startsWith('{') ? (JSON.parse(last) as Record<string, number>) : {}
-  if (code === 0 && told['error'] === undefined) return told
-  throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(told['error'] ?? stderr.trim())}`)
+  const reported = last.startsWith('{') ? (JSON.parse(last) as Record<string, number>) : {}
+  if (code === 0 && reported['error'] === undefined) return reported
+  throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(reported['error'] ?? stderr.trim())}`)
 }
 
 /** The summary that ping(8) prints in its last lines. */
@@ -155,7 +155,7 @@ export interface PingResult {
  * @returns null if there is no ping(8) that floods
  */
 export async function floodPing(
-  place: Place,
+  place: PeerSite,
   address: string,
   count: number,
   signal?: AbortSignal,

@@ -10,12 +10,12 @@ import { insideNamespace } from '../host/namespace.ts'
 import { compiledFile } from '../lab/compiled-file.ts'
 import type { NodeConfigInput } from '../node/config.ts'
 import { ControlClient } from '../node/control-client.ts'
-import { type CopyTotals, copyTotals } from './copies-check.ts'
+import { type CopiesByPlace, copiesByPlace } from './copies-check.ts'
 import type { EndOptions, EndQuestion } from './end.ts'
-import type { Part } from './harness.ts'
+import type { ArmProcess } from './harness.ts'
 import type { HeapState } from './heap.ts'
 import type { NamesEndOptions, NamesQuestion } from './names-end.ts'
-import { type PeerName, type Place, peerPath, spawnIn } from './peers.ts'
+import { type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
 import { type End, moveTo } from './placement.ts'
 import type { StoreEndOptions, StoreQuestion } from './store-end.ts'
 
@@ -25,7 +25,7 @@ const STORE_START_TIMEOUT_MS = 300_000
 const END_TIMEOUT_MS = 5_000
 const STDERR_TAIL_BYTES = 2_000
 
-abstract class Process implements Part {
+abstract class Process implements ArmProcess {
   protected child: ChildProcess | null = null
   private said = ''
   private ended: Promise<void> = Promise.resolve()
@@ -85,9 +85,9 @@ async function endOf(child: ChildProcess): Promise<void> {
 abstract class AskedProcess<Question extends object | string> extends Process {
   /** @throws StackError `ERR_HOST` with what it said */
   async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
-    const told = this.answer(timeoutMs)
+    const reported = this.answer(timeoutMs)
     this.child!.send(question)
-    return (await told) as T
+    return (await reported) as T
   }
 
   protected async answer(timeoutMs = START_TIMEOUT_MS): Promise<unknown> {
@@ -101,13 +101,13 @@ abstract class AskedProcess<Question extends object | string> extends Process {
 
 /** A program in this folder, which gets its description as its only argument. */
 class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
-  private readonly place: Place | null
+  private readonly place: PeerSite | null
   private readonly program: string
   private readonly options: object
   private readonly startTimeoutMs: number
 
   /** @param place - null for where this process is */
-  constructor(place: Place | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
+  constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
     super()
     this.place = place
     this.program = program
@@ -129,40 +129,40 @@ class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
 
 /** `end.ts`: a stack of ours, or Node on the kernel's sockets. */
 export class EndProcess extends MeasuringProcess<EndQuestion> {
-  constructor(place: Place | null, options: EndOptions) {
+  constructor(place: PeerSite | null, options: EndOptions) {
     super(place, 'bench/end.js', options)
   }
 }
 
 /** `store-end.ts`: a store. */
 export class StoreProcess extends MeasuringProcess<StoreQuestion> {
-  constructor(place: Place | null, options: StoreEndOptions) {
+  constructor(place: PeerSite | null, options: StoreEndOptions) {
     super(place, 'bench/store-end.js', options, STORE_START_TIMEOUT_MS)
   }
 }
 
 /** `names-end.ts`: clients that watch a service. */
 export class NamesProcess extends MeasuringProcess<NamesQuestion> {
-  constructor(place: Place | null, options: NamesEndOptions) {
+  constructor(place: PeerSite | null, options: NamesEndOptions) {
     super(place, 'bench/names-end.js', options)
   }
 }
 
 /** `rpcbind-end.ts`. */
 export class RpcbindProcess extends MeasuringProcess<object> {
-  constructor(place: Place) {
+  constructor(place: PeerSite) {
     super(place, 'bench/rpcbind-end.js', {})
   }
 }
 
 /** A server of others, which says in a file of its own when it is ready. */
 export class LoggingProcess extends Process {
-  private readonly place: Place
+  private readonly place: PeerSite
   private readonly command: readonly string[]
   private readonly ready: { readonly file: string; readonly text: string }
 
   constructor(
-    place: Place,
+    place: PeerSite,
     command: readonly string[],
     ready: { readonly file: string; readonly text: string },
   ) {
@@ -190,7 +190,7 @@ export class LoggingProcess extends Process {
 
 /** The node's counters since it started. */
 interface NodeTotals {
-  readonly copies: CopyTotals
+  readonly copies: CopiesByPlace
   /** Datagrams that came to an endpoint. */
   readonly datagramsIn: number
 }
@@ -240,7 +240,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   async totals(): Promise<NodeTotals> {
     const metrics = await this.control.metrics()
     const { udp } = await this.control.counters()
-    return { copies: copyTotals(metrics), datagramsIn: udp?.['datagrams-in'] ?? Number.NaN }
+    return { copies: copiesByPlace(metrics), datagramsIn: udp?.['datagrams-in'] ?? Number.NaN }
   }
 
   async tcpCounters(): Promise<Readonly<Record<string, number>>> {
@@ -250,16 +250,16 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
 
 /** A peer of `native-shims/bench` that says `{"ready":true}` and runs until it is ended; or another program that says a line. */
 export class PeerProcess extends Process {
-  private readonly place: Place | null
+  private readonly place: PeerSite | null
   private readonly command: string
   private readonly args: readonly string[]
   private readonly ready: () => void
-  private told = ''
+  private reported = ''
 
   /** @param ready - called once it runs: a device that it made is there then */
   constructor(
-    place: Place | null,
-    name: PeerName | 'iperf3',
+    place: PeerSite | null,
+    name: PeerProgram | 'iperf3',
     args: readonly string[],
     ready = (): void => {},
   ) {
@@ -274,24 +274,24 @@ export class PeerProcess extends Process {
     const child = this.begun(
       spawnIn(this.place, this.command, this.args, { stdio: ['ignore', 'pipe', 'pipe'] }),
     )
-    this.told = ''
+    this.reported = ''
     const line = new Promise<void>((resolve, reject) => {
       child.on('error', reject)
       child.stdout!.on('data', chunk => {
-        this.told += String(chunk)
-        if (this.told.includes('\n')) resolve()
+        this.reported += String(chunk)
+        if (this.reported.includes('\n')) resolve()
       })
     })
     await this.orEnd(line)
-    if (this.told.startsWith('{') && !this.told.includes('"ready":true'))
-      throw new StackError('ERR_HOST', `${this.command}: ${this.told.trim()}`)
+    if (this.reported.startsWith('{') && !this.reported.includes('"ready":true'))
+      throw new StackError('ERR_HOST', `${this.command}: ${this.reported.trim()}`)
     this.ready()
   }
 
   /** @returns its last line of JSON, null if it said none */
   override async stop(): Promise<Record<string, unknown> | null> {
     await super.stop()
-    const last = this.told.trim().split('\n').at(-1) ?? ''
+    const last = this.reported.trim().split('\n').at(-1) ?? ''
     return last.startsWith('{') && !last.includes('"ready"')
       ? (JSON.parse(last) as Record<string, unknown>)
       : null

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { Progress, timeText } from './progress.ts'
+import { BenchProgress, timeText } from './progress.ts'
 
 describe('bench/progress', () => {
   it('guesses until a step is done, then goes by what steps took', () => {
     let now = 0
     const said: string[] = []
-    const progress = new Progress(
+    const progress = new BenchProgress(
       4,
       20_000,
       text => said.push(text),

@@ -2,7 +2,7 @@
 
 export type OnProgress = (text: string) => void
 
-export class Progress {
+export class BenchProgress {
   private readonly steps: number
   private readonly onProgress: OnProgress
   private readonly now: () => number

@@ -1,7 +1,7 @@
 /** Requirements of a measurement, and whether they were met. */
 import { judge, type Limit, median, ROUNDS_MIN, type Verdict } from './statistics.ts'
 
-export interface Requirement {
+export interface BenchRequirement {
   readonly name: string
   readonly limit: Limit
   readonly unit: string
@@ -19,13 +19,13 @@ export function overRounds(
   unit: string,
   samples: readonly number[],
   measured: number,
-): Requirement {
+): BenchRequirement {
   const range = [Math.min(...samples), Math.max(...samples)] as const
   return { name, limit, unit, measured, range, verdict: judge(samples, limit, ROUNDS_MIN) }
 }
 
 /** A count that one look decides. */
-export function once(name: string, limit: Limit, unit: string, measured: number): Requirement {
+export function once(name: string, limit: Limit, unit: string, measured: number): BenchRequirement {
   return { name, limit, unit, measured, range: null, verdict: judge([measured], limit, 1) }
 }
 
@@ -33,7 +33,12 @@ export function once(name: string, limit: Limit, unit: string, measured: number)
  * A quantity whose rounds are disturbed by single events, as a heap is by the compiler: the median decides.
  * @param samples - by round
  */
-export function byMedian(name: string, limit: Limit, unit: string, samples: readonly number[]): Requirement {
+export function byMedian(
+  name: string,
+  limit: Limit,
+  unit: string,
+  samples: readonly number[],
+): BenchRequirement {
   const measured = median(samples)
   const range = [Math.min(...samples), Math.max(...samples)] as const
   const verdict = samples.length < ROUNDS_MIN ? 'unclear' : judge([measured], limit, 1)

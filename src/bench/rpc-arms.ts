@@ -4,7 +4,7 @@ import type { CallKind } from './calls.ts'
 import type { EndCopies } from './end.ts'
 import type { Arm, LoadTimes } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
-import { at, peerPath, runPeer } from './peers.ts'
+import { atEnd, peerPath, runPeer } from './peers.ts'
 import { EndProcess, PeerProcess } from './processes.ts'
 import { PORT_RPC } from './rpc-program.ts'
 import type { BenchSite } from './site.ts'
@@ -86,14 +86,14 @@ export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
 /** A client and a server in C on libtirpc. @param isTogether - both ends on one processor, where no call waits for another one to wake up */
 export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
   const { left, right } = pairOf(site, 'rpc')
-  const place = at(right, isTogether ? 'near' : 'far')
+  const place = atEnd(right, isTogether ? 'near' : 'far')
   const call = (mode: string, connections: number, times: LoadTimes) =>
     runPeer(left, 'rpc-load', [mode, RIGHT_KERNEL, String(PORT_RPC), `--connections=${connections}`], times)
   const run = async (times: LoadTimes): Promise<Figures> => {
     if (load === 'flight') return { [RATE]: (await call('many', IN_FLIGHT, times))['perSecond']! }
     if (load === 'turns') {
-      const told = await call('turns', 1, times)
-      return { [P50]: told['p50Us']!, [P99]: told['p99Us']! }
+      const reported = await call('turns', 1, times)
+      return { [P50]: reported['p50Us']!, [P99]: reported['p99Us']! }
     }
     const one = (await call('bulk', 1, times))['gbitPerSecond']!
     return { [ONE]: one, [SEVERAL]: (await call('bulk', BLOBS_IN_FLIGHT, times))['gbitPerSecond']! }

@@ -19,9 +19,9 @@ import {
 } from './rpc-arms.ts'
 import { hasGrpc } from './rpc-grpc.ts'
 import {
+  type BenchScenario,
   chooseScenarios,
   runScenarios,
-  type Scenario,
   type ScenarioOptions,
   type TcpReport,
 } from './scenario-run.ts'
@@ -43,7 +43,7 @@ export async function run(options: RpcBenchOptions = {}): Promise<TcpReport> {
   return runScenarios('rpc', chosen, 1.3, { ...(options.quick === true ? QUICK : LONG), ...options })
 }
 
-function scenarios(hasGrpcPackage: boolean): readonly Scenario[] {
+function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
   const arms = (site: BenchSite, load: RpcLoad, more: readonly Arm[]): readonly Arm[] => [
     callsArm(site, load, 'stack', 'Putnext RPC on its own stack'),
     callsArm(site, load, 'kernel', "Putnext RPC on the kernel's sockets"),

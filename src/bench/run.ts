@@ -1,16 +1,16 @@
 /** Reports of all benchmarks in one shape: figures by scenario and arm, whatever the document of each looks like. */
 import type { CopiesCrossover, CopiesResult } from './copies-result.ts'
-import type { Figure } from './figures.ts'
-import type { Machine } from './machine.ts'
+import type { BenchFigure } from './figures.ts'
+import type { MachineInfo } from './machine.ts'
 import type { ModulesReport } from './modules.ts'
-import type { Requirement } from './requirements.ts'
+import type { BenchRequirement } from './requirements.ts'
 import type { BenchReport } from './saved.ts'
 import type { TcpReport } from './scenario-run.ts'
 import type { Ratio, Summary } from './statistics.ts'
 import type { UdpReport } from './udp.ts'
 
 /** A scenario, shown in a table of its own. */
-export interface Scenario {
+export interface ScenarioTable {
   readonly name: string
   readonly title: string
   readonly arms: readonly {
@@ -35,32 +35,32 @@ interface Compared {
   readonly verdict: string
 }
 
-export interface Run {
+export interface BenchRun {
   readonly kind: BenchReport['kind']
-  readonly machine: Machine
+  readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
   /** Other conditions that the figures depend on, in words. */
   readonly setting: string
-  readonly figures: readonly Figure[]
-  readonly scenarios: readonly Scenario[]
+  readonly figures: readonly BenchFigure[]
+  readonly scenarios: readonly ScenarioTable[]
   readonly ratios: readonly Compared[]
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
 }
 
-type Told = Pick<Run, 'setting' | 'figures' | 'scenarios' | 'ratios'>
+type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
 
-export function runOf(report: BenchReport): Run {
+export function runOf(report: BenchReport): BenchRun {
   const { kind, machine, rounds, seconds, requirements } = report
-  const told = toldOf(report)
-  const figures = told.figures
+  const summary = summaryOf(report)
+  const figures = summary.figures
     // JSON has no word for what could not be measured.
     .map(figure => ({ ...figure, rounds: figure.rounds.filter(Number.isFinite) }))
     .filter(figure => figure.rounds.length > 0)
-  return { kind, machine, rounds, seconds, requirements, ...told, figures }
+  return { kind, machine, rounds, seconds, requirements, ...summary, figures }
 }
 
-function toldOf(report: BenchReport): Told {
+function summaryOf(report: BenchReport): RunSummary {
   switch (report.kind) {
     case 'copies':
       return ofCopies(report)
@@ -73,16 +73,16 @@ function toldOf(report: BenchReport): Told {
   }
 }
 
-const figure = (scenario: string, arm: string, name: string, { samples }: Summary): Figure => ({
+const figure = (scenario: string, arm: string, name: string, { samples }: Summary): BenchFigure => ({
   scenario,
   arm,
   figure: name,
   rounds: samples,
 })
 
-const named = (names: readonly string[]): Scenario['arms'] => names.map(name => ({ name, title: name }))
+const named = (names: readonly string[]): ScenarioTable['arms'] => names.map(name => ({ name, title: name }))
 
-function ofScenarios({ scenarios, placement }: TcpReport): Told {
+function ofScenarios({ scenarios, placement }: TcpReport): RunSummary {
   return {
     setting: placement,
     scenarios: scenarios.map(({ name, title, arms }) => ({ name, title: `${name}: ${title}`, arms })),
@@ -110,15 +110,15 @@ function ofPrices(
   points: readonly { readonly modules: number; readonly nanoseconds: Summary }[],
   slope: Summary | null,
   operations: ModulesReport['operations'],
-): Pick<Told, 'figures' | 'scenarios'> {
-  const time = (scenario: string, arm: string, summary: Summary): Figure =>
+): Pick<RunSummary, 'figures' | 'scenarios'> {
+  const time = (scenario: string, arm: string, summary: Summary): BenchFigure =>
     figure(scenario, arm, 'nanoseconds', summary)
   const through = points.map(({ modules, nanoseconds }) =>
     time(MODULES, `through ${modules} modules`, nanoseconds),
   )
   const each = slope === null ? [] : [time(MODULES, 'each module', slope)]
   const calls = operations.map(({ name, nanoseconds }) => time(CALLS, name, nanoseconds))
-  const scenario = (name: string, title: string, figures: readonly Figure[]): Scenario[] =>
+  const scenario = (name: string, title: string, figures: readonly BenchFigure[]): ScenarioTable[] =>
     figures.length === 0 ? [] : [{ name, title, arms: named(figures.map(({ arm }) => arm)) }]
   return {
     figures: [...through, ...each, ...calls],
@@ -129,7 +129,7 @@ function ofPrices(
   }
 }
 
-const ofModules = ({ points, slope, operations, memory }: ModulesReport): Told => ({
+const ofModules = ({ points, slope, operations, memory }: ModulesReport): RunSummary => ({
   ...ofPrices(points, slope, operations),
   setting: `bytes moved by: ${memory}`,
   ratios: [],
@@ -138,11 +138,11 @@ const ofModules = ({ points, slope, operations, memory }: ModulesReport): Told =
 const UDP = 'udp'
 const INSIDE = 'inside'
 
-function ofUdp(report: UdpReport): Told {
+function ofUdp(report: UdpReport): RunSummary {
   const { bytes, window, family } = report
   const setting = `UDP over IPv${family}, ${bytes} bytes, ${window} in flight`
   const title = 'echoes'
-  const figuresOf = (arm: string, given: object): Figure[] =>
+  const figuresOf = (arm: string, given: object): BenchFigure[] =>
     Object.entries(given as Readonly<Record<string, Summary>>).flatMap(([name, summary]) =>
       /^(window|pingpong)P/.test(name) ? [figure(UDP, arm, name, summary)] : [],
     )
@@ -223,7 +223,7 @@ const COPIES_COLUMNS = [
 
 const sizeName = (bytes: number): string => `${bytes} bytes`
 
-function ofCopies(result: CopiesResult): Told {
+function ofCopies(result: CopiesResult): RunSummary {
   const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons } = result
   const main = sizeName(messageBytes)
   const modules = series.find(({ id }) => id === 'modules')?.lines[0]?.points ?? []
@@ -236,14 +236,14 @@ function ofCopies(result: CopiesResult): Told {
     Object.entries(figures).map(([name, summary]) => figure(main, id, name, summary)),
   )
   // An arm has what its line has at this size.
-  const isTold = (scenario: string, arm: string, name: string): boolean =>
+  const isShown = (scenario: string, arm: string, name: string): boolean =>
     byArm.some(one => one.scenario === scenario && one.arm === arm && one.figure === name)
   const bySize = series
     .filter(({ id }) => id !== 'modules')
     .flatMap(({ figure: name, lines }) =>
       lines.flatMap(({ id, points }) =>
         points
-          .filter(({ x }) => !isTold(sizeName(x), id, name))
+          .filter(({ x }) => !isShown(sizeName(x), id, name))
           .map(({ x, y }) => figure(sizeName(x), id, name, y)),
       ),
     )

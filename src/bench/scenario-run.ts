@@ -1,13 +1,13 @@
 /** `bench tcp`, `rpc`, `http` and `store`: scenarios in namespaces, and the report that they and `bench farm` have. */
 import { StackError } from '../base/errors.ts'
-import type { Figure } from './figures.ts'
+import type { BenchFigure } from './figures.ts'
 import { type Arm, measure } from './harness.ts'
-import { describeMachine, type Machine, warningsOf } from './machine.ts'
+import { describeMachine, type MachineInfo, warningsOf } from './machine.ts'
 import { describePlacement } from './placement.ts'
 import type { OnProgress } from './progress.ts'
-import { overRounds, type Requirement } from './requirements.ts'
+import { type BenchRequirement, overRounds } from './requirements.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
-import { compare, type Limit, median, type Ratio, type Summary, summarize } from './statistics.ts'
+import { compare, type Limit, median, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
 /** A limit for one arm's figure, by itself or against another arm's of the same round. */
 export interface Demand {
@@ -18,7 +18,7 @@ export interface Demand {
   readonly limit: Limit
 }
 
-export interface Scenario {
+export interface BenchScenario {
   readonly name: string
   readonly title: string
   /** Only when it is asked for: it takes long. */
@@ -66,13 +66,13 @@ export interface ScenarioReport {
 
 export interface TcpReport {
   readonly kind: 'tcp' | 'rpc' | 'http' | 'store' | 'farm' | 'mapreduce' | 'names' | 'nfs'
-  readonly machine: Machine
+  readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
   /** Where the ends ran, in words. */
   readonly placement: string
   readonly scenarios: readonly ScenarioReport[]
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
   readonly warnings: readonly string[]
 }
 
@@ -82,9 +82,9 @@ export interface TcpReport {
  */
 export function chooseScenarios(
   kind: TcpReport['kind'],
-  all: readonly Scenario[],
+  all: readonly BenchScenario[],
   only: readonly string[] | undefined,
-): readonly Scenario[] {
+): readonly BenchScenario[] {
   if (only === undefined || only.length === 0) return all.filter(({ asked }) => asked !== true)
   return only.map(name => {
     const found = all.find(scenario => scenario.name === name)
@@ -100,7 +100,7 @@ export function chooseScenarios(
  */
 export async function runScenarios(
   kind: TcpReport['kind'],
-  chosen: readonly Scenario[],
+  chosen: readonly BenchScenario[],
   loads: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
 ): Promise<TcpReport> {
@@ -139,19 +139,19 @@ export async function reportScenarios(
       ...warningsOf(
         machine,
         rounds,
-        figures.map(one => [`${one.scenario}, ${one.arm}, ${one.figure}`, summarize(one.rounds)]),
+        figures.map(one => [`${one.scenario}, ${one.arm}, ${one.figure}`, summarizeSamples(one.rounds)]),
       ),
       ...reports.flatMap(({ missing }) => missing),
     ],
   }
 }
 
-export type Measured = Omit<Scenario, 'arms'> & { readonly arms: readonly Arm[] }
+export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
 
 function reportOf(
   { name, title, demands, arms }: Measured,
-  all: readonly Figure[],
-): { report: ScenarioReport; requirements: readonly Requirement[]; missing: readonly string[] } {
+  all: readonly BenchFigure[],
+): { report: ScenarioReport; requirements: readonly BenchRequirement[]; missing: readonly string[] } {
   const figures = all.filter(({ scenario }) => scenario === name)
   const rounds = (arm: string, figure: string): readonly number[] =>
     figures.find(one => one.arm === arm && one.figure === figure)?.rounds ?? []
@@ -171,7 +171,7 @@ function reportOf(
         name: arm.name,
         title: arm.title,
         figures: Object.fromEntries(
-          figures.filter(one => one.arm === arm.name).map(one => [one.figure, summarize(one.rounds)]),
+          figures.filter(one => one.arm === arm.name).map(one => [one.figure, summarizeSamples(one.rounds)]),
         ),
       })),
       ratios: met.flatMap(({ figure, arm, against, ratio }) =>

@@ -37,10 +37,10 @@ export function serveStreams(runtime: Runtime): void {
 }
 
 /** `node:net`, or the same on a stack of ours. */
-export type Net = Pick<typeof nodeNet, 'createServer' | 'connect'>
+export type NetModule = Pick<typeof nodeNet, 'createServer' | 'connect'>
 
 /** Reads and throws away, by `net.Socket`. */
-export async function serveSockets(net: Net): Promise<void> {
+export async function serveSockets(net: NetModule): Promise<void> {
   const server = net.createServer({ noDelay: true }, socket => {
     socket.on('error', () => socket.destroy())
     socket.resume()

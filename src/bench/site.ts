@@ -8,7 +8,7 @@ import { createNamespace, deleteNamespace, listNamespaces } from '../host/namesp
 import { inspectTunNode, readPrivileges } from '../host/privilege.ts'
 import { MEMORY_DIRECTORY } from '../host/shared-memory.ts'
 import { loadShim, type Shim } from '../host/shim.ts'
-import { type Place, TUN } from './peers.ts'
+import { type PeerSite, TUN } from './peers.ts'
 
 const PREFIX = 'putnext-bench'
 const NAMESPACE = /^putnext-bench-(\d+)-[a-z]+$/
@@ -67,7 +67,7 @@ export class BenchSite {
   }
 
   /** Makes a namespace with its loopback up. @param label - lower-case letters */
-  namespace(label: string): Place {
+  namespace(label: string): PeerSite {
     const name = `${PREFIX}-${process.pid}-${label}`
     const namespace = createNamespace(this.shim, name)
     this.names.push(name)
@@ -86,7 +86,7 @@ export class BenchSite {
   }
 
   /** Gives the kernel its addresses on a TUN device that a peer has made. @param prefixes - with their lengths */
-  bringUp({ namespace }: Place, ...prefixes: readonly string[]): void {
+  bringUp({ namespace }: PeerSite, ...prefixes: readonly string[]): void {
     this.control(namespace, control => {
       for (const prefix of prefixes) control.addAddress(TUN, prefix)
       control.setUp(TUN)

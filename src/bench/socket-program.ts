@@ -4,8 +4,8 @@ import type { Socket } from 'node:net'
 import { StackError } from '../base/errors.ts'
 import { patternBytes } from './copies-pattern.ts'
 import type { CopiesCheck } from './copies-result.ts'
-import type { Program, Sending } from './message-program.ts'
-import { type Net, PORT_DISCARD, PORT_ECHO } from './services.ts'
+import type { MeasuredProgram, MessageSender } from './message-program.ts'
+import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
 
 const PATTERN_BYTES = 4 * 1024 * 1024
 /** Written before the event loop has its turn, at least. */
@@ -13,8 +13,8 @@ const TURN_BYTES = 256 * 1024
 const SAMPLES_MAX = 1_000_000
 const MICROSECONDS = 1_000
 
-export class SocketProgram implements Program {
-  private readonly net: Net
+export class SocketProgram implements MeasuredProgram {
+  private readonly net: NetModule
   private readonly host: string
   private readonly portOf: (port: number) => number
   private readonly pattern: Buffer
@@ -24,7 +24,7 @@ export class SocketProgram implements Program {
    * @param portOf - where a service is, if not at its own port
    * @param patternSize - bytes that are sent in turn
    */
-  constructor(net: Net, host: string, portOf: (port: number) => number, patternSize = PATTERN_BYTES) {
+  constructor(net: NetModule, host: string, portOf: (port: number) => number, patternSize = PATTERN_BYTES) {
     this.net = net
     this.host = host
     this.portOf = portOf
@@ -32,7 +32,7 @@ export class SocketProgram implements Program {
   }
 
   /** Whatever the way is called, there is only one. */
-  async send(bytes: number): Promise<Sending> {
+  async send(bytes: number): Promise<MessageSender> {
     this.bulk ??= await this.open(PORT_DISCARD)
     const socket = this.bulk
     const parts = Math.max(1, Math.min(1_024, Math.floor(this.pattern.length / bytes)))

@@ -12,7 +12,7 @@ import { Arena } from '../streams/mblk/arena.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
-import { hiddenCapabilities, type Steps } from './copies-steps.ts'
+import { type CopySteps, hiddenCapabilities } from './copies-steps.ts'
 import { copyModule } from './copy-module.ts'
 import { FAR, NEAR, TUN } from './peers.ts'
 import { serveStreams } from './services.ts'
@@ -34,7 +34,7 @@ export interface StackOptions {
   /** Through which large frames pass to the neighbour. */
   readonly memory?: BypassOptions
   /** Modules at the layer boundaries; none by default. */
-  readonly steps?: Steps
+  readonly steps?: CopySteps
   /** Path of a module file: what it has stands between IP and link, on a wire at both ends. */
   readonly module?: string
   /** For what the file has; what its tests open it with by default. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { compare, fitLine, judge, median, quantile, rotated, summarize } from './statistics.ts'
+import { compare, fitLine, judge, median, quantile, rotated, summarizeSamples } from './statistics.ts'
 
 describe('bench/statistics', () => {
   it('the median of an even number of samples lies between the middle two; the samples stay in order', () => {
@@ -11,8 +11,8 @@ describe('bench/statistics', () => {
   })
 
   it('the spread is the range against the median', () => {
-    expect(summarize([80, 100, 120])).toMatchObject({ median: 100, min: 80, max: 120, spread: 0.4 })
-    expect(summarize([0, 0])).toMatchObject({ spread: 0 })
+    expect(summarizeSamples([80, 100, 120])).toMatchObject({ median: 100, min: 80, max: 120, spread: 0.4 })
+    expect(summarizeSamples([0, 0])).toMatchObject({ spread: 0 })
   })
 
   it('a quantile is a sample, not a value between two', () => {

@@ -25,7 +25,7 @@ export function median(samples: readonly number[]): number {
 }
 
 /** @param samples - at least one */
-export function summarize(samples: readonly number[]): Summary {
+export function summarizeSamples(samples: readonly number[]): Summary {
   const middle = median(samples)
   const min = Math.min(...samples)
   const max = Math.max(...samples)
@@ -57,7 +57,7 @@ export interface Ratio {
 export function compare(over: readonly number[], under: readonly number[]): Ratio {
   assert(over.length === under.length && over.length > 0, 'ratios need the same rounds')
   const samples = over.map((value, round) => value / under[round]!)
-  const { min, max } = summarize(samples)
+  const { min, max } = summarizeSamples(samples)
   return { ratioOfMedians: median(over) / median(under), medianOfRatios: median(samples), min, max, samples }
 }
 

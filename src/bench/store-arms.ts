@@ -1,13 +1,13 @@
 /** The arms of the `bench store` scenarios. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Arm, LoadTimes, Part } from './harness.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
 import { peerPath, runPeer } from './peers.ts'
 import { StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
-import type { Opened } from './store-end.ts'
-import type { HeldLeases } from './store-leases.ts'
+import type { OpenCost } from './store-end.ts'
+import type { HoldResult } from './store-leases.ts'
 import { PATIENCE_MS } from './tcp-arms.ts'
 import { LEFT_STACK, pairOf, pairStack, RIGHT_STACK } from './tcp-site.ts'
 
@@ -70,7 +70,7 @@ export function sqliteArm(site: BenchSite): Arm {
 }
 
 /** Two nodes with a store each; the left one's program asks the right one's store. */
-function nodes(site: BenchSite, label: string): { parts: readonly Part[]; caller: StoreProcess } {
+function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
   const { left, right } = pairOf(site, 'store')
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
   const called = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
@@ -108,13 +108,13 @@ export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: str
 export function holdArm(site: BenchSite, leases: number): Arm {
   const store = new StoreProcess(null, { folder: join(site.directory, 'hold') })
   const run = async (): Promise<Figures> => {
-    const told = await store.ask<HeldLeases>({ ask: 'hold', leases }, 2 * LONG_MS)
+    const reported = await store.ask<HoldResult>({ ask: 'hold', leases }, 2 * LONG_MS)
     return {
-      [HELD]: told.held,
-      [EARLY]: told.early,
-      [MISSED]: told.missed,
-      'latest end ms': told.latestMs,
-      'bytes a lease': told.bytes,
+      [HELD]: reported.held,
+      [EARLY]: reported.early,
+      [MISSED]: reported.missed,
+      'latest end ms': reported.latestMs,
+      'bytes a lease': reported.bytes,
     }
   }
   return { name: 'store', title: 'Putnext store', parts: [store], run }
@@ -124,7 +124,7 @@ export function holdArm(site: BenchSite, leases: number): Arm {
 export function sizeArm(site: BenchSite, name: string, title: string, keys: number, later: number): Arm {
   const folder = join(site.directory, `size-${name}`)
   let isFilled = false
-  const filled: Part = {
+  const filled: ArmProcess = {
     start: async () => {
       if (isFilled) return
       const filler = new StoreProcess(null, { folder })
@@ -140,7 +140,7 @@ export function sizeArm(site: BenchSite, name: string, title: string, keys: numb
   }
   const store = new StoreProcess(null, { folder })
   const run = async (times: LoadTimes): Promise<Figures> => {
-    const { ms, bytes } = await store.ask<Opened>({ ask: 'open' }, LONG_MS)
+    const { ms, bytes } = await store.ask<OpenCost>({ ask: 'open' }, LONG_MS)
     const ask = async (question: 'puts' | 'gets'): Promise<number> =>
       (await store.ask<TurnsResult>({ ask: question, keys, ...timesOf(times) }, patience(times))).p50Us
     return { [START]: ms, [MEMORY]: bytes / 1e6, [PUT]: await ask('puts'), [GET]: await ask('gets') }

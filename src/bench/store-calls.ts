@@ -38,7 +38,7 @@ export async function renewal(rpc: RpcClient): Promise<OneCall> {
   }
 }
 
-export interface Places {
+export interface StoreAddresses {
   /** Address of the coordinating store. */
   readonly address: string
   /** Address of the participating store. */
@@ -46,7 +46,7 @@ export interface Places {
 }
 
 /** A transaction that changes a key in each of two stores. @param here - the one that takes part */
-export async function commitTurn(rpc: RpcClient, here: RpcClient, places: Places): Promise<OneCall> {
+export async function commitTurn(rpc: RpcClient, here: RpcClient, places: StoreAddresses): Promise<OneCall> {
   const store = new StoreV1Client(rpc)
   const placeOf = async (of: StoreV1Client, address: string): Promise<StorePlace> => {
     const { cluster, name } = await of.status()

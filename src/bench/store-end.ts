@@ -12,7 +12,7 @@ import { ETCD_PORT } from '../service/etcd/settings.ts'
 import { startEtcd } from '../service/etcd/start.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import type { Place } from '../store/client/leader-link.ts'
+import type { StoreAddress } from '../store/client/leader-link.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { openStore } from '../store/server/open.ts'
 import { StoreServer } from '../store/server/server.ts'
@@ -37,7 +37,7 @@ import {
 import { answerQuestions } from './questions.ts'
 import { slowDisk } from './slow-disk.ts'
 import { openStack, type StackOptions } from './stack.ts'
-import { commitTurn, floorTurn, type Places, renewal } from './store-calls.ts'
+import { commitTurn, floorTurn, renewal, type StoreAddresses } from './store-calls.ts'
 import { holdLeases } from './store-leases.ts'
 import { fill, getter, type LocalStore, openLocal, putter } from './store-local.ts'
 
@@ -62,7 +62,7 @@ export type StoreQuestion =
   /** Renewals of a lease of the store at an address. */
   | ({ readonly ask: 'renewals'; readonly address: string; readonly inFlight: number } & LoadSeconds)
   /** Transactions over that store and this one; or only what each has to wait for. */
-  | ({ readonly ask: 'together' | 'floor' } & Places & LoadSeconds)
+  | ({ readonly ask: 'together' | 'floor' } & StoreAddresses & LoadSeconds)
   | { readonly ask: 'hold'; readonly leases: number }
   | { readonly ask: 'fill'; readonly keys: number; readonly later: number }
   | { readonly ask: 'open' }
@@ -94,7 +94,7 @@ export type StoreQuestion =
 export type MembersPlace = { readonly addresses: readonly string[] } | { readonly ports: readonly number[] }
 
 /** How long a store takes to open, and the memory that it keeps. */
-export interface Opened {
+export interface OpenCost {
   readonly ms: number
   readonly bytes: number
 }
@@ -135,7 +135,7 @@ async function connected<T>(address: string, act: (rpc: RpcClient) => Promise<T>
   }
 }
 
-async function open(): Promise<Opened> {
+async function open(): Promise<OpenCost> {
   const watch = new HeapWatch()
   const memory = async (): Promise<number> =>
     (await watch.collected()).usedBytes + process.memoryUsage().arrayBuffers
@@ -152,7 +152,7 @@ const addressesOf = (members: MembersPlace): readonly string[] =>
   'addresses' in members ? members.addresses : []
 
 /** Where members have the interface of etcd, and from where they are asked. */
-async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: Place[]]> {
+async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: StoreAddress[]]> {
   if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
   await foundMembers(host!, members.addresses)
   return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]

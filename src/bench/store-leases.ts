@@ -2,7 +2,7 @@
 import type { Grant } from '../store/protocol/store-types.ts'
 import { type LocalStore, putUnder } from './store-local.ts'
 
-export interface HeldLeases {
+export interface HoldResult {
   /** All at the same time. */
   readonly held: number
   /** Memory per lease, including its key. */
@@ -25,7 +25,7 @@ const GRANTED = 1_000
 const GRACE_MS = 1_000
 
 /** Holds so many leases, renewing all of them; then lets them end. @returns when they should all have ended */
-export async function holdLeases({ store }: LocalStore, count: number): Promise<HeldLeases> {
+export async function holdLeases({ store }: LocalStore, count: number): Promise<HoldResult> {
   const before = memory()
   const grants: Grant[] = []
   /** When each was renewed last, and when its key was removed. */

@@ -30,9 +30,9 @@ import { buildPeers } from './peers.ts'
 import { returnArm, SHARE } from './return-arm.ts'
 import { callsArm } from './rpc-arms.ts'
 import {
+  type BenchScenario,
   chooseScenarios,
   runScenarios,
-  type Scenario,
   type ScenarioOptions,
   type TcpReport,
 } from './scenario-run.ts'
@@ -79,7 +79,7 @@ export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   return runScenarios('store', chosen, 2, { ...TIMES, ...options })
 }
 
-const SCENARIOS: readonly Scenario[] = [
+const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'commits',
     title: 'durable transactions, a key of 100 bytes in each, from clients in the same process',

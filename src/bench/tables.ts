@@ -1,14 +1,14 @@
 /** Tables of figures: made once, written as plain text, as Markdown, or by `report/page.ts` as HTML. */
-import { type Figure, nameOf } from './figures.ts'
+import { type BenchFigure, figureName } from './figures.ts'
 import { digits, narrowRange } from './numbers.ts'
-import type { Requirement } from './requirements.ts'
-import type { Run, Scenario } from './run.ts'
+import type { BenchRequirement } from './requirements.ts'
+import type { BenchRun, ScenarioTable } from './run.ts'
 import { median, type Ratio, type Summary } from './statistics.ts'
 
 /** A text, or a value with its range. */
 export type Cell = string | { readonly value: string; readonly range: string }
 
-export interface Table {
+export interface ResultTable {
   readonly caption: string
   readonly head: readonly string[]
   /** The first cell names the row. */
@@ -34,7 +34,7 @@ export const ratioCell = ({ medianOfRatios, min, max }: Ratio): Cell => ({
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
 
 export const roundsOf = (
-  figures: readonly Figure[],
+  figures: readonly BenchFigure[],
   scenario: string,
   arm: string,
   figure: string,
@@ -43,32 +43,32 @@ export const roundsOf = (
 
 /** Arms below each other, their figures side by side. @param only - figures; all that the scenario has by default */
 export function scenarioTable(
-  { figures }: Pick<Run, 'figures'>,
-  { name, title, arms, columns }: Scenario,
+  { figures }: Pick<BenchRun, 'figures'>,
+  { name, title, arms, columns }: ScenarioTable,
   only = columns,
-): Table {
+): ResultTable {
   const has = (figure: string, arm?: string): boolean =>
     figures.some(
       one => one.scenario === name && one.figure === figure && (arm === undefined || one.arm === arm),
     )
   const all = new Set(figures.filter(({ scenario }) => scenario === name).map(({ figure }) => figure))
   const shown = (only ?? [...all]).filter(figure => has(figure))
-  const told = [...new Set(arms.flatMap(({ words = {} }) => Object.keys(words)))]
+  const reported = [...new Set(arms.flatMap(({ words = {} }) => Object.keys(words)))]
   return {
     caption: title,
-    head: ['', ...shown.map(nameOf), ...told],
+    head: ['', ...shown.map(figureName), ...reported],
     rows: arms
       .filter(arm => shown.some(figure => has(figure, arm.name)))
       .map(arm => [
         arm.title,
         ...shown.map(figure => roundsCell(roundsOf(figures, name, arm.name, figure))),
-        ...told.map(word => arm.words?.[word] ?? ''),
+        ...reported.map(word => arm.words?.[word] ?? ''),
       ]),
   }
 }
 
 /** Table of the comparisons within the run. */
-const ratiosTable = ({ ratios }: Run): Table => ({
+const ratiosTable = ({ ratios }: BenchRun): ResultTable => ({
   caption: 'One over the other, by round',
   head: ['', 'ratio', 'verdict'],
   rows: ratios.map(({ name, ratio, verdict }) => [name, ratioCell(ratio), verdictText(verdict)]),
@@ -77,10 +77,10 @@ const ratiosTable = ({ ratios }: Run): Table => ({
 /** Formats a number that was chosen, not measured. */
 export const exact = (value: number): string => value.toLocaleString('en', { maximumFractionDigits: 9 })
 
-const limitText = ({ limit }: Pick<Requirement, 'limit'>): string =>
+const limitText = ({ limit }: Pick<BenchRequirement, 'limit'>): string =>
   'atLeast' in limit ? `at least ${exact(limit.atLeast)}` : `at most ${exact(limit.atMost)}`
 
-export const requirementsTable = (requirements: readonly Requirement[]): Table => ({
+export const requirementsTable = (requirements: readonly BenchRequirement[]): ResultTable => ({
   caption: 'What the run had to show',
   head: ['required', 'measured', 'limit', 'verdict'],
   rows: requirements.map(({ name, unit, measured, range, limit, verdict }) => [
@@ -95,7 +95,7 @@ const plain = (cell: Cell): string =>
   typeof cell === 'string' ? cell : `${cell.value}${cell.range === '' ? '' : ` (${cell.range})`}`
 
 /** Columns as wide as they must be; the first to the left, the others to the right. */
-export function textTable({ head, rows }: Pick<Table, 'head' | 'rows'>): string {
+export function textTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
   const all = [head, ...rows.map(row => row.map(plain))]
   const widths = head.map((_, i) => Math.max(...all.map(row => row[i]?.length ?? 0)))
   const line = (row: readonly string[]): string =>
@@ -103,14 +103,14 @@ export function textTable({ head, rows }: Pick<Table, 'head' | 'rows'>): string 
   return all.map(row => line(row).trimEnd()).join('\n')
 }
 
-export function markdownTable({ head, rows }: Pick<Table, 'head' | 'rows'>): string {
+export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`.replace(/ {2,}/g, ' ')
   const rule = head.map((_, i) => (i > 0 && rows.some(row => typeof row[i] !== 'string') ? '---:' : '---'))
   return [line(head), line(rule), ...rows.map(row => line(row.map(plain)))].join('\n')
 }
 
 /** The human-readable report that a command prints. */
-export function runText(run: Run): string {
+export function runText(run: BenchRun): string {
   const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine
   const head =

@@ -1,7 +1,7 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
 import type { EndCopies, EndUsed } from './end.ts'
 import type { Arm, LoadTimes } from './harness.ts'
-import { at, FAR, LINGER_US, NEAR, outputIn, type Place, runPeer, TUN } from './peers.ts'
+import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from './peers.ts'
 import { EndProcess, NodeProcess, PeerProcess } from './processes.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
@@ -28,9 +28,13 @@ export function sendFrom(end: EndProcess, times: LoadTimes, connections = 1): Pr
 }
 
 /** Bulk both ways and ping-pong from the kernel's sockets to whatever is at the far end. */
-async function bulkLoads(place: Place, address: string, times: LoadTimes): Promise<Record<string, number>> {
+async function bulkLoads(
+  place: PeerSite,
+  address: string,
+  times: LoadTimes,
+): Promise<Record<string, number>> {
   const load = (mode: string, port: number) =>
-    runPeer(at(place, 'near'), 'tcp-load', [mode, address, String(port)], times)
+    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port)], times)
   const into = await load('send', PORT_DISCARD)
   const outOf = await load('receive', PORT_CHARGEN)
   const turns = await load('pingpong', PORT_ECHO)
@@ -43,13 +47,13 @@ async function bulkLoads(place: Place, address: string, times: LoadTimes): Promi
 }
 
 /** `tun-tcp`: the least that an endpoint on the device can do. */
-export const tunTcp = (site: BenchSite, place: Place, ...args: readonly string[]): PeerProcess =>
-  new PeerProcess(at(place, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
+export const tunTcp = (site: BenchSite, place: PeerSite, ...args: readonly string[]): PeerProcess =>
+  new PeerProcess(atEnd(place, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
     site.bringUp(place, `${NEAR}/24`),
   )
 
 /** A namespace with a device in it. */
-export function devicePlace(site: BenchSite, label: string): Place {
+export function devicePlace(site: BenchSite, label: string): PeerSite {
   const place = site.namespace(label)
   tuneKernel(place)
   return place
@@ -70,7 +74,7 @@ export function makeNode(
   site: BenchSite,
   label: string,
   offload = true,
-): { place: Place; node: NodeProcess } {
+): { place: PeerSite; node: NodeProcess } {
   const place = devicePlace(site, label)
   const link = {
     name: TUN,
@@ -99,7 +103,7 @@ export function nodeArm(site: BenchSite, offload: boolean): Arm {
 /** A stack at one end of a device in a process that can be asked for its copies. */
 export function stackArm(site: BenchSite): Arm {
   const place = devicePlace(site, 'stack')
-  const end = new EndProcess(at(place, 'far'), {
+  const end = new EndProcess(atEnd(place, 'far'), {
     stack: { namespace: place.namespace },
     program: { by: 'messages', peer: NEAR, isServer: true },
   })
@@ -170,7 +174,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
 }
 
 /** A service of the kernel's sockets. */
-export const service = (place: Place | null, mode: string, address: string, port: number): PeerProcess =>
+export const service = (place: PeerSite | null, mode: string, address: string, port: number): PeerProcess =>
   new PeerProcess(place, 'tcp-load', [mode, address, String(port), HOUR])
 
 /** The kernel's sockets at both ends of a veth pair. */
@@ -201,8 +205,8 @@ export function iperf3Arm(site: BenchSite): Arm {
     run: async ({ seconds, warmupSeconds, signal }) => {
       const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.ceil(warmupSeconds))]
       const limitMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
-      const told = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
-      const { end } = JSON.parse(told) as { end: { sum_received: { bits_per_second: number } } }
+      const reported = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
+      const { end } = JSON.parse(reported) as { end: { sum_received: { bits_per_second: number } } }
       return { 'Gbit/s': end.sum_received.bits_per_second * 1e-9 }
     },
   }

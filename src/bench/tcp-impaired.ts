@@ -3,7 +3,7 @@
  * namespaces, for a stack of ours and for the kernel as the sender. The receiver is always the kernel.
  */
 import { setSysctl } from '../host/sysctl.ts'
-import type { Arm, LoadTimes, Part } from './harness.ts'
+import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import { runPeer } from './peers.ts'
 import { EndProcess, NodeProcess } from './processes.ts'
 import { PORT_DISCARD } from './services.ts'
@@ -20,7 +20,7 @@ const ONE_WAY = '10ms'
 const WARMUP_SECONDS = 3
 
 interface Link {
-  readonly parts: readonly Part[]
+  readonly parts: readonly ArmProcess[]
   /** @returns Gbit/s of each stream */
   fromStack(times: LoadTimes, connections: number): Promise<readonly number[]>
   fromKernel(times: LoadTimes, connections: number): Promise<readonly number[]>

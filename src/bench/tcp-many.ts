@@ -3,7 +3,7 @@
 import { setSysctl } from '../host/sysctl.ts'
 import type { Arm } from './harness.ts'
 import { residentBytes } from './heap.ts'
-import { at, FAR, type Place, runPeer, TUN } from './peers.ts'
+import { atEnd, FAR, type PeerSite, runPeer, TUN } from './peers.ts'
 import { PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { makeNode, NODE, service } from './tcp-arms.ts'
@@ -21,7 +21,7 @@ const SOURCES = Array.from({ length: HELD / HELD_BY_ONE }, (_, i) => `10.77.1.${
 const AROUND_SECONDS = 1
 
 /** Ports of connections that ended a second ago may be used again. */
-function manyPorts({ shim, namespace }: Place): void {
+function manyPorts({ shim, namespace }: PeerSite): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_tw_reuse', 1)
   setSysctl(shim, namespace, 'net.ipv4.tcp_max_tw_buckets', 1_000)
   setSysctl(shim, namespace, 'net.ipv4.ip_local_port_range', '1024 65000')
@@ -29,12 +29,12 @@ function manyPorts({ shim, namespace }: Place): void {
 
 /** Opening and closing against the node's discard service, or the kernel's. */
 export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
-  const churn = (place: Place, address: string): Arm['run'] => {
+  const churn = (place: PeerSite, address: string): Arm['run'] => {
     manyPorts(place)
     const args = ['churn', address, String(PORT_DISCARD), `--connections=${AT_ONCE}`]
     return async times => {
-      const told = await runPeer(at(place, 'near'), 'tcp-load', args, times)
-      return { 'connections/s': told['perSecond']!, failed: told['failed']! }
+      const reported = await runPeer(atEnd(place, 'near'), 'tcp-load', args, times)
+      return { 'connections/s': reported['perSecond']!, failed: reported['failed']! }
     }
   }
   if (name === 'node') {
@@ -66,7 +66,7 @@ export function holdArm(site: BenchSite): Arm {
         `--interval=${times.seconds}`,
       ]
       const loads = SOURCES.map(source =>
-        runPeer(at(place, 'near'), 'tcp-load', [...args, `--source=${source}`], {
+        runPeer(atEnd(place, 'near'), 'tcp-load', [...args, `--source=${source}`], {
           ...times,
           warmupSeconds: 0,
         }),
@@ -98,7 +98,7 @@ export function floodArm(site: BenchSite): Arm {
     parts: [node],
     run: async ({ seconds, warmupSeconds, signal }) => {
       const flood = (floodSeconds: number) =>
-        runPeer(at(place, 'near'), 'syn-flood', args, { seconds: floodSeconds, warmupSeconds: 0, signal })
+        runPeer(atEnd(place, 'near'), 'syn-flood', args, { seconds: floodSeconds, warmupSeconds: 0, signal })
       // Memory that any load makes the process touch once is not the flood's.
       await flood(0.5)
       const before = await look()

@@ -1,6 +1,6 @@
 /** The scenarios of `bench tcp`, and what each must show. */
 import { findProgram } from '../host/privilege.ts'
-import type { Demand, Scenario } from './scenario-run.ts'
+import type { BenchScenario, Demand } from './scenario-run.ts'
 import { ceilingArm, ceilingPairArm, iperf3Arm, kernelArm, nodeArm, pairArm, stackArm } from './tcp-arms.ts'
 import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
 import { churnArm, floodArm, holdArm } from './tcp-many.ts'
@@ -22,7 +22,7 @@ const PAIR = 'Gbit/s'
 /** 20 ms there and back, 500 Mbit/s, and room for one such delay. */
 const WIDE: Impairment = { rate: '500mbit', limit: 1_000 }
 
-const goodput = (name: string, title: string, impairment: Impairment): Scenario => ({
+const goodput = (name: string, title: string, impairment: Impairment): BenchScenario => ({
   name,
   title: `one stream over 20 ms and 500 Mbit/s ${title}, to the kernel`,
   seconds: 8,
@@ -32,7 +32,7 @@ const goodput = (name: string, title: string, impairment: Impairment): Scenario 
     (['stack', 'kernel'] as const).map(by => goodputArm(site, name, by, { ...WIDE, ...impairment })),
 })
 
-export const SCENARIOS: readonly Scenario[] = [
+export const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'bulk',
     title: 'one stream between the kernel and a stack on a TUN device, offload on, MTU 1500',

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { setSysctl } from '../host/sysctl.ts'
-import { at, type Place } from './peers.ts'
+import { atEnd, type PeerSite } from './peers.ts'
 import { placementOf } from './placement.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
 
 /** Without pacing, and with windows that are not the limit: both as the peers' description has it. */
-export function tuneKernel({ shim, namespace }: Place, congestion: 'reno' | 'cubic' = 'reno'): void {
+export function tuneKernel({ shim, namespace }: PeerSite, congestion: 'reno' | 'cubic' = 'reno'): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_congestion_control', congestion)
 }
 
@@ -17,7 +17,7 @@ export function tuneKernel({ shim, namespace }: Place, congestion: 'reno' | 'cub
  * where the sender runs, and frees there what it had to keep until then: the next packets lie in memory that no cache has. Kernels before 6.3 know no such setting.
  * @see Documentation/networking/scaling.rst, Receive Packet Steering
  */
-export function receiveAtEnd({ shim, namespace, end }: Place): void {
+export function receiveAtEnd({ shim, namespace, end }: PeerSite): void {
   const processor = end === undefined ? undefined : placementOf()?.[end]
   if (processor === undefined) return
   const mask = (1 << processor) >>> 0
@@ -52,8 +52,8 @@ export function requireCubic(allowed: string = readFileSync(ALLOWED, 'utf8')): v
 
 /** Two namespaces whose kernels pass packets on between a veth pair and a device each. */
 export interface Pair {
-  readonly left: Place
-  readonly right: Place
+  readonly left: PeerSite
+  readonly right: PeerSite
 }
 
 export const LEFT_STACK = '10.77.2.2'
@@ -62,9 +62,9 @@ const LEFT_KERNEL = '10.77.1.1'
 export const RIGHT_KERNEL = '10.77.1.2'
 
 /** @param label - lower-case letters @param prepare - called with the left end before it has a device */
-function makePair(site: BenchSite, label: string, prepare: (left: Place) => void): Pair {
-  const left = at(site.namespace(`${label}left`), 'near')
-  const right = at(site.namespace(`${label}right`), 'far')
+function makePair(site: BenchSite, label: string, prepare: (left: PeerSite) => void): Pair {
+  const left = atEnd(site.namespace(`${label}left`), 'near')
+  const right = atEnd(site.namespace(`${label}right`), 'far')
   prepare(left)
   site.control(left.namespace, control => {
     control.createVeth('veth0', { name: 'veth0', namespace: right.namespace, up: true }, { up: true })
@@ -83,7 +83,7 @@ function makePair(site: BenchSite, label: string, prepare: (left: Place) => void
 }
 
 /** The stack at one end of a pair. */
-export function pairStack({ namespace }: Place, side: 'left' | 'right'): StackOptions {
+export function pairStack({ namespace }: PeerSite, side: 'left' | 'right'): StackOptions {
   const net = side === 'left' ? '10.77.2' : '10.77.3'
   return { namespace, address: `${net}.2`, peer: `${net}.1`, isRouted: true }
 }
@@ -91,7 +91,7 @@ export function pairStack({ namespace }: Place, side: 'left' | 'right'): StackOp
 /** Arms that give the same name share a pair: each starts its ends, and devices, anew. */
 const pairs = new WeakMap<BenchSite, Map<string, Pair>>()
 
-export function pairOf(site: BenchSite, label: string, prepare = (_left: Place): void => {}): Pair {
+export function pairOf(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {
   const known = pairs.get(site) ?? new Map<string, Pair>()
   pairs.set(site, known)
   const pair = known.get(label) ?? makePair(site, label, prepare)

@@ -9,18 +9,18 @@ import { allocb, freemsg, HEADROOM_BYTES } from '../streams/mblk/index.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
-import { type CopiesPerDatagram, type CopyTotals, copiesPerDatagram } from './copies-check.ts'
+import { type CopiesByPlace, type CopiesPerDatagram, copiesPerDatagram } from './copies-check.ts'
 import { type Arm, measure } from './harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from './heap.ts'
-import { describeMachine, type Machine, warningsOf } from './machine.ts'
-import { byMedian, once, type Requirement } from './requirements.ts'
-import { quantile, type Summary, summarize } from './statistics.ts'
+import { describeMachine, type MachineInfo, warningsOf } from './machine.ts'
+import { type BenchRequirement, byMedian, once } from './requirements.ts'
+import { quantile, type Summary, summarizeSamples } from './statistics.ts'
 import type { UdpPlan } from './udp-report.ts'
 
 export interface UdpInprocReport {
   readonly kind: 'udp'
   readonly mode: 'inproc'
-  readonly machine: Machine
+  readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
   readonly bytes: number
@@ -32,7 +32,7 @@ export interface UdpInprocReport {
   readonly pingpongP99Us: Summary
   readonly copies: readonly CopiesPerDatagram[]
   readonly heap: readonly HeapGrowth[]
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
   readonly warnings: readonly string[]
 }
 
@@ -109,7 +109,7 @@ class Pair {
     }
   }
 
-  copies(): CopyTotals {
+  copies(): CopiesByPlace {
     const { stack, edge, kernel } = this.arena.copies
     return { stack: { ...stack }, edge: { ...edge }, kernel: { ...kernel } }
   }
@@ -156,7 +156,8 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
     const arm = { name: 'inproc', title: 'two stacks in one process', parts: [], run }
     const times = { rounds, seconds, warmupSeconds: 0, stepSeconds: 2 * seconds, signal, onProgress }
     const figures = await measure([{ name: 'udp', arms: [arm] }], times)
-    const of = (name: string): Summary => summarize(figures.find(({ figure }) => figure === name)!.rounds)
+    const of = (name: string): Summary =>
+      summarizeSamples(figures.find(({ figure }) => figure === name)!.rounds)
     const calls = copies.reduce((sum, one) => sum + one.userSpaceCalls, 0)
     const kept = heap.map(({ keptPerPacket }) => keptPerPacket)
     return {

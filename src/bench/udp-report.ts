@@ -1,13 +1,13 @@
 /** The report of `putnext bench udp`: medians, ratios, what was required, and what to be careful with. */
 import type { CopiesPerDatagram } from './copies-check.ts'
-import type { Figure } from './figures.ts'
+import type { BenchFigure } from './figures.ts'
 import type { Arm } from './harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth } from './heap.ts'
-import { type Machine, warningsOf } from './machine.ts'
+import { type MachineInfo, warningsOf } from './machine.ts'
 import type { PingResult } from './peers.ts'
 import type { OnProgress } from './progress.ts'
-import { byMedian, once, overRounds, type Requirement } from './requirements.ts'
-import { compare, type Ratio, type Summary, summarize } from './statistics.ts'
+import { type BenchRequirement, byMedian, once, overRounds } from './requirements.ts'
+import { compare, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
 const CANDIDATES = ['ceiling', 'lingering', 'node', 'kernel'] as const
 type CandidateName = (typeof CANDIDATES)[number]
@@ -53,7 +53,7 @@ export interface Ratios {
 export interface UdpNamespaceReport {
   readonly kind: 'udp'
   readonly mode: 'namespaces'
-  readonly machine: Machine
+  readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
   readonly bytes: number
@@ -70,7 +70,7 @@ export interface UdpNamespaceReport {
   readonly steady: readonly NodeCount[]
   /** `ping -f`; empty where there is no ping(8) of iputils. */
   readonly pings: readonly PingResult[]
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly BenchRequirement[]
   /** Why a figure may be worth less than it looks. */
   readonly warnings: readonly string[]
 }
@@ -83,9 +83,9 @@ interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings
 
 export function reportOf(
   { rounds, seconds, bytes, window, family, pings: wanted }: UdpPlan,
-  machine: Machine,
+  machine: MachineInfo,
   arms: readonly Pick<Arm, 'name' | 'title'>[],
-  figures: readonly Figure[],
+  figures: readonly BenchFigure[],
   { pings, steady, counted }: Counted,
 ): UdpNamespaceReport {
   const of = (arm: string, name: string): readonly number[] =>
@@ -95,11 +95,11 @@ export function reportOf(
     return {
       name,
       title: arms.find(arm => arm.name === name)!.title,
-      windowPerSecond: summarize(of(name, 'windowPerSecond')),
-      pingpongP50Us: summarize(of(name, 'pingpongP50Us')),
-      pingpongP99Us: summarize(of(name, 'pingpongP99Us')),
-      pingpongP999Us: summarize(of(name, 'pingpongP999Us')),
-      pingpongPerSecond: summarize(of(name, 'pingpongPerSecond')),
+      windowPerSecond: summarizeSamples(of(name, 'windowPerSecond')),
+      pingpongP50Us: summarizeSamples(of(name, 'pingpongP50Us')),
+      pingpongP99Us: summarizeSamples(of(name, 'pingpongP99Us')),
+      pingpongP999Us: summarizeSamples(of(name, 'pingpongP999Us')),
+      pingpongPerSecond: summarizeSamples(of(name, 'pingpongPerSecond')),
       lost: Math.max(0, sum('lost') - sum('late')),
       late: sum('late'),
       wrong: sum('wrong'),
@@ -148,7 +148,7 @@ function requirementsOf(
   counts: readonly NodeCount[],
   steady: readonly NodeCount[],
   pings: readonly PingResult[],
-): Requirement[] {
+): BenchRequirement[] {
   const { window, pingpongP50 } = ratios
   const copies = counts.reduce((sum, { copies }) => sum + copies.userSpaceCalls, 0)
   const kept = steady.map(({ heap }) => heap.keptPerPacket)

@@ -4,7 +4,7 @@
  */
 import { StackError } from '../base/errors.ts'
 import { copiesPerDatagram } from './copies-check.ts'
-import { type Arm, type MeasureOptions, measure, type Part } from './harness.ts'
+import { type Arm, type ArmProcess, type MeasureOptions, measure } from './harness.ts'
 import { heapGrowth } from './heap.ts'
 import { describeMachine } from './machine.ts'
 import {
@@ -13,8 +13,8 @@ import {
   floodPing,
   LINGER_US,
   NEAR,
+  type PeerSite,
   type PingResult,
-  type Place,
   runPeer,
   TUN,
 } from './peers.ts'
@@ -107,7 +107,7 @@ function within(name: string, value: number, min: number, max: number): void {
 }
 
 /** Our node, as `putnext node run` starts it. @param program - the file of the command line, for a node that is not this package's */
-function makeNode(site: BenchSite, program: string | undefined): { place: Place; node: NodeProcess } {
+function makeNode(site: BenchSite, program: string | undefined): { place: PeerSite; node: NodeProcess } {
   const place = site.namespace('node')
   const link = {
     name: TUN,
@@ -153,7 +153,7 @@ type Mode = 'window' | 'pingpong'
 
 /** Runs `udp-load` against whatever echoes. */
 const loadOf =
-  (place: Place, { family, bytes, window, signal }: UdpPlan) =>
+  (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
   (mode: Mode, seconds: number, warmupSeconds: number): Promise<Record<string, number>> => {
     const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
     return runPeer(place, 'udp-load', args, { seconds, warmupSeconds, signal })
@@ -168,8 +168,8 @@ interface Inside {
 function echoArm(
   name: string,
   title: string,
-  place: Place,
-  parts: readonly Part[],
+  place: PeerSite,
+  parts: readonly ArmProcess[],
   plan: UdpPlan,
   inside?: Inside,
 ): Arm {
@@ -221,7 +221,7 @@ async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: No
 
 /** One more node: the floods of ping(8), then loads in a row on the same process, for what its heap does in the long run. */
 function lastNode(
-  place: Place,
+  place: PeerSite,
   node: NodeProcess,
   plan: UdpPlan,
 ): { readonly arm: Arm; readonly pings: PingResult[]; readonly steady: NodeCount[] } {

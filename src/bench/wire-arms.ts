@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os'
 import type { BypassOptions } from '../driver/bypass.ts'
 import type { Arm } from './harness.ts'
-import { at, type Place } from './peers.ts'
+import { atEnd, type PeerSite } from './peers.ts'
 import { EndProcess, NodeProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import { gbitOf, sendFrom } from './tcp-arms.ts'
@@ -20,7 +20,13 @@ interface Cable {
 }
 
 /** Joins two namespaces, as a lab does: a pair of devices, and memory for large frames. @param number - another one for each cable */
-export function cable(site: BenchSite, from: Place, to: Place, number: number, farDevice = DEVICE): Cable {
+export function cable(
+  site: BenchSite,
+  from: PeerSite,
+  to: PeerSite,
+  number: number,
+  farDevice = DEVICE,
+): Cable {
   site.control(from.namespace, control =>
     control.createVeth(DEVICE, { name: farDevice, namespace: to.namespace, up: true }, { up: true }),
   )
@@ -31,7 +37,7 @@ export function cable(site: BenchSite, from: Place, to: Place, number: number, f
 
 /** @param router - of the way to the peer; none if it is a neighbour */
 function endOf(
-  place: Place,
+  place: PeerSite,
   memory: BypassOptions,
   address: string,
   peer: string,
@@ -56,16 +62,16 @@ function armOf(name: string, title: string, sender: EndProcess, others: Arm['par
 }
 
 export function linkArm(site: BenchSite): Arm {
-  const left = at(site.namespace('linkleft'), 'near')
-  const right = at(site.namespace('linkright'), 'far')
+  const left = atEnd(site.namespace('linkleft'), 'near')
+  const right = atEnd(site.namespace('linkright'), 'far')
   const { near, far } = cable(site, left, right, 0)
   const sender = endOf(left, near, LEFT, NEXT)
   return armOf('link', 'Putnext to Putnext over an Ethernet link', sender, [endOf(right, far, NEXT, LEFT)])
 }
 
 export function routedArm(site: BenchSite): Arm {
-  const left = at(site.namespace('routedleft'), 'near')
-  const right = at(site.namespace('routedright'), 'far')
+  const left = atEnd(site.namespace('routedleft'), 'near')
+  const right = atEnd(site.namespace('routedright'), 'far')
   const middle = site.namespace('router')
   const cables = [cable(site, left, middle, 1, 'left'), cable(site, right, middle, 2, 'right')] as const
   const links = (['left', 'right'] as const).map((device, i) => ({

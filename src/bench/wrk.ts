@@ -2,7 +2,7 @@
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import type { LoadTimes } from './harness.ts'
-import { outputIn, type Place } from './peers.ts'
+import { outputIn, type PeerSite } from './peers.ts'
 
 /** Extra time allowed for wrk beyond the requested duration. */
 const PATIENCE_MS = 15_000
@@ -17,7 +17,7 @@ export function requireWrk(): void {
 
 /** Warms up, then measures. @returns answered requests a second @throws StackError `ERR_HOST` if any of them failed */
 export async function runWrk(
-  place: Place,
+  place: PeerSite,
   url: string,
   connections: number,
   { seconds, warmupSeconds, signal }: LoadTimes,

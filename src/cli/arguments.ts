@@ -2,18 +2,18 @@
 import { assert } from '../base/assert.ts'
 
 /** The value of an option. */
-export type Value = string | number | boolean | readonly string[]
+export type OptionValue = string | number | boolean | readonly string[]
 
 /** The arguments and options of one command line, checked against the command's declaration. */
 export class Arguments {
   private readonly positionals: ReadonlyMap<string, string | readonly string[]>
-  private readonly values: ReadonlyMap<string, Value>
+  private readonly values: ReadonlyMap<string, OptionValue>
   /** The words after `--`, for a command that passes them on. */
   readonly rest: readonly string[]
 
   constructor(
     positionals: ReadonlyMap<string, string | readonly string[]>,
-    values: ReadonlyMap<string, Value>,
+    values: ReadonlyMap<string, OptionValue>,
     rest: readonly string[],
   ) {
     this.positionals = positionals

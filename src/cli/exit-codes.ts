@@ -56,7 +56,7 @@ export class ExitError extends StackError {
 }
 
 /** The exit code for what a command threw. */
-export function exitCodeOf(error: unknown): number {
+export function exitCodeOfError(error: unknown): number {
   if (error instanceof UsageError) return EXIT_USAGE
   if (error instanceof ExitError) return error.exitCode
   if (error instanceof StackError) return BY_ERROR_CODE[error.code] ?? EXIT_FAILED

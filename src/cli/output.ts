@@ -216,7 +216,7 @@ export class Output {
   /** Writes the JSON document, once, if `--json` was given. */
   finish(command: string, exitCode: number, streams: boolean, error?: ErrorDocument): void {
     this.clearLive()
-    const told = error ?? (exitCode === 0 ? null : (this.failure ?? endedWith(exitCode)))
+    const reported = error ?? (exitCode === 0 ? null : (this.failure ?? endedWith(exitCode)))
     if (!this.json || this.handedOver || (streams && error === undefined && this.document === null)) return
     const envelope = {
       version: JSON_VERSION,
@@ -224,7 +224,7 @@ export class Output {
       ok: exitCode === 0,
       exitCode,
       ...(this.document === null ? {} : { result: this.document.value }),
-      ...(told === null ? {} : { error: told }),
+      ...(reported === null ? {} : { error: reported }),
     }
     const spaces = this.host.stdout.isTTY === true && !streams ? 2 : 0
     this.host.stdout.write(`${JSON.stringify(envelope, null, spaces)}\n`)

@@ -1,9 +1,9 @@
 /** Parses a command line against the table: util.parseArgs splits it, and errors are reported in our own words. */
 import { type ParseArgsConfig, parseArgs } from 'node:util'
-import { bytesOf } from '../base/size.ts'
+import { parseBytes } from '../base/size.ts'
 import { withPackagePaths } from '../host/package-path.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
-import { Arguments, type Value } from './arguments.ts'
+import { Arguments, type OptionValue } from './arguments.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { UsageError } from './exit-codes.ts'
 
@@ -80,7 +80,7 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
     allowPositionals: true,
     tokens: true,
   })
-  const values = new Map<string, Value>()
+  const values = new Map<string, OptionValue>()
   const positionals: string[] = []
   const rest: string[] = []
   let terminated = false
@@ -126,7 +126,7 @@ interface OptionToken {
 
 function takeOption(
   specs: Readonly<Record<string, OptionSpec>>,
-  values: Map<string, Value>,
+  values: Map<string, OptionValue>,
   token: OptionToken,
   passThrough: string | undefined,
 ): void {
@@ -173,11 +173,11 @@ export function parseDuration(text: string): number | null {
 
 function readNumber({ type }: OptionSpec, text: string): number | null {
   if (type === 'duration') return parseDuration(text)
-  if (type === 'size') return bytesOf(/^\d+$/.test(text) ? `${text}MiB` : text)
+  if (type === 'size') return parseBytes(/^\d+$/.test(text) ? `${text}MiB` : text)
   return text.trim() === '' ? null : Number(text)
 }
 
-function readValue(name: string, spec: OptionSpec, text: string): Value {
+function readValue(name: string, spec: OptionSpec, text: string): OptionValue {
   if (spec.choices !== undefined && !spec.choices.includes(text))
     throw new UsageError(`${name}: "${text}" is none of ${spec.choices.join(', ')}`)
   if (spec.type === 'string') return text

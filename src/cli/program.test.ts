@@ -11,7 +11,7 @@ import { LabDirectory } from '../lab/lab-directory.ts'
 import type { CommandSpec, OptionSpec } from './command.ts'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
 import { completionScript, SHELLS } from './completion.ts'
-import { EXIT_CHECK_FAILED, EXIT_CODES, exitCodeOf, UsageError } from './exit-codes.ts'
+import { EXIT_CHECK_FAILED, EXIT_CODES, exitCodeOfError, UsageError } from './exit-codes.ts'
 import { commandHelp } from './help.ts'
 import { parseArguments, parseDuration } from './parse.ts'
 import { packageVersion } from './program.ts'
@@ -250,7 +250,7 @@ describe('cli/exit codes', () => {
   it('a check that does not hold ends with 3, a slip of ours with 1', async () => {
     expect((await run('fail check')).code).toBe(3)
     expect((await run('fail inside')).code).toBe(1)
-    expect(exitCodeOf('text')).toBe(1)
+    expect(exitCodeOfError('text')).toBe(1)
   })
 
   it.each(['wait', 'wait throwing'])('%s: an interruption ends with 130', async line => {

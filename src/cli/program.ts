@@ -5,12 +5,12 @@ import { StackError } from '../base/errors.ts'
 import { withPackagePaths } from '../host/package-path.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import type { CommandHost } from './command-host.ts'
-import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOf, UsageError } from './exit-codes.ts'
+import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
 import { commandHelp, groupHelp, programHelp } from './help.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
-export interface Program {
+export interface CliProgram {
   readonly commands: readonly CommandSpec[]
   readonly groups: readonly GroupSpec[]
   /** Commands that are not in the help. */
@@ -55,8 +55,8 @@ function codeOf(error: unknown): string {
  * @param signal - aborted when the user wants it to end
  * @returns the exit code; never throws
  */
-export async function runProgram(
-  program: Program,
+export async function runCli(
+  program: CliProgram,
   argv: readonly string[],
   host: CommandHost,
   signal: AbortSignal,
@@ -87,14 +87,14 @@ function fail(error: unknown, command: CommandSpec | null, out: Output, signal: 
     out.finish(command?.name ?? '', EXIT_INTERRUPTED, command?.streams === true, interrupted)
     return EXIT_INTERRUPTED
   }
-  const code = exitCodeOf(error)
-  const told = errorDocument(error)
+  const code = exitCodeOfError(error)
+  const reported = errorDocument(error)
   const hint =
-    told.hint ??
+    reported.hint ??
     (code === EXIT_USAGE
       ? `putnext ${command === null ? '' : `${command.name} `}--help shows how`
       : undefined)
-  const document = hint === undefined ? told : { ...told, hint }
+  const document = hint === undefined ? reported : { ...reported, hint }
   out.error(document)
   if (out.verbose && error instanceof Error) out.detail(error.stack ?? '')
   out.finish(command?.name ?? '', code, command?.streams === true, document)
@@ -103,7 +103,7 @@ function fail(error: unknown, command: CommandSpec | null, out: Output, signal: 
 
 /** No command was named: help of the whole or of a group, or the version. */
 function overview(
-  program: Program,
+  program: CliProgram,
   resolved: Extract<ReturnType<typeof resolveCommand>, { kind: 'group' | 'none' }>,
   out: Output,
 ): number {

@@ -1,8 +1,8 @@
-/** Runs the `putnext` command: this process's words, streams and signals for {@link runProgram}. */
+/** Runs the `putnext` command: this process's words, streams and signals for {@link runCli}. */
 import { setMaxListeners } from 'node:events'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
 import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts'
-import { runProgram } from './program.ts'
+import { runCli } from './program.ts'
 
 const controller = new AbortController()
 // Each connection of a command ends with it.
@@ -34,7 +34,7 @@ const written = (stream: NodeJS.WriteStream): Promise<void> =>
 
 async function run(): Promise<void> {
   const program = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
-  const code = await runProgram(program, process.argv.slice(2), process, controller.signal)
+  const code = await runCli(program, process.argv.slice(2), process, controller.signal)
   // A pipe takes what was written only now; exiting before would cut it off.
   await Promise.all([written(process.stdout), written(process.stderr)])
   process.exit(code)

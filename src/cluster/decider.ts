@@ -9,7 +9,7 @@ import type { AssignmentRule } from './assign.ts'
 import type { Cluster } from './cluster.ts'
 import { dropsXdr, pieceXdr, viewXdr } from './member-codecs.ts'
 import type { View } from './member-types.ts'
-import type { Seat } from './seat.ts'
+import type { MemberSeat } from './seat.ts'
 import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
 import { delegated, hasMaster, nextView, successors } from './views.ts'
 import { changesOfWork, type PieceChange } from './work.ts'
@@ -31,7 +31,7 @@ export interface DeciderPlace {
 
 export class Decider {
   private readonly place: DeciderPlace
-  private readonly seat: Seat
+  private readonly seat: MemberSeat
   private readonly again: Again
   private readonly counting: Again
   /** Since when there is no master. */
@@ -39,7 +39,7 @@ export class Decider {
   /** It gave the place of the master away when the view had this revision. */
   private resignedAt = -1n
 
-  constructor(place: DeciderPlace, seat: Seat) {
+  constructor(place: DeciderPlace, seat: MemberSeat) {
     this.place = place
     this.seat = seat
     this.again = new Again(place.time, () => this.decide())

@@ -2,7 +2,7 @@
 import type { Cluster, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
 
-export interface MemberTold {
+export interface MemberReport {
   readonly name: string
   readonly address: string
   readonly incarnation: string
@@ -17,18 +17,18 @@ export interface MemberTold {
   readonly work: readonly string[]
 }
 
-export interface ClusterTold {
+export interface ClusterReport {
   /** Number of the present view; 0 before the first. */
   readonly view: number
   readonly master: string | null
-  readonly members: readonly MemberTold[]
+  readonly members: readonly MemberReport[]
   /** The member that assigns a group's work, where that is not the master. */
   readonly delegates: Readonly<Record<string, string>>
   /** Unassigned work. */
   readonly waiting: readonly string[]
 }
 
-export function describeCluster(cluster: Cluster): ClusterTold {
+export function describeCluster(cluster: Cluster): ClusterReport {
   const { view, present, pieces, drops } = cluster
   const slow = slowOnes(cluster)
   const inside = new Set(view?.members.map(({ incarnation }) => incarnation))

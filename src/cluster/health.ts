@@ -32,8 +32,8 @@ export function measured({ meanUs, toldUs, apart }: Latency, us: number, heartbe
   const noiseUs = heartbeatMs * 1_000 * NOISE_SHARE
   const times = Math.max(mean, noiseUs) / Math.max(toldUs, noiseUs)
   const next = toldUs === 0 || times >= 2 ? Math.max(apart, 0) + 1 : times <= 0.5 ? Math.min(apart, 0) - 1 : 0
-  const isTold = next >= WORSE_AFTER || next <= -BETTER_AFTER
-  return isTold
+  const isReported = next >= WORSE_AFTER || next <= -BETTER_AFTER
+  return isReported
     ? { meanUs: mean, toldUs: Math.max(1, Math.round(mean)), apart: 0 }
     : { meanUs: mean, toldUs, apart: next }
 }

@@ -12,11 +12,11 @@ import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
 import { pieceXdr } from './member-codecs.ts'
 import type { Served, View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
-import { checkName, checkPieceName, keysOf } from './names.ts'
+import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
-import { LIFE_HEARTBEATS, Seat } from './seat.ts'
+import { LIFE_HEARTBEATS, MemberSeat } from './seat.ts'
 import { doIf, ifUnchanged, put } from './steps.ts'
-import { type Program, type Run, Worker } from './worker.ts'
+import { type PieceRun, PieceWorker, type Program } from './worker.ts'
 
 export interface MemberOptions {
   readonly cluster: string
@@ -42,9 +42,9 @@ const WEIGHT_MAX = 1_000_000
 const ATTEMPTS_MAX = 10
 
 interface Place {
-  readonly seat: Seat
+  readonly seat: MemberSeat
   readonly decider: Decider
-  readonly worker: Worker
+  readonly worker: PieceWorker
 }
 
 export class Member {
@@ -59,11 +59,11 @@ export class Member {
   private readonly programs = new Map<string, Program>()
   /** Another array after each change. */
   private serves: readonly Served[] = []
-  private readonly running = new Map<string, Run>()
+  private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
   private readonly acts = new Set<Piece>()
   private place: Place | null = null
-  private toldView = 0
+  private reportedView = 0
   private leaving: Promise<void> | null = null
   private change: (() => void) | null = null
 
@@ -84,7 +84,7 @@ export class Member {
     this.options = options
     this.name = options.name
     this.heartbeatMs = heartbeatMs
-    this.cluster = new Cluster(keysOf(options.cluster), this.xdr, key =>
+    this.cluster = new Cluster(clusterKeys(options.cluster), this.xdr, key =>
       this.event('error', 'member.unreadable', `no member has written the value of ${key}`),
     )
     this.mirror = new Mirror(store, time, this.cluster)
@@ -124,7 +124,7 @@ export class Member {
     this.seat().life.check()
   }
 
-  private seat(): Seat {
+  private seat(): MemberSeat {
     if (this.place !== null) return this.place.seat
     throw new StackError('ERR_NOT_CONNECTED', `${this.name} is no member now`, {
       hint: 'it joins by itself as soon as the store answers; onView tells when',
@@ -145,7 +145,7 @@ export class Member {
     need(isWeight, `a weight is a whole number from 0 to ${WEIGHT_MAX}`, '2 gets twice as much as 1')
     this.programs.set(group, program)
     this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
-    await this.place?.seat.tell({ serves: this.serves })
+    await this.place?.seat.publish({ serves: this.serves })
     this.look()
   }
 
@@ -228,7 +228,7 @@ export class Member {
 
   private look(): void {
     const { view, present } = this.cluster
-    if (view !== null && view.number > this.toldView) this.tellView(view)
+    if (view !== null && view.number > this.reportedView) this.reportView(view)
     const { place } = this
     // This member's presence key was removed, so others may take over for it.
     if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
@@ -239,8 +239,8 @@ export class Member {
     this.change?.()
   }
 
-  private tellView(view: View): void {
-    this.toldView = view.number
+  private reportView(view: View): void {
+    this.reportedView = view.number
     const names = view.members.map(
       ({ name, incarnation }) => `${name}${incarnation === view.master ? ' (master)' : ''}`,
     )
@@ -267,7 +267,7 @@ export class Member {
       if (this.leaving !== null) return void (await seat.release().catch(() => {}))
       const { decider, worker } = (this.place = this.placeOf(seat))
       // It was asked to serve work while it was still joining.
-      if (seat.presence.serves !== this.serves) void seat.tell({ serves: this.serves }).catch(() => {})
+      if (seat.presence.serves !== this.serves) void seat.publish({ serves: this.serves }).catch(() => {})
       this.look()
       await anyAborted(seat.signal)
       decider.end()
@@ -281,7 +281,7 @@ export class Member {
     }
   }
 
-  private async sit(): Promise<Seat | null> {
+  private async sit(): Promise<MemberSeat | null> {
     if (!this.mirror.isKnown || this.cluster.present.has(this.name)) return null
     const { store, time, cluster, xdr, name, heartbeatMs } = this
     const { address = '' } = this.options
@@ -292,14 +292,14 @@ export class Member {
       isLeaving: false,
       serves: [...this.serves.values()],
     }
-    return Seat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
+    return MemberSeat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
   }
 
-  private placeOf(seat: Seat): Place {
+  private placeOf(seat: MemberSeat): Place {
     const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
     const common = { cluster, store, time, xdr, heartbeatMs }
     const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
-    const worker = new Worker(
+    const worker = new PieceWorker(
       {
         ...{ ...common, programs, running },
         onStopped: () => this.look(),
@@ -336,7 +336,7 @@ export class Member {
   }
 
   private async giveUp({ seat, worker }: Place): Promise<void> {
-    await seat.tell({ isLeaving: true })
+    await seat.publish({ isLeaving: true })
     const hasOthers = (): boolean =>
       [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
     const hasWork = (): boolean =>

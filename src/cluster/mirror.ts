@@ -13,7 +13,7 @@ export interface Mirrored {
   /** Revision of the last change applied here. */
   readonly revision: bigint
   load(values: readonly KeyValue[], revision: bigint): void
-  apply(told: ChangesOfRevision): void
+  apply(changes: ChangesOfRevision): void
 }
 
 /** A question about changes is asked again after this time. */
@@ -61,20 +61,20 @@ export class Mirror {
     const { revision, range } = await this.store.look({ key: prefix, end: prefixEnd(prefix) })
     this.mirrored.load(range.values, revision)
     this.isKnown = true
-    this.tell()
+    this.notifyListeners()
   }
 
   private async follow(): Promise<void> {
     const { keys, revision } = this.mirrored
     const prefix = keyBytes(keys.prefix)
-    for await (const told of this.store.watch(prefix, revision + 1n, { progressMs: WAIT_MS })) {
+    for await (const changes of this.store.watch(prefix, revision + 1n, { progressMs: WAIT_MS })) {
       if (this.isOver) return
-      this.mirrored.apply(told)
-      if (told.changes.length > 0) this.tell()
+      this.mirrored.apply(changes)
+      if (changes.changes.length > 0) this.notifyListeners()
     }
   }
 
-  private tell(): void {
+  private notifyListeners(): void {
     for (const listener of [...this.listeners]) if (!this.isOver) listener()
   }
 

@@ -20,7 +20,7 @@ export interface ClusterKeys {
 /** All clusters of a store. */
 export const CLUSTERS = 'member/'
 
-export function keysOf(cluster: string): ClusterKeys {
+export function clusterKeys(cluster: string): ClusterKeys {
   const prefix = keyOf(`${CLUSTERS}${cluster}/`)
   const under =
     (folder: string) =>

@@ -1,7 +1,7 @@
 /** A piece of work, as seen by the member that does it. */
 import { StackError } from '../base/errors.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import type { Seat } from './seat.ts'
+import type { MemberSeat } from './seat.ts'
 
 export class Piece {
   readonly group: string
@@ -10,12 +10,12 @@ export class Piece {
   readonly number: bigint
   /** Changes through this client are refused once this member has dropped out. */
   readonly store: StoreClient
-  private readonly seat: Seat
+  private readonly seat: MemberSeat
   private readonly controller = new AbortController()
   /** The work is done, not only stopped. */
   isFinished = false
 
-  constructor(seat: Seat, group: string, name: string, number: bigint) {
+  constructor(seat: MemberSeat, group: string, name: string, number: bigint) {
     this.seat = seat
     this.group = group
     this.name = name

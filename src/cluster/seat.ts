@@ -26,7 +26,7 @@ export interface SeatPlace {
   readonly name: string
 }
 
-export class Seat {
+export class MemberSeat {
   /** Larger for members that join later. */
   readonly incarnation: bigint
   readonly life: KeptLease
@@ -36,7 +36,7 @@ export class Seat {
   /** The presence that this member last reported. */
   presence: Presence
   private latency: Latency = UNKNOWN
-  private telling: Promise<unknown> = Promise.resolve()
+  private publishing: Promise<unknown> = Promise.resolve()
 
   private constructor(place: SeatPlace, life: KeptLease, incarnation: bigint, presence: Presence) {
     this.place = place
@@ -47,7 +47,7 @@ export class Seat {
   }
 
   /** @returns null if the name is taken @throws StackError the store does not answer */
-  static async take(place: SeatPlace, presence: Presence): Promise<Seat | null> {
+  static async take(place: SeatPlace, presence: Presence): Promise<MemberSeat | null> {
     const { store, time, keys, xdr, name } = place
     const askedAt = time.clock.now()
     const grant = await store.grant({ ttlMs: presence.heartbeatMs * LIFE_HEARTBEATS, savepoint: false })
@@ -57,7 +57,7 @@ export class Seat {
       const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
       const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
       if (result.succeeded) {
-        const seat = new Seat(place, life, revision, presence)
+        const seat = new MemberSeat(place, life, revision, presence)
         void seat.beat()
         return seat
       }
@@ -98,19 +98,19 @@ export class Seat {
   private measure(us: number): void {
     this.latency = measured(this.latency, us, this.presence.heartbeatMs)
     const { toldUs: latencyUs } = this.latency
-    if (latencyUs !== this.presence.latencyUs) void this.tell({ latencyUs }).catch(() => {})
+    if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
   }
 
   /** Changes what others see of this member. */
-  tell(more: Partial<Presence>): Promise<void> {
+  publish(more: Partial<Presence>): Promise<void> {
     this.presence = { ...this.presence, ...more }
     const { keys, xdr, name } = this.place
-    const told = this.telling.then(async () => {
+    const published = this.publishing.then(async () => {
       const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.life.grant.lease)
       await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
     })
-    this.telling = told.catch(() => {})
-    return told
+    this.publishing = published.catch(() => {})
+    return published
   }
 
   /** Others may have at once what it had. Call it when all that it did has stopped. */

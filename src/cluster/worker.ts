@@ -6,13 +6,13 @@ import { Again, pause } from './again.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
 import { pieceXdr } from './member-codecs.ts'
 import { Piece } from './piece.ts'
-import type { Seat } from './seat.ts'
+import type { MemberSeat } from './seat.ts'
 import { doIf, ifUnchanged, put, remove } from './steps.ts'
 
 /** Does one piece, until it returns: it should when `piece.signal` is aborted. */
 export type Program = (piece: Piece) => Promise<unknown> | unknown
 
-export interface WorkerPlace {
+export interface WorkerContext {
   readonly cluster: Cluster
   readonly time: LeaseTime
   readonly xdr: XdrBytes
@@ -23,15 +23,15 @@ export interface WorkerPlace {
    * Runs on this member by GROUP/NAME, including those of former incarnations: a piece starts only after its former run
    * has stopped.
    */
-  readonly running: Map<string, Run>
+  readonly running: Map<string, PieceRun>
   readonly onFailed: (piece: Piece, error: unknown) => void
   /** Called when a program has returned: the piece's new owner may begin. */
   readonly onStopped: () => void
 }
 
-export interface Run {
+export interface PieceRun {
   readonly piece: Piece
-  readonly seat: Seat
+  readonly seat: MemberSeat
   /** Its program has returned. */
   hasStopped: boolean
 }
@@ -40,13 +40,13 @@ export interface Run {
 const FAILED_HEARTBEATS = 2
 const FAILURES_COUNTED = 7
 
-export class Worker {
-  private readonly place: WorkerPlace
-  private readonly seat: Seat
+export class PieceWorker {
+  private readonly place: WorkerContext
+  private readonly seat: MemberSeat
   private readonly releases: Again
   private isClosed = false
 
-  constructor(place: WorkerPlace, seat: Seat) {
+  constructor(place: WorkerContext, seat: MemberSeat) {
     this.place = place
     this.seat = seat
     this.releases = new Again(place.time, () => this.release())
@@ -83,7 +83,11 @@ export class Worker {
     if (before?.seat === this.seat && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
-    const run: Run = { piece: new Piece(this.seat, group, name, number), seat: this.seat, hasStopped: false }
+    const run: PieceRun = {
+      piece: new Piece(this.seat, group, name, number),
+      seat: this.seat,
+      hasStopped: false,
+    }
     running.set(key, run)
     void this.run(run, program).then(() => {
       run.hasStopped = true
@@ -91,7 +95,7 @@ export class Worker {
     })
   }
 
-  private async run({ piece }: Run, program: Program): Promise<void> {
+  private async run({ piece }: PieceRun, program: Program): Promise<void> {
     const { time, heartbeatMs, onFailed } = this.place
     for (let failures = 0; !piece.signal.aborted; failures++)
       try {

@@ -163,7 +163,7 @@ function writeService(q: Queue<Bypass>): void {
     }
     if (isLarge(mp) && outgoing.isRead) {
       note ??= noteFor(q, mp)
-      if (note !== null && tell(q, note, mp)) {
+      if (note !== null && postNote(q, note, mp)) {
         if (note.wptr - note.rptr < NOTE_BYTES_MAX) continue
         putnext(q, note)
         note = null
@@ -199,7 +199,7 @@ function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
  * @param mp - consumed on success
  * @returns false if there is no room: the frame goes through the device
  */
-function tell(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
+function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   const { counters, memories, out, outgoing } = q.state
   const size = messageBytes(mp)
   let place = placeOf(memories, mp)

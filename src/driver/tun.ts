@@ -227,14 +227,14 @@ function writePut(q: Queue<Tun>, mp: Mblk): void {
       )
     }
     case M_CTL:
-      if (controlCode(mp) === CTL_LINK_QUERY) tellLinkInfo(q)
+      if (controlCode(mp) === CTL_LINK_QUERY) sendLinkInfo(q)
       return freemsg(mp)
     default:
       freemsg(mp)
   }
 }
 
-function tellLinkInfo(q: Queue<Tun>): void {
+function sendLinkInfo(q: Queue<Tun>): void {
   const tun = q.state
   const info = { mtu: tun.options.mtu, capabilities: tun.capabilities, up: !tun.gone }
   const mp = makeLinkInfo(q.stream.runtime.arena, info)
@@ -344,7 +344,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
       'tun.offload-refused',
       `${tun.device.name}: the kernel refuses super-packets (EINVAL); going on without offload`,
     )
-    tellLinkInfo(q)
+    sendLinkInfo(q)
   }
   freemsg(mp)
 }

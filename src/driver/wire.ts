@@ -159,7 +159,7 @@ function openEnd(end: WireEnd, q: Queue<WireEnd>): WireEnd {
   end.peer!.copiesTo = farArena === arena ? null : arena
   end.q = q
   end.hungUp = false
-  if (far !== null && !end.alwaysUp) tell(far, makeLinkInfo(far.stream.runtime.arena, linkInfo(end.peer!)))
+  if (far !== null && !end.alwaysUp) sendUp(far, makeLinkInfo(far.stream.runtime.arena, linkInfo(end.peer!)))
   return end
 }
 
@@ -170,13 +170,13 @@ function closeEnd(end: WireEnd): void {
   if (far === null) return
   if (!end.alwaysUp) {
     end.peer!.hungUp = true
-    tell(far, makeHangup(far.stream.runtime.arena))
+    sendUp(far, makeHangup(far.stream.runtime.arena))
   }
   enableWriter(end.peer!)
 }
 
 /** Queues a message for an end; its own run queue hands it up. */
-function tell(far: Queue<WireEnd>, mp: Mblk | null): void {
+function sendUp(far: Queue<WireEnd>, mp: Mblk | null): void {
   if (mp !== null) putq(far, mp)
 }
 

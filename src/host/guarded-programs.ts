@@ -41,7 +41,7 @@ export class GuardedPrograms {
   private readonly streams: readonly number[] | null
   private readonly known = new Map<number, Known>()
   private guard: ChildProcess | null = null
-  private telling: NodeJS.Timeout | null = null
+  private reporting: NodeJS.Timeout | null = null
   private last = 0
 
   /**
@@ -102,7 +102,7 @@ export class GuardedPrograms {
   }
 
   private start(): ChildProcess {
-    this.telling ??= setInterval(() => this.tellTimes(), this.earlyMs / 2)
+    this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
     if (this.guard !== null) return this.guard
     // It needs none of the options that Node was given.
     const env = { ...process.env }
@@ -124,13 +124,13 @@ export class GuardedPrograms {
     // An idle node keeps no program running.
     guard.unref()
     guard.channel?.unref()
-    guard.on('message', news => this.hear(news as GuardNews))
+    guard.on('message', news => this.onNews(news as GuardNews))
     guard.on('error', () => {})
     guard.once('exit', () => this.lost(guard))
     return guard
   }
 
-  private tellTimes(): void {
+  private sendTimes(): void {
     for (const [id, { leash }] of this.known)
       if (leash.remainingMs() <= this.earlyMs) this.kill(id)
       else this.order({ kind: 'until', id, untilUs: this.untilUs(leash) })
@@ -154,7 +154,7 @@ export class GuardedPrograms {
     if (this.guard?.connected === true) this.guard.send(order, () => {})
   }
 
-  private hear(news: GuardNews): void {
+  private onNews(news: GuardNews): void {
     if (news.kind === 'ready') return
     const known = this.known.get(news.id)
     if (known === undefined) return
@@ -175,9 +175,9 @@ export class GuardedPrograms {
 
   /** Nothing runs: the timer need not. */
   private rest(): void {
-    if (this.known.size > 0 || this.telling === null) return
-    clearInterval(this.telling)
-    this.telling = null
+    if (this.known.size > 0 || this.reporting === null) return
+    clearInterval(this.reporting)
+    this.reporting = null
   }
 
   /** Ends all that runs. */

@@ -18,7 +18,6 @@ import {
 } from './netlink.ts'
 import {
   type AddressChange,
-  type AddressInfo,
   encodeAddressAdd,
   encodeAddressDelete,
   encodeAddressQuery,
@@ -29,9 +28,10 @@ import {
   encodeRouteAdd,
   encodeRouteDelete,
   encodeRouteQuery,
+  type KernelAddress,
+  type KernelLink,
   type LinkChange,
-  type LinkInfo,
-  parseAddress,
+  parseAddressMessage,
   parseLink,
   parseStaticRoute,
   type RouteChange,
@@ -76,7 +76,7 @@ export interface VethPeer extends LinkSettings {
   readonly namespace?: string
 }
 
-export interface Route {
+export interface KernelRoute {
   /** `10.0.0.0/8`, `fd00::/8`, `0.0.0.0/0`, `::/0` */
   readonly to: string
   readonly via?: string
@@ -158,13 +158,13 @@ export class LinkControl {
     }
   }
 
-  list(): LinkInfo[] {
+  list(): KernelLink[] {
     const answers = this.#talk('list links', sequence => encodeLinkQuery(sequence))
     return answers.flatMap(message => parseLink(message) ?? [])
   }
 
   /** @returns `null` if there is none of that name */
-  find(name: string): LinkInfo | null {
+  find(name: string): KernelLink | null {
     try {
       const answers = this.#talk(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
       return answers.flatMap(message => parseLink(message) ?? [])[0] ?? null
@@ -175,7 +175,7 @@ export class LinkControl {
   }
 
   /** @throws {@link StackError} `ERR_NOT_FOUND` */
-  get(name: string): LinkInfo {
+  get(name: string): KernelLink {
     const link = this.find(name)
     if (link === null) throw new StackError('ERR_NOT_FOUND', `there is no interface ${name}`)
     return link
@@ -270,11 +270,13 @@ export class LinkControl {
   }
 
   /** Addresses of all links, each with the index of its link. */
-  allAddresses(): AddressInfo[] {
-    return this.#talk('list addresses', encodeAddressQuery).flatMap(message => parseAddress(message) ?? [])
+  allAddresses(): KernelAddress[] {
+    return this.#talk('list addresses', encodeAddressQuery).flatMap(
+      message => parseAddressMessage(message) ?? [],
+    )
   }
 
-  #route(route: Route, indexOf = (device: string): number => this.get(device).index): RouteChange {
+  #route(route: KernelRoute, indexOf = (device: string): number => this.get(device).index): RouteChange {
     const { to, via, device, source, ...rest } = route
     return {
       ...rest,
@@ -285,7 +287,7 @@ export class LinkControl {
     }
   }
 
-  addRoute(route: Route, options: { readonly replace?: boolean } = {}): void {
+  addRoute(route: KernelRoute, options: { readonly replace?: boolean } = {}): void {
     const change = this.#route(route)
     this.#talk(`add the route to ${route.to}`, sequence => encodeRouteAdd(sequence, change, options.replace))
   }
@@ -294,7 +296,7 @@ export class LinkControl {
    * Adds many quickly: the kernel answers the last of a request, and each that it refuses.
    * @throws {@link StackError} for the first that is refused; others may have been added
    */
-  addRoutes(routes: readonly Route[], options: { readonly replace?: boolean } = {}): void {
+  addRoutes(routes: readonly KernelRoute[], options: { readonly replace?: boolean } = {}): void {
     const indexes = new Map<string, number>()
     const indexOf = (device: string): number => {
       const index = indexes.get(device) ?? this.get(device).index
@@ -312,7 +314,7 @@ export class LinkControl {
     }
   }
 
-  #add(routes: readonly Route[], first: number, request: Uint8Array): void {
+  #add(routes: readonly KernelRoute[], first: number, request: Uint8Array): void {
     for (let rest = request; ; rest = NOTHING) {
       const length = this.#shim.netlinkTalk(this.#fd, rest, REPLY)
       if (length === -constants.errno.EINTR) continue
@@ -332,7 +334,7 @@ export class LinkControl {
     return this.#talk('list routes', encodeRouteQuery).flatMap(message => parseStaticRoute(message) ?? [])
   }
 
-  removeRoute(route: Route): void {
+  removeRoute(route: KernelRoute): void {
     const change = this.#route(route)
     this.#talk(`remove the route to ${route.to}`, sequence => encodeRouteDelete(sequence, change))
   }

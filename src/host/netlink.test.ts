@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
-  bytesOf,
+  attributeBytes,
   LITTLE_ENDIAN,
   NetlinkWriter,
   NLM_F_ACK,
@@ -74,7 +74,7 @@ describe('host/netlink messages', () => {
         expect(bytes.length % 4).toBe(0)
         expect(message.body.byteLength).toBe(bytes.length - 16)
         const found = parseAttributes(message.body, 0)
-        expect([...found.values()].map(bytesOf)).toEqual(values)
+        expect([...found.values()].map(attributeBytes)).toEqual(values)
       }),
     )
   })

@@ -146,10 +146,10 @@ export function parseMessages(bytes: Uint8Array): NetlinkMessage[] {
   return messages
 }
 
-export type Attributes = ReadonlyMap<number, DataView>
+export type NetlinkAttributes = ReadonlyMap<number, DataView>
 
 /** @param offset - where attributes begin in `body`; of a type that comes twice the last stays */
-export function parseAttributes(body: DataView, offset: number): Attributes {
+export function parseAttributes(body: DataView, offset: number): NetlinkAttributes {
   const found = new Map<number, DataView>()
   for (let at = offset; at + NLA_HEADER_SIZE <= body.byteLength; ) {
     const length = body.getUint16(at, LITTLE_ENDIAN)
@@ -165,13 +165,13 @@ export function parseAttributes(body: DataView, offset: number): Attributes {
 }
 
 /** @returns an own copy of an attribute's bytes */
-export function bytesOf(value: DataView): Uint8Array {
+export function attributeBytes(value: DataView): Uint8Array {
   return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice()
 }
 
 /** Text up to the zero byte, or '' for an attribute that is not there. */
 export function stringOf(value: DataView | undefined): string {
-  return value === undefined ? '' : text.decode(bytesOf(value)).replace(/\0.*$/s, '')
+  return value === undefined ? '' : text.decode(attributeBytes(value)).replace(/\0.*$/s, '')
 }
 
 /** A 32-bit number, or `missing` for an attribute that is not there or too short. */

@@ -7,7 +7,7 @@ import { StackError } from '../base/errors.ts'
 import { type MacAddress, parseMac } from '../base/mac.ts'
 import { type Advice, orThrow } from './host-error.ts'
 import { LinkControl } from './links.ts'
-import { ARPHRD_ETHER, type LinkInfo } from './rtnetlink.ts'
+import { ARPHRD_ETHER, type KernelLink } from './rtnetlink.ts'
 import { type Shim, type ShimPacket, shimHint } from './shim.ts'
 import { OFFLOAD_CSUM, OFFLOAD_TSO4, OFFLOAD_TSO6, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
 
@@ -87,7 +87,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
   }
 }
 
-function ethernetInterface(shim: Shim, namespace: string, name: string): LinkInfo {
+function ethernetInterface(shim: Shim, namespace: string, name: string): KernelLink {
   using control = new LinkControl(shim, namespace)
   const link = control.get(name)
   if (link.type !== ARPHRD_ETHER)

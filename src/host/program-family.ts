@@ -13,7 +13,7 @@ export interface ProgramStart {
   readonly env: Readonly<Record<string, string | undefined>>
 }
 
-export interface Family {
+export interface ProcessFamily {
   readonly child: ChildProcess
   /** Sends a signal to the program and all that it started. */
   signal(signal: NodeJS.Signals): void
@@ -31,7 +31,7 @@ export function startPiped({
   command,
   cwd,
   env,
-}: ProgramStart): Family & Record<'stdout' | 'stderr', Readable> {
+}: ProgramStart): ProcessFamily & Record<'stdout' | 'stderr', Readable> {
   const { child, stdout, stderr } = spawnPiped(command[0]!, command.slice(1), { cwd, env, detached: true })
   return { ...groupOf(child), stdout, stderr }
 }
@@ -41,7 +41,7 @@ export function startPiped({
  * that group, so that Ctrl-Z and signals to the group spare it, and adopts all orphans: daemons belong to the family, too.
  * Without the native part the family is a process group of its own, which has no controlling terminal.
  */
-export function startInForeground({ command, cwd, env }: ProgramStart): Family {
+export function startInForeground({ command, cwd, env }: ProgramStart): ProcessFamily {
   const shim = tryShim()
   shim?.adoptOrphans()
   const child = spawn(command[0]!, command.slice(1), { cwd, env, stdio: STREAMS, detached: shim === null })
@@ -50,7 +50,7 @@ export function startInForeground({ command, cwd, env }: ProgramStart): Family {
   return shim === null ? groupOf(child) : treeOf(child, shim)
 }
 
-function groupOf(child: ChildProcess): Family {
+function groupOf(child: ChildProcess): ProcessFamily {
   return {
     child,
     signal: signal => void sendSignal(-child.pid!, signal),
@@ -59,7 +59,7 @@ function groupOf(child: ChildProcess): Family {
   }
 }
 
-function treeOf(child: ChildProcess, shim: Shim): Family {
+function treeOf(child: ChildProcess, shim: Shim): ProcessFamily {
   return {
     child,
     signal: signal => {

@@ -8,7 +8,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from './output-files.ts'
 import { shellExitCode } from './processes.ts'
-import { type Family, type ProgramStart, startInForeground, startPiped } from './program-family.ts'
+import { type ProcessFamily, type ProgramStart, startInForeground, startPiped } from './program-family.ts'
 import { sharedNowUs } from './shared-clock.ts'
 
 export interface GuardedProgram extends ProgramStart {
@@ -54,7 +54,7 @@ const NEVER = Number.POSITIVE_INFINITY
 
 interface Running {
   readonly program: GuardedProgram
-  readonly family: Family
+  readonly family: ProcessFamily
   untilUs: number
   by: EndedBy
   /** When SIGKILL follows SIGTERM. */
@@ -90,7 +90,7 @@ function poll(): void {
   }
 }
 
-function start(program: GuardedProgram): { family: Family; outputs: Map<string, Promise<void>> } {
+function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<string, Promise<void>> } {
   const outputs = new Map<string, Promise<void>>()
   if (program.output === null) return { family: startInForeground(program), outputs }
   const family = startPiped(program)

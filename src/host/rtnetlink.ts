@@ -6,7 +6,7 @@
 
 import { addressText, type IpPrefix } from '../base/address-bytes.ts'
 import {
-  bytesOf,
+  attributeBytes,
   LITTLE_ENDIAN,
   type NetlinkMessage,
   NetlinkWriter,
@@ -155,7 +155,7 @@ export function encodeLinkQuery(sequence: number, name?: string): Uint8Array {
 /** `type` of an Ethernet; see linux/if_arp.h for others. */
 export const ARPHRD_ETHER = 1
 
-export interface LinkInfo {
+export interface KernelLink {
   readonly index: number
   readonly name: string
   /** Hardware type, such as {@link ARPHRD_ETHER}. */
@@ -177,7 +177,7 @@ export interface LinkInfo {
 }
 
 /** @returns `null` for a message that is not a link's */
-export function parseLink(message: NetlinkMessage): LinkInfo | null {
+export function parseLink(message: NetlinkMessage): KernelLink | null {
   const { body } = message
   if (message.type !== RTM_NEWLINK || body.byteLength < IFINFO_SIZE) return null
   const attributes = parseAttributes(body, IFINFO_SIZE)
@@ -232,20 +232,20 @@ export function encodeAddressQuery(sequence: number): Uint8Array {
   return new NetlinkWriter(RTM_GETADDR, NLM_F_DUMP, sequence).fixed(IFADDR_SIZE, () => {}).finish()
 }
 
-export interface AddressInfo {
+export interface KernelAddress {
   readonly link: number
   /** As `10.0.0.1/24`. */
   readonly prefix: string
 }
 
 /** @returns `null` for a message that is not an address's */
-export function parseAddress(message: NetlinkMessage): AddressInfo | null {
+export function parseAddressMessage(message: NetlinkMessage): KernelAddress | null {
   const { body } = message
   if (message.type !== RTM_NEWADDR || body.byteLength < IFADDR_SIZE) return null
   const attributes = parseAttributes(body, IFADDR_SIZE)
   const address = attributes.get(IFA_LOCAL) ?? attributes.get(IFA_ADDRESS)
   if (address === undefined || (address.byteLength !== 4 && address.byteLength !== 16)) return null
-  const prefix = `${addressText(bytesOf(address))}/${body.getUint8(1)}`
+  const prefix = `${addressText(attributeBytes(address))}/${body.getUint8(1)}`
   return { link: body.getUint32(4, LITTLE_ENDIAN), prefix }
 }
 
@@ -311,6 +311,6 @@ export function parseStaticRoute(message: NetlinkMessage): RouteInfo | null {
   const attributes = parseAttributes(body, RTMSG_SIZE)
   const address = attributes.get(RTA_DST)
   const nowhere = new Uint8Array(body.getUint8(0) === AF_INET ? 4 : 16)
-  const to = `${addressText(address === undefined ? nowhere : bytesOf(address))}/${body.getUint8(1)}`
+  const to = `${addressText(address === undefined ? nowhere : attributeBytes(address))}/${body.getUint8(1)}`
   return { to, link: u32Of(attributes.get(RTA_OIF), 0) }
 }

@@ -87,14 +87,14 @@ export async function assertFree(path: string): Promise<void> {
     throw new StackError('ERR_ADDR_IN_USE', `${path} exists and is no socket`, {
       hint: 'choose another path, or remove that file',
     })
-  if (await isAlive(path))
+  if (await isListening(path))
     throw new StackError('ERR_ADDR_IN_USE', `a node already listens on ${path}`, {
       hint: 'end it with "putnext node stop", or give this one another name',
     })
 }
 
 /** Whether a process listens on a socket file. */
-export function isAlive(path: string): Promise<boolean> {
+export function isListening(path: string): Promise<boolean> {
   return new Promise(resolve => {
     const socket = connect(path)
     const settle = (alive: boolean): void => {

@@ -5,8 +5,8 @@ export class Uncaught {
   /** Receives errors that are not known. Without it, the process ends as if there were no listener. */
   others: ((error: unknown) => void) | null = null
   private readonly isKnown: (error: unknown, isRejection: boolean) => boolean
-  private readonly onError = (error: unknown): void => this.hear(error, false)
-  private readonly onRejection = (error: unknown): void => this.hear(error, true)
+  private readonly onError = (error: unknown): void => this.onUncaught(error, false)
+  private readonly onRejection = (error: unknown): void => this.onUncaught(error, true)
 
   /** @param isKnown - whether the error has been handled */
   constructor(isKnown: (error: unknown, isRejection: boolean) => boolean) {
@@ -20,7 +20,7 @@ export class Uncaught {
     process.off('unhandledRejection', this.onRejection)
   }
 
-  private hear(error: unknown, isRejection: boolean): void {
+  private onUncaught(error: unknown, isRejection: boolean): void {
     if (this.isKnown(error, isRejection)) return
     if (this.others !== null) return this.others(error)
     this.forget()

@@ -10,7 +10,7 @@ import { openChannelStream, seat } from './channel-stream.ts'
 import { ClientLoop } from './client-loop.ts'
 import { ClientPort, type Welcome } from './client-port.ts'
 import type { AttachOptions, IpcClient, PortCounters } from './interface.ts'
-import { attached, detached, type Leaver, Patience } from './leaving.ts'
+import { attached, detached, LeaveDeadline, type Leaver } from './leaving.ts'
 import { MappedChannel } from './mapped-channel.ts'
 import { MappedClientSide } from './mapped-client.ts'
 import { datagramDriver, portDriver } from './port-driver.ts'
@@ -96,7 +96,7 @@ class Client implements IpcClient, Leaver {
     this.closeStreams()
     this.loop.run()
     // Data left by streams that were closed in order is sent as the node accepts it.
-    for (const patience = new Patience(); patience.waits(this.left); this.loop.run())
+    for (const patience = new LeaveDeadline(); patience.waits(this.left); this.loop.run())
       await new Promise(resolve => setTimeout(resolve, 1))
     detached(this)
     shut(this.loop, port, channel)

@@ -13,7 +13,7 @@ const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 /** @returns false if nothing more is to be read: the channel ended */
 type TakeFrame = (stream: number, kind: number, detail: number, mp: Mblk | null) => boolean
 
-export class FrameReader {
+export class IpcFrameReader {
   private readonly arena: Arena
   private readonly take: TakeFrame
   private readonly header = new Int32Array(HEADER_BYTES / 4)

@@ -20,7 +20,7 @@ export interface Leaver {
 }
 
 /** Says when to give up: see above. */
-export class Patience {
+export class LeaveDeadline {
   private readonly nowMs: () => number
   private readonly end: number
   private until: number
@@ -60,7 +60,7 @@ function seeOff(): void {
   const cell = new Int32Array(new SharedArrayBuffer(4))
   for (const leaver of leavers) {
     leaver.leave()
-    for (const patience = new Patience(); patience.waits(leaver.left); leaver.leave())
+    for (const patience = new LeaveDeadline(); patience.waits(leaver.left); leaver.leave())
       Atomics.wait(cell, 0, 0, LOOK_MS)
   }
 }

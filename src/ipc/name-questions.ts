@@ -49,9 +49,9 @@ export class NameQuestions {
   }
 
   answer(number: number, found: FoundAddresses): void {
-    const told = this.open.get(number)
+    const reported = this.open.get(number)
     this.open.delete(number)
-    told?.(found)
+    reported?.(found)
   }
 
   /** No more answers will come. */

@@ -13,7 +13,7 @@ import type { Queue } from '../streams/queue.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import { nameText, type SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
-import type { ConnectOptions, ListenOptions } from '../transport/tcp-options.ts'
+import type { TcpConnectOptions, TcpListenOptions } from '../transport/tcp-options.ts'
 import type { ClientPort } from './client-port.ts'
 import { CONNECT, ENDPOINT, LISTEN } from './protocol.ts'
 import { RemoteConnection } from './remote-connection.ts'
@@ -23,8 +23,8 @@ import { RemoteListening } from './remote-listening.ts'
 type PortStream = RemoteConnection | RemoteListening
 
 type PortOpenOptions =
-  | { readonly connect: ConnectOptions }
-  | { readonly listen: ListenOptions }
+  | { readonly connect: TcpConnectOptions }
+  | { readonly listen: TcpListenOptions }
   | { readonly accept: ListeningEnd }
 
 export function portDriver(port: ClientPort): DriverInfo<PortStream> {

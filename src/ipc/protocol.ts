@@ -11,7 +11,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
-import type { ListenOptions } from '../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../transport/tcp-options.ts'
 
 /** Both ends must say the same. */
 export const PROTOCOL_VERSION = 3
@@ -93,7 +93,7 @@ export const TAGS_MAX = 4_096
 export const costOf = (bytes: number): number => bytes + MESSAGE_COST_BYTES
 
 /** The body of LISTEN. */
-export interface PortListenOptions extends ListenOptions {
+export interface PortListenOptions extends TcpListenOptions {
   /** Shares the listener that a program has at this address and port, if there is one: they get its connections in turn. */
   readonly joins?: boolean
   /** Gets no connections, and only keeps the listener open. */

@@ -153,11 +153,11 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
         break
       case CONNECTED:
         this.stateName = 'ESTABLISHED'
-        this.tell(CONN_CON)
+        this.sendUp(CONN_CON)
         break
       case END:
         this.stateName = this.stateName === 'ESTABLISHED' ? 'CLOSE-WAIT' : this.stateName
-        this.tell(ORDREL_IND)
+        this.sendUp(ORDREL_IND)
         break
       case URGENT:
         this.urgentEnd = detail
@@ -224,15 +224,15 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
       if (!canputnext(this.q)) return
       this.up(getq(this.q)!)
     }
-    this.tellEnds()
+    this.reportEnds()
   }
 
-  private tell(primitive: number): void {
+  private sendUp(primitive: number): void {
     this.ends.push(primitive)
-    if (this.q.first === null) this.tellEnds()
+    if (this.q.first === null) this.reportEnds()
   }
 
-  private tellEnds(): void {
+  private reportEnds(): void {
     const { arena } = this.q.stream.runtime
     while (this.ends.length > 0 && !this.silent) {
       const [kind] = this.ends as [number]
@@ -273,7 +273,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.giver.close()
     this.port.forget(this.id)
     this.broken(reason, error)
-    if (!this.closing) this.tell(0)
+    if (!this.closing) this.sendUp(0)
   }
 
   // ---- to the node

@@ -63,7 +63,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   private isOver = false
   private error: StackError | null = null
   /** The program has not been notified of the end yet: no block was left. */
-  private untold = false
+  private unreported = false
   private silent = false
 
   constructor(q: AnyQueue, port: ClientPort, id: number) {
@@ -138,7 +138,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
       if (!canputnext(this.q)) return
       this.up(getq(this.q)!)
     }
-    if (this.untold) this.tell()
+    if (this.unreported) this.notify()
   }
 
   over(_reason: 'aborted', error: StackError | null): void {
@@ -149,15 +149,15 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     this.requests.fail(error ?? streamOver())
     flushq(this.q.other, FLUSHALL)
     releaseq(this.q.other)
-    this.untold = !this.silent
-    if (this.untold && this.q.first === null) this.tell()
+    this.unreported = !this.silent
+    if (this.unreported && this.q.first === null) this.notify()
   }
 
-  private tell(): void {
+  private notify(): void {
     const { arena } = this.q.stream.runtime
     const mp = this.error === null ? makeHangup(arena) : makeError(arena, this.error.code, this.error.message)
     if (mp === null) return this.port.retryLater(this.q)
-    this.untold = false
+    this.unreported = false
     putnext(this.q, mp)
   }
 

@@ -102,8 +102,8 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
     this.arrivals.serveRead()
   }
 
-  tellAgain(): void {
-    this.arrivals.tellAgain()
+  notifyAgain(): void {
+    this.arrivals.reportAgain()
   }
 
   get hasNext(): boolean {

@@ -33,7 +33,7 @@ import {
   WAITING_FRAMES_MAX,
 } from './channel.ts'
 import { FrameQueue } from './frame-queue.ts'
-import { FrameReader } from './frame-reader.ts'
+import { IpcFrameReader } from './frame-reader.ts'
 import { HEADER_BYTES } from './protocol.ts'
 
 /** Blocks that one read may fill: what a socket holds by default. */
@@ -67,7 +67,7 @@ export class SocketChannel implements Channel {
   private readonly port: number
   private readonly desc = new Int32Array(DESC_WORDS + 3 * STREAM_FRAGMENT_MAX)
   private readonly queue = new FrameQueue()
-  private readonly reader: FrameReader
+  private readonly reader: IpcFrameReader
   private readonly retry: Timer
   private readonly blocks: UniqueMblk[] = []
   /** Where the next byte goes in the first block. */
@@ -101,7 +101,7 @@ export class SocketChannel implements Channel {
     this.run = place.run
     this.q = q
     this.user = user
-    this.reader = new FrameReader(runtime.arena, (stream, kind, detail, mp) => {
+    this.reader = new IpcFrameReader(runtime.arena, (stream, kind, detail, mp) => {
       this.counters['frames-in']++
       return this.user.frame(stream, kind, detail, mp) && !this.closed
     })

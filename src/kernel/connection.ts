@@ -42,7 +42,7 @@ import { closeReasonOf, kernelError } from './errors.ts'
 import type { Gatherer } from './loop.ts'
 import { KernelConnectionOutbox } from './outbox.ts'
 import type { KernelSockets } from './sockets.ts'
-import { applySettings, readSettings } from './tcp-options.ts'
+import { applySettings, readKernelSettings } from './tcp-options.ts'
 
 /** Bytes that Node may hold because the kernel does not take them; the message that reaches it is the last. */
 const SEND_HIWAT = 256 * 1024
@@ -128,7 +128,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.local = names.local
     this.remote = names.remote
     if (this.stateName === 'SYN-SENT') this.stateName = 'ESTABLISHED'
-    this.tell(CONN_CON)
+    this.sendUp(CONN_CON)
   }
 
   // ---- up
@@ -166,7 +166,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       putnext(q, getq(q)!)
     }
     if (!this.wrapAll()) return
-    this.tellEnds()
+    this.reportEnds()
     if (!this.paused || !canputnext(q)) return
     this.paused = false
     if (!this.socket.destroyed) this.socket.resume()
@@ -191,16 +191,16 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private ended(): void {
     if (this.stateName === 'ESTABLISHED') this.stateName = 'CLOSE-WAIT'
     else if (this.stateName === 'FIN-WAIT-1' || this.stateName === 'FIN-WAIT-2') this.stateName = 'TIME-WAIT'
-    this.tell(ORDREL_IND)
+    this.sendUp(ORDREL_IND)
   }
 
-  private tell(primitive: number): void {
+  private sendUp(primitive: number): void {
     if (this.closing || this.silent) return
     this.ends.push(primitive)
-    this.tellEnds()
+    this.reportEnds()
   }
 
-  private tellEnds(): void {
+  private reportEnds(): void {
     const { arena } = this.q.stream.runtime
     const { ends, q } = this
     while (ends.length > 0 && !this.silent) {
@@ -236,7 +236,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     // Nothing is sent any more: release writers that wait for room, so that they learn of the end.
     flushq(this.q.other, FLUSHALL)
     this.release()
-    this.tell(0)
+    this.sendUp(0)
   }
 
   // ---- down
@@ -392,7 +392,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
 
   change(given: Partial<ConnectionSettings>): void {
     const before = this.settings
-    this.settings = readSettings(given, before)
+    this.settings = readKernelSettings(given, before)
     if (this.reason !== null) return
     applySettings(this.socket, before, this.settings)
     const { receiveBytes } = this.settings

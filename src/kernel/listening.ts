@@ -87,8 +87,8 @@ export class KernelListening implements ListeningEnd {
     this.arrivals.serveRead()
   }
 
-  tellAgain(): void {
-    this.arrivals.tellAgain()
+  notifyAgain(): void {
+    this.arrivals.reportAgain()
   }
 
   get hasNext(): boolean {

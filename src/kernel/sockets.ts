@@ -13,7 +13,7 @@ const RETRY = milliseconds(5)
 const CLOSE_MS = 1_000
 
 /** A socket of Node's, or a server. */
-export interface Handle {
+export interface KernelHandle {
   unref(): unknown
   destroy?(): unknown
 }
@@ -42,7 +42,7 @@ export class KernelSockets {
     'no-buffers',
     'send-refused',
   ])
-  private readonly open = new Set<Handle>()
+  private readonly open = new Set<KernelHandle>()
   private readonly starved = new Set<AnyQueue>()
   private readonly retry: Timer
 
@@ -53,12 +53,12 @@ export class KernelSockets {
   }
 
   /** The socket's stream, or its user, keeps the program running; the socket itself does so only while it writes. */
-  add(handle: Handle): void {
+  add(handle: KernelHandle): void {
     this.open.add(handle)
     handle.unref()
   }
 
-  remove(handle: Handle): void {
+  remove(handle: KernelHandle): void {
     this.open.delete(handle)
   }
 

@@ -12,17 +12,17 @@ import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import { nameText } from '../transport/names.ts'
-import type { ConnectOptions, ListenOptions } from '../transport/tcp-options.ts'
+import type { TcpConnectOptions, TcpListenOptions } from '../transport/tcp-options.ts'
 import { KernelConnection } from './connection.ts'
 import { KernelListening } from './listening.ts'
 import type { KernelSockets } from './sockets.ts'
-import { nodeName, readConnect, readListen, socketName } from './tcp-options.ts'
+import { nodeName, readConnect, readKernelListen, socketName } from './tcp-options.ts'
 
 type KernelStream = KernelConnection | KernelListening
 
 type OpenOptions =
-  | { readonly connect: ConnectOptions }
-  | { readonly listen: ListenOptions }
+  | { readonly connect: TcpConnectOptions }
+  | { readonly listen: TcpListenOptions }
   | { readonly accept: ListeningEnd }
 
 export function tcpDriver(sockets: KernelSockets): DriverInfo<KernelStream> {
@@ -55,11 +55,11 @@ function names(state: KernelStream): { local: string; remote?: string } {
 function openStream(sockets: KernelSockets, q: AnyQueue, options: OpenOptions | undefined): KernelStream {
   if (options === undefined) throw new StackError('ERR_PLUMBING', 'the kernel needs no plumbing')
   if ('accept' in options) return accept(sockets, q, options.accept)
-  if ('listen' in options) return new KernelListening(q, sockets, readListen(options.listen))
+  if ('listen' in options) return new KernelListening(q, sockets, readKernelListen(options.listen))
   return begin(sockets, q, options.connect)
 }
 
-function begin(sockets: KernelSockets, q: AnyQueue, options: ConnectOptions): KernelConnection {
+function begin(sockets: KernelSockets, q: AnyQueue, options: TcpConnectOptions): KernelConnection {
   const { remote, remotePort, local, localPort, settings } = readConnect(options)
   const socket = connect({
     host: formatAddress(remote),

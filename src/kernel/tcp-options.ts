@@ -57,29 +57,29 @@ export function readConnect(options: unknown): KernelConnect {
   const given = fields('connect', options, CONNECT_FIELDS)
   const { localAddress, localPort, settings } = given
   return {
-    remote: addressOf('connect', given['address']),
+    remote: kernelAddress('connect', given['address']),
     remotePort: integer('connect', 'port', given['port'], 1, 65_535),
-    local: localAddress === undefined ? null : addressOf('connect', localAddress),
+    local: localAddress === undefined ? null : kernelAddress('connect', localAddress),
     localPort: localPort === undefined ? 0 : integer('connect', 'localPort', localPort, 0, 65_535),
-    settings: readSettings(settings, CONNECTION_SETTINGS),
+    settings: readKernelSettings(settings, CONNECTION_SETTINGS),
   }
 }
 
 /** @throws StackError as {@link readConnect} */
-export function readListen(options: unknown): KernelListen {
+export function readKernelListen(options: unknown): KernelListen {
   const given = fields('listen', options, LISTEN_FIELDS)
   const { address, backlog, port, settings } = given
   return {
-    address: addressOf('listen', address === undefined || address === '' ? '::' : address),
+    address: kernelAddress('listen', address === undefined || address === '' ? '::' : address),
     port: port === undefined ? 0 : integer('listen', 'port', port, 0, 65_535),
     backlog: backlog === undefined ? BACKLOG : integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1),
     ipv6Only: given['ipv6Only'] === true,
-    settings: readSettings(settings, CONNECTION_SETTINGS),
+    settings: readKernelSettings(settings, CONNECTION_SETTINGS),
   }
 }
 
 /** An address from text; a v4-mapped one is the IPv4 address that it maps. @throws StackError `ERR_BAD_ADDRESS` */
-export function addressOf(command: string, text: unknown): IpAddress {
+export function kernelAddress(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is no IP address`)
@@ -109,7 +109,7 @@ export function nodeName(address: string | undefined, port: number | undefined):
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for what the kernel's sockets do not have in Node */
-export function readSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
+export function readKernelSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
   if (given === undefined) return before
   const settings = readConnectionSettings(given, before)
   for (const [key, value] of Object.entries(settings)) {

@@ -12,7 +12,7 @@ import { fields, integer } from '../transport/arguments.ts'
 import { type EndpointSettings, readOpen, SETTINGS } from '../transport/udp-options.ts'
 import { KernelEndpoint } from './endpoint.ts'
 import type { KernelSockets } from './sockets.ts'
-import { addressOf } from './tcp-options.ts'
+import { kernelAddress } from './tcp-options.ts'
 
 /** Bytes of requests that may wait on one endpoint for room in Node. */
 const SEND_HIWAT = 256 * 1024
@@ -48,13 +48,13 @@ function openEndpoint(sockets: KernelSockets, q: AnyQueue, options: unknown): Ke
 
 function bind(endpoint: KernelEndpoint, argument: unknown): void {
   const { address, port } = fields('bind', argument, ['address', 'port'])
-  const local = address === undefined || address === '' ? null : addressOf('bind', address)
+  const local = address === undefined || address === '' ? null : kernelAddress('bind', address)
   endpoint.bind(local, port === undefined ? 0 : integer('bind', 'port', port, 0, 65_535), true)
 }
 
 function connect(endpoint: KernelEndpoint, argument: unknown): void {
   const { address, port } = fields('connect', argument, ['address', 'port'])
-  endpoint.connect(addressOf('connect', address), integer('connect', 'port', port, 1, 65_535))
+  endpoint.connect(kernelAddress('connect', address), integer('connect', 'port', port, 1, 65_535))
 }
 
 function writePut(q: Queue<KernelEndpoint>, mp: Mblk): void {

@@ -47,7 +47,7 @@ export function subnetOf(cidr: string): string {
 }
 
 /** `10.77.1.2/24` without its length. */
-export function hostOf(cidr: string): string {
+export function cidrAddress(cidr: string): string {
   return cidr.split('/')[0]!
 }
 
@@ -58,10 +58,10 @@ export function usualHost(cidr: string): string {
 
 /** The prefix that holds one address only. */
 export function asHostRoute(cidr: string): string {
-  return `${hostOf(cidr)}/${familyOf(cidr) === 4 ? 32 : 128}`
+  return `${cidrAddress(cidr)}/${familyOf(cidr) === 4 ? 32 : 128}`
 }
 
-export function lengthOf(cidr: string): number {
+export function prefixLength(cidr: string): number {
   return prefixBytes(cidr).length
 }
 
@@ -98,7 +98,7 @@ export function subnetAt(pool: string, length: number, n: number): string {
 export function readableV6Subnet(pool: string, n: number): string {
   const { length } = prefixBytes(pool)
   const numbered = subnetAt(pool, Math.min(length + 16, 64), n)
-  return `${hostOf(numbered)}/64`
+  return `${cidrAddress(numbered)}/64`
 }
 
 /** A prefix as numbers: quick to compare with many others. */
@@ -116,7 +116,7 @@ export function numberPrefix(cidr: string): NumberedPrefix {
 }
 
 /** The first address of the prefix of that length around an address. */
-export function startOf(address: bigint, bits: number, length: number): bigint {
+export function prefixStart(address: bigint, bits: number, length: number): bigint {
   const hostBits = BigInt(bits - length)
   return (address >> hostBits) << hostBits
 }
@@ -145,5 +145,7 @@ export function isCidr(text: string): boolean {
 /** Host bits all zero: a network, not a host in it. */
 export function isNetwork(cidr: string): boolean {
   const { address, length } = prefixBytes(cidr)
-  return length < address.length * 8 && toInteger(addressBytes(hostOf(cidr))) === networkOf(prefixBytes(cidr))
+  return (
+    length < address.length * 8 && toInteger(addressBytes(cidrAddress(cidr))) === networkOf(prefixBytes(cidr))
+  )
 }

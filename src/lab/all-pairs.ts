@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { netnsPath } from '../host/namespace.ts'
 import { ControlClient } from '../node/control-client.ts'
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import { controlAnswers } from './health.ts'
 import { readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
@@ -62,7 +62,7 @@ export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise
   const rows = await Promise.all(
     nodes.map(async (from, i) => {
       const targetsOf = (to: LabNode): Target[] =>
-        to.addresses.map(address => ({ to: to.name, address: hostOf(address) }))
+        to.addresses.map(address => ({ to: to.name, address: cidrAddress(address) }))
       // Later nodes first: a pinged node learns the sender's hardware address, and need not broadcast for it.
       const targets = [...nodes.slice(i + 1), ...nodes.slice(0, i)].flatMap(targetsOf)
       const runs = ({ to }: Target): boolean => !stopped.has(from.name) && !stopped.has(to)

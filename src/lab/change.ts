@@ -11,8 +11,8 @@ import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, clearImpairment, impairLink, matchImpairments } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
-import { startOf, writeNodeFile } from './node-process.ts'
-import { type Difference, differenceOf, keyOf, type Piece, piecesOf } from './pieces.ts'
+import { nodeStart, writeNodeFile } from './node-process.ts'
+import { type Difference, differenceOf, type LabPiece, pieceKey, piecesOf } from './pieces.ts'
 import { RunningLab } from './running-lab.ts'
 import { startNodes } from './start-nodes.ts'
 import { type LabNode, namespaceName, type Topology } from './topology.ts'
@@ -38,7 +38,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
   // The commands of a kernel host may have done half of their work.
   const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
-  const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(keyOf(piece)))
+  const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(pieceKey(piece)))
   const runs = ({ name }: LabNode): boolean => {
     const record = processes.get(name)
     return record !== undefined && isAlive(record)
@@ -46,7 +46,9 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const goesOn = (node: LabNode): boolean => {
     if (!difference.stay.has(spaceOf(node.name))) return false
     if (node.kind === 'linux') return true
-    return isDeepStrictEqual(started.get(node.name), startOf(node)) && (runs(node) || stopped.has(node.name))
+    return (
+      isDeepStrictEqual(started.get(node.name), nodeStart(node)) && (runs(node) || stopped.has(node.name))
+    )
   }
   const known = new Set([
     ...lab.topology.nodes.map(({ name }) => name),
@@ -86,7 +88,7 @@ export async function changeLab(
   const after = new RunningLab(topology.name, shim, state)
   applyLinkFaults(after)
   updateUplink(after.site, topology)
-  await tellRunning(after, before, plan, journal, signal)
+  await updateRunning(after, before, plan, journal, signal)
   const place = { ...after.place, topology: asImpairedNow(topology, after.summary()) }
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
@@ -139,13 +141,13 @@ async function removeGone(
   const whole = new Set(summary.pieces.keys())
   const halfMade = summary.namespaces
     .filter(name => !whole.has(`namespace ${name}`))
-    .map((name): Piece => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
+    .map((name): LabPiece => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
   for (const piece of [...difference.gone, ...halfMade]) {
     await giveWay(signal)
     removePiece(site, piece)
     const memory = piece.kind === 'pair' ? summary.memories.get(piece.name) : undefined
     if (memory !== undefined) directory.removeMemory(memory)
-    journal.write({ kind: 'removed', piece: keyOf(piece) })
+    journal.write({ kind: 'removed', piece: pieceKey(piece) })
     if (piece.kind === 'pair' || piece.kind === 'bridge')
       for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${piece.name}`))
         if (summary.faults.has(what)) journal.write({ kind: 'fault', what, value: undefined })
@@ -173,7 +175,7 @@ async function changeImpairments(
 }
 
 /** Stacks that go on get the links, routes and names of now. */
-async function tellRunning(
+async function updateRunning(
   lab: RunningLab,
   before: Topology | null,
   { running }: ChangePlan,

@@ -3,12 +3,12 @@
  * subnet, as machines at one switch do.
  */
 import {
+  cidrAddress,
   familyOf,
   hostAt,
-  hostOf,
-  lengthOf,
   numberPrefix,
   overlaps,
+  prefixLength,
   subnetOf,
   usualHost,
 } from './addressing.ts'
@@ -27,7 +27,7 @@ interface Chosen {
 type Refuse = (node: string, message: string) => void
 
 /** With the whole length, as 10.0.0.1/32, an address is the node's own and on no link. */
-const isOnLink = (address: string): boolean => lengthOf(address) < (familyOf(address) === 4 ? 32 : 128)
+const isOnLink = (address: string): boolean => prefixLength(address) < (familyOf(address) === 4 ? 32 : 128)
 
 const isAlike = (one: string, other: string): boolean => familyOf(one) === familyOf(other)
 
@@ -121,7 +121,7 @@ function misfit(
   const there = links.flatMap(link => (subnets.get(link) ?? []).filter(one => isAlike(one, address)))
   return (
     `${address} of ${node} fits none of its links: they have ${there.join(', ')}. ` +
-    `Choose an address there, or write ${hostOf(address)}/${familyOf(address) === 4 ? 32 : 128} for one on no link`
+    `Choose an address there, or write ${cidrAddress(address)}/${familyOf(address) === 4 ? 32 : 128} for one on no link`
   )
 }
 
@@ -143,7 +143,7 @@ function addressedEnds(
   const free = (subnet: string, node: string, device: string): string => {
     // The last one is for broadcasts.
     const isFree = (n: number): boolean =>
-      hostAt(subnet, n + 1) !== '' && !taken.has(hostOf(hostAt(subnet, n)))
+      hostAt(subnet, n + 1) !== '' && !taken.has(cidrAddress(hostAt(subnet, n)))
     try {
       return hostAt(subnet, numbers.give(`hosts of ${subnet}`, [`${node}:${device}`], 1, isFree))
     } catch {

@@ -1,17 +1,17 @@
 /** Errors in a lab file, collected so that its author sees them all at once. */
 
 /** Where in the file something is, as the keys that lead to it. */
-export type FilePath = readonly (string | number)[]
+export type LabKeyPath = readonly (string | number)[]
 
 /** Something that the file's shape allows and its meaning does not. */
 export interface Complaint {
-  readonly path: FilePath
+  readonly path: LabKeyPath
   readonly message: string
 }
 
-export type Complain = (path: FilePath, message: string) => void
+export type Complain = (path: LabKeyPath, message: string) => void
 
-export function attempt<T>(make: () => T, otherwise: T, path: FilePath, complain: Complain): T {
+export function attempt<T>(make: () => T, otherwise: T, path: LabKeyPath, complain: Complain): T {
   try {
     return make()
   } catch (error) {

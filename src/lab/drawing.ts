@@ -1,5 +1,5 @@
 /** A lab as a picture: an SVG that needs nothing else. */
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import { linkAddresses, ownAddresses } from './own-addresses.ts'
 import type { LabNode, NodeKind, Topology } from './topology.ts'
 
@@ -57,7 +57,7 @@ const fewOf = (texts: readonly string[]): string[] =>
 /** Its own address, those on its links, and the ports of the host that lead to it. */
 function nodeText(topology: Topology, node: LabNode): string[] {
   const { name, ports = [] } = node
-  const own = ownAddresses(node).slice(0, 1).map(hostOf)
+  const own = ownAddresses(node).slice(0, 1).map(cidrAddress)
   const published = ports.map(({ port, to }) => `port ${port} → ${to}`)
   return [...own, ...fewOf(linkAddresses(topology, name)), ...fewOf(published)]
 }

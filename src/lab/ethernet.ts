@@ -3,10 +3,10 @@
  * stack routes.
  */
 import type { NodeConfigInput } from '../node/config-schema.ts'
-import { asHostRoute, hostOf } from './addressing.ts'
+import { asHostRoute, cidrAddress } from './addressing.ts'
 import { macOfEnd } from './end-mac.ts'
 import { hostsOf } from './hosts.ts'
-import { type NodeSockets, nodeSeed, passedOn } from './node-file.ts'
+import { inheritedConfig, type NodeSockets, nodeSeed } from './node-file.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { routesOf } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
@@ -79,7 +79,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
       ...{ addresses: [out.address], modules: [] },
     })
   const routes = routesOf(topology, node).map(({ to, via, device }) => ({ to, via, link: device }))
-  if (out !== null) routes.push({ to: '0.0.0.0/0', via: hostOf(out.kernel.address), link: out.device })
+  if (out !== null) routes.push({ to: '0.0.0.0/0', via: cidrAddress(out.kernel.address), link: out.device })
   return {
     ...common,
     ...(node.ipc ? { ipc: sockets.ipc } : {}),
@@ -88,6 +88,6 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     routes,
     hosts: hostsOf(topology),
     services: { ...node.services },
-    ...passedOn(node),
+    ...inheritedConfig(node),
   } as NodeConfigInput
 }

@@ -1,7 +1,7 @@
 /** The links of a lab file: what is written short or left out, as interfaces, subnets and addresses. */
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { DEFAULT_POOLS, hostAt, type Pool, type PoolName, readableV6Subnet, subnetAt } from './addressing.ts'
-import { attempt, type Complain, type FilePath } from './complaints.ts'
+import { attempt, type Complain, type LabKeyPath } from './complaints.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'
 import type { ImpairInput, LabInput, LinkInput } from './schema.ts'
 import type { LabLink, LabNode, LinkEnd } from './topology.ts'
@@ -57,7 +57,7 @@ export function expandLinks(
   const names = new Set<string>()
   const links = new Map<LabLink, number>()
   for (const [i, one] of input.links.entries()) {
-    const path: FilePath = ['links', i]
+    const path: LabKeyPath = ['links', i]
     const raw = rawLink(one, name => known.has(name))
     if (raw === null) {
       complain(path, 'a link is written "n1 -- n2", or as {endpoints: [n1, n2]}')
@@ -137,7 +137,7 @@ function readEndpoint(
   text: string,
   known: ReadonlyMap<string, Set<string>>,
   numberOf: (node: string, isFree: (n: number) => boolean) => number,
-  path: FilePath,
+  path: LabKeyPath,
   complain: Complain,
 ): { node: string; interface: string } | null {
   const [node = '', asked] = text.split(/:(.*)/s)

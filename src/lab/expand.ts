@@ -4,21 +4,21 @@ import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { suggestion } from '../node/did-you-mean.ts'
 import {
   asHostRoute,
+  cidrAddress,
   familyOf,
   hostAt,
-  hostOf,
   isNetwork,
-  lengthOf,
   type NumberedPrefix,
   numberPrefix,
   overlaps,
+  prefixLength,
   readableV6Subnet,
   subnetAt,
   subnetOf,
   usualHost,
 } from './addressing.ts'
 import { placeAddresses } from './chosen-addresses.ts'
-import { attempt, type Complain, type Complaint, type FilePath } from './complaints.ts'
+import { attempt, type Complain, type Complaint, type LabKeyPath } from './complaints.ts'
 import { dependencyCircle } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { DEFAULT_MTU_BYTES, expandLinks, linkSubnets, poolOf } from './expand-links.ts'
@@ -55,7 +55,7 @@ export function expandLab(input: LabInput, mode: LabMode, before?: GivenNumbers)
 
 function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   const complaints: Complaint[] = []
-  const complain = (path: FilePath, message: string): void => {
+  const complain = (path: LabKeyPath, message: string): void => {
     complaints.push({ path, message })
   }
   const nodes = Object.entries(input.nodes).map(([name, node]) =>
@@ -130,7 +130,7 @@ function expandNode(
   const addresses =
     node.addresses ?? (node.kind === 'switch' ? [] : attempt(assigned, [], ['addressing', 'nodes'], complain))
   const first = (address: string): string =>
-    hostAt(address, hostOf(hostAt(address, 1)) === hostOf(address) ? 2 : 1)
+    hostAt(address, cidrAddress(hostAt(address, 1)) === cidrAddress(address) ? 2 : 1)
   const kernel = attempt(
     () => (isStack ? (node.kernel ?? (input.ethernet === true ? [] : addresses.map(first))) : []),
     [],
@@ -162,7 +162,7 @@ function expandNode(
 function checkNodes(topology: Topology, complain: Complain): void {
   const names = new Set(topology.nodes.map(node => node.name))
   for (const node of topology.nodes) {
-    const path: FilePath = ['nodes', node.name]
+    const path: LabKeyPath = ['nodes', node.name]
     if (node.name === FABRIC) complain(path, `${FABRIC} is the name of the lab's own namespace`)
     for (const { node: on } of node.dependsOn)
       if (!names.has(on))
@@ -228,7 +228,7 @@ function checkAddresses(topology: Topology, complain: Complain): void {
     link.subnets.map(subnet => ({ range: numberPrefix(subnet), subnet, owner: `the link ${link.name}` })),
   )
   for (const node of topology.nodes) {
-    const path: FilePath = ['nodes', node.name, 'addresses']
+    const path: LabKeyPath = ['nodes', node.name, 'addresses']
     checkOwnAddresses(topology, node, path, complain)
     for (const address of ownAddresses(node)) {
       const range = numberPrefix(node.kind === 'stack' ? address : asHostRoute(address))
@@ -252,15 +252,15 @@ function overlapText(topology: Topology, node: LabNode, address: string, taken: 
   )
 }
 
-function checkOwnAddresses({ ethernet }: Topology, node: LabNode, path: FilePath, complain: Complain): void {
+function checkOwnAddresses({ ethernet }: Topology, node: LabNode, path: LabKeyPath, complain: Complain): void {
   for (const family of [4, 6])
     if (ethernet !== true && node.addresses.filter(address => familyOf(address) === family).length > 1)
       complain(path, `${node.name} has more than one IPv${family} address`)
   if (node.kind !== 'stack') return
   for (const [i, address] of node.addresses.entries()) {
     const bits = familyOf(address) === 4 ? 32 : 128
-    if (ethernet === true && lengthOf(address) === bits) continue
-    if (lengthOf(address) > bits - 2)
+    if (ethernet === true && prefixLength(address) === bits) continue
+    if (prefixLength(address) > bits - 2)
       complain(
         [...path, i],
         `${address}: a stack's subnet needs room for the kernel's side too (at most /${bits - 2})`,
@@ -271,7 +271,7 @@ function checkOwnAddresses({ ethernet }: Topology, node: LabNode, path: FilePath
   for (const address of node.kernel)
     if (!node.addresses.some(own => subnetOf(own) === subnetOf(address)))
       complain(['nodes', node.name, 'kernel'], `${address} is in no subnet of ${node.name}`)
-  if (node.kernel.some(address => node.addresses.some(own => hostOf(own) === hostOf(address))))
+  if (node.kernel.some(address => node.addresses.some(own => cidrAddress(own) === cidrAddress(address))))
     complain(['nodes', node.name, 'kernel'], 'the stack and the kernel cannot have the same address')
 }
 

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs'
 import { request } from 'node:http'
 import { StackError } from '../base/errors.ts'
 import { netnsPath } from '../host/namespace.ts'
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
-import { unreachable } from './reach.ts'
+import { findUnreachable } from './reach.ts'
 import { type LabNode, namespaceName } from './topology.ts'
 
 /**
@@ -62,10 +62,10 @@ export async function untilHealthy(
   // On an Ethernet, the kernel of its namespace cannot reach the node.
   if (place.topology.ethernet === true) return
   const path = netnsPath(namespaceName(place.topology.name, node.name), place.site.directory)
-  const missing = await unreachable(
+  const missing = await findUnreachable(
     place.site.shim,
     path,
-    node.addresses.map(hostOf),
+    node.addresses.map(cidrAddress),
     Math.max(1_000, deadline - performance.now()),
     signal,
   )

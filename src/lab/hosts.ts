@@ -1,12 +1,12 @@
 /** The nodes of a lab know each other by name. */
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
 /** The lab's hosts in the form of a node file. Each name may also be qualified with the lab's. */
 export function hostsOf({ name: lab, nodes }: Topology): Record<string, string[]> {
   const hosts: Record<string, string[]> = {}
   for (const { name, addresses } of nodes)
-    if (addresses.length > 0) hosts[name] = hosts[`${name}.${lab}`] = addresses.map(hostOf)
+    if (addresses.length > 0) hosts[name] = hosts[`${name}.${lab}`] = addresses.map(cidrAddress)
   return hosts
 }
 
@@ -18,7 +18,9 @@ const OWN = `127.0.0.1 localhost
 export const hostsText = ({ name: lab, nodes }: Topology): string =>
   OWN +
   nodes
-    .flatMap(({ name, addresses }) => addresses.map(address => `${hostOf(address)} ${name} ${name}.${lab}\n`))
+    .flatMap(({ name, addresses }) =>
+      addresses.map(address => `${cidrAddress(address)} ${name} ${name}.${lab}\n`),
+    )
     .join('')
 
 /** The same in the place of /etc/resolv.conf. */

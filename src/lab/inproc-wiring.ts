@@ -5,7 +5,7 @@
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute } from './addressing.ts'
 import { endModules } from './ethernet.ts'
-import { type NodeSockets, nodeSeed, passedOn } from './node-file.ts'
+import { inheritedConfig, type NodeSockets, nodeSeed } from './node-file.ts'
 import { ownAddresses } from './own-addresses.ts'
 import type { LabLink, LabNode, Topology } from './topology.ts'
 import { carriesFrames, wireRoutes } from './wire-routes.ts'
@@ -109,6 +109,6 @@ export function inprocConfigOf(
       return wire === undefined ? null : wireLinkName(own, wire, node.name)
     }),
     services: { ...node.services },
-    ...passedOn(node),
+    ...inheritedConfig(node),
   } as NodeConfigInput
 }

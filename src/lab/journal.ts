@@ -4,7 +4,7 @@
  * (`marks.ts`).
  */
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
-import { endsOf, keyOf, type Piece } from './pieces.ts'
+import { cableEnds, type LabPiece, pieceKey } from './pieces.ts'
 import type { LabNode } from './topology.ts'
 
 /** One line of the journal. */
@@ -24,7 +24,7 @@ export type JournalEntry =
   /** A link is about to be made in one of the lab's namespaces. */
   | { readonly kind: 'link'; readonly namespace: string; readonly name: string }
   /** It is there, whole. */
-  | { readonly kind: 'made'; readonly piece: Piece }
+  | { readonly kind: 'made'; readonly piece: LabPiece }
   /** It is gone; `piece` is its key. */
   | { readonly kind: 'removed'; readonly piece: string }
   /** A link gets memory beside it. The first has the number 0, the next 1, and none is used again. */
@@ -125,7 +125,7 @@ export interface JournalSummary {
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
-  readonly pieces: ReadonlyMap<string, Piece>
+  readonly pieces: ReadonlyMap<string, LabPiece>
   /** Links that were announced after the last piece was whole. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
   /** The number of each link's memory. */
@@ -157,7 +157,7 @@ export function summarize(entries: readonly JournalEntry[]): JournalSummary {
   let up = false
   let namespaces: string[] = []
   const links: { namespace: string; name: string }[] = []
-  const pieces = new Map<string, Piece>()
+  const pieces = new Map<string, LabPiece>()
   let halfMade: { namespace: string; name: string }[] = []
   const memories = new Map<string, number>()
   let memoryCount = 0
@@ -187,9 +187,9 @@ export function summarize(entries: readonly JournalEntry[]): JournalSummary {
         halfMade.push(links.at(-1)!)
         break
       case 'made':
-        pieces.set(keyOf(entry.piece), entry.piece)
+        pieces.set(pieceKey(entry.piece), entry.piece)
         halfMade = []
-        for (const { node, interface: device } of endsOf(entry.piece))
+        for (const { node, interface: device } of cableEnds(entry.piece))
           newInterfaces.set(node, (newInterfaces.get(node) ?? new Set()).add(device))
         break
       case 'removed': {

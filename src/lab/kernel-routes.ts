@@ -1,5 +1,5 @@
 /** Routes of the kernel in the namespaces of a lab. */
-import { hostOf, subnetOf } from './addressing.ts'
+import { cidrAddress, subnetOf } from './addressing.ts'
 import { type NamespaceSite, using } from './namespaces.ts'
 import { type PlannedRoute, routesOf } from './routes.ts'
 import { type LabNode, linksOf, namespaceName, type Topology } from './topology.ts'
@@ -32,7 +32,7 @@ export function setRoutes(
 function withSource(route: PlannedRoute, node: LabNode): PlannedRoute & { readonly source?: string } {
   if (node.kind !== 'linux') return route
   const own = node.addresses.find(address => address.includes(':') === route.to.includes(':'))
-  return own === undefined ? route : { ...route, source: hostOf(own) }
+  return own === undefined ? route : { ...route, source: cidrAddress(own) }
 }
 
 /** Removes routes over the lab's links to destinations that are gone: another node may get their addresses. */

@@ -6,7 +6,7 @@ import { StackError } from '../base/errors.ts'
 import { readTextFile } from '../host/text-file.ts'
 import { suggestion } from '../node/did-you-mean.ts'
 import { ConfigError, ConfigFile, problemText } from '../node/yaml-reader.ts'
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
@@ -79,7 +79,7 @@ function withAddresses(node: LabNode, { nodes }: Topology): LabNode {
     if (Array.isArray(place)) return place.map(addressOf)
     if (isRecord(place)) return { ...place, address: addressOf(place['address']) }
     const [address] = nodes.find(({ name }) => name === place)?.addresses ?? []
-    return address === undefined ? place : hostOf(address)
+    return address === undefined ? place : cidrAddress(address)
   }
   const placed = (service: unknown): unknown => {
     if (Array.isArray(service)) return service.map(placed)

@@ -37,8 +37,8 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
       sendJson(response, 200, lab.linkStatus())
     } catch (error) {
       const isBad = error instanceof RangeError || error instanceof SyntaxError
-      const told = isBad ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
-      const { status, document } = errorAnswer(told)
+      const reported = isBad ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
+      const { status, document } = errorAnswer(reported)
       sendJson(response, status, document)
     }
   })

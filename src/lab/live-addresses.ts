@@ -1,7 +1,7 @@
 /** The addresses that a node has now: some come from routers or DHCP servers, others it gave up since a neighbour has them. */
 import { ControlClient } from '../node/control-client.ts'
 import { isReachable } from '../node/live-addresses.ts'
-import { hostOf, usualHost } from './addressing.ts'
+import { cidrAddress, usualHost } from './addressing.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
 
 /** Addresses by node; none for nodes that cannot be queried. */
@@ -16,11 +16,11 @@ export async function askAddresses(control: string): Promise<readonly string[] |
 /** A node's addresses: those from the file that it still has, then those that it got elsewhere. */
 export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAddresses): string[] {
   const now = live.get(node.name)
-  if (now === undefined) return node.addresses.map(hostOf)
+  if (now === undefined) return node.addresses.map(cidrAddress)
   const ends = linksOf(topology, node.name).flatMap(link => link.ends)
   const known = [...node.addresses, ...ends.flatMap(({ addresses }) => addresses)].map(usualHost)
   return [
-    ...node.addresses.filter(address => now.includes(usualHost(address))).map(hostOf),
+    ...node.addresses.filter(address => now.includes(usualHost(address))).map(cidrAddress),
     ...now.filter(address => !known.includes(address)),
   ]
 }
@@ -33,5 +33,5 @@ export const linkAddressesNow = (
 ): string[][] =>
   ends.map(({ node, addresses }) => {
     const now = ethernet === true ? live.get(node) : undefined
-    return addresses.filter(address => now === undefined || now.includes(usualHost(address))).map(hostOf)
+    return addresses.filter(address => now === undefined || now.includes(usualHost(address))).map(cidrAddress)
   })

@@ -17,7 +17,7 @@ import type { Shim } from '../host/shim.ts'
 import { setSysctl } from '../host/sysctl.ts'
 import { macOfEnd } from './end-mac.ts'
 import type { Journal } from './journal.ts'
-import { type CableEnd, endsOf, type Piece } from './pieces.ts'
+import { type CableEnd, cableEnds, type LabPiece } from './pieces.ts'
 import { FABRIC, namespaceName, type Topology } from './topology.ts'
 
 /** Where a lab's namespaces are and how they are marked. */
@@ -97,7 +97,7 @@ export function setIfThere(site: NamespaceSite, path: string, setting: string, v
   }
 }
 
-type PieceOf<K extends Piece['kind']> = Extract<Piece, { kind: K }>
+type PieceOf<K extends LabPiece['kind']> = Extract<LabPiece, { kind: K }>
 
 function makeOwnNamespace(site: NamespaceSite, journal: Journal, piece: PieceOf<'namespace'>): void {
   const { name, congestion, addresses } = piece
@@ -168,7 +168,7 @@ function finishEnd(site: NamespaceSite, end: CableEnd): void {
   })
 }
 
-function makePiece(site: NamespaceSite, journal: Journal, piece: Piece): void {
+function makePiece(site: NamespaceSite, journal: Journal, piece: LabPiece): void {
   switch (piece.kind) {
     case 'namespace':
       makeOwnNamespace(site, journal, piece)
@@ -201,14 +201,14 @@ export function namespacesOf(topology: Topology): string[] {
 export async function makePieces(
   site: NamespaceSite,
   journal: Journal,
-  pieces: readonly Piece[],
+  pieces: readonly LabPiece[],
   signal?: AbortSignal,
 ): Promise<void> {
   for (const piece of pieces) {
     await giveWay(signal)
     makePiece(site, journal, piece)
   }
-  for (const end of pieces.flatMap(endsOf)) if (end.isHost) detectDuplicates(site, end)
+  for (const end of pieces.flatMap(cableEnds)) if (end.isHost) detectDuplicates(site, end)
 }
 
 /**
@@ -225,7 +225,7 @@ export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
 }
 
 /** Removes a piece that may be gone already. The processes in a namespace have to have ended. */
-export function removePiece(site: NamespaceSite, piece: Piece): void {
+export function removePiece(site: NamespaceSite, piece: LabPiece): void {
   if (piece.kind === 'namespace') removeNamespace(site, piece.name)
   else if (piece.kind === 'pair') removeLink(site, piece.ends[0]!.namespace, piece.ends[0]!.interface)
   else removeLink(site, piece.namespace, piece.name)

@@ -1,6 +1,6 @@
 /** The node file of a lab's stack node: what `putnext node run` is given in the node's namespace. */
 import type { NodeConfigInput } from '../node/config-schema.ts'
-import { familyOf, hostOf } from './addressing.ts'
+import { cidrAddress, familyOf } from './addressing.ts'
 import { hostsOf } from './hosts.ts'
 import { type ImpairModule, impairModules } from './impairments.ts'
 import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
@@ -18,7 +18,7 @@ function asModules(impairments: readonly ImpairModule[]): ModuleInput[] {
 function defaultRoutes(node: LabNode): { to: string; via: string; link: string }[] {
   return node.kernel.map(address => ({
     to: familyOf(address) === 4 ? '0.0.0.0/0' : '::/0',
-    via: hostOf(address),
+    via: cidrAddress(address),
     link: NODE_LINK,
   }))
 }
@@ -39,7 +39,7 @@ export interface NodeSockets {
  * A node's settings from the lab file in the form of a node file: the modules that it loads and pushes by itself, and
  * its DNS servers.
  */
-export function passedOn({
+export function inheritedConfig({
   load,
   autopush,
   dns,
@@ -74,6 +74,6 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
     routes: defaultRoutes(node),
     hosts: hostsOf(topology),
     services: { ...node.services },
-    ...passedOn(node),
+    ...inheritedConfig(node),
   } as NodeConfigInput
 }

@@ -56,7 +56,7 @@ export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
 }
 
 /** The settings that concern a node's own start, and no other node. */
-export function startOf({ dependsOn: _, ...start }: LabNode): NodeStart {
+export function nodeStart({ dependsOn: _, ...start }: LabNode): NodeStart {
   return start
 }
 
@@ -133,7 +133,7 @@ export function startNode(
   const record = child.pid === undefined ? null : recordOf(child.pid)
   if (record === null) throw new StackError('ERR_HOST', `the node ${node.name} cannot be started`)
   journal.write({ kind: 'pid', node: node.name, ...record })
-  journal.write({ kind: 'started', node: node.name, as: startOf(node) })
+  journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
   return { record, ended: () => end }
 }
 

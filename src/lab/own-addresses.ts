@@ -1,5 +1,5 @@
 /** Which addresses a node has itself: its stack, or for a kernel host the kernel. */
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
 
 /** A node's addresses that are on no link. */
@@ -11,11 +11,11 @@ export const linkAddresses = (topology: Topology, name: string): string[] =>
   linksOf(topology, name).flatMap(({ ends }) =>
     ends
       .filter(({ node, addresses }) => node === name && addresses.length > 0)
-      .map(end => `${end.interface} ${hostOf(end.addresses[0]!)}`),
+      .map(end => `${end.interface} ${cidrAddress(end.addresses[0]!)}`),
   )
 
 /** For people. Without Ethernet, the links of a stack's namespace are the kernel's. */
 export function addressesOf(topology: Topology, node: LabNode): string[] {
   const hasLinks = topology.ethernet === true || node.kind === 'linux'
-  return [...ownAddresses(node).map(hostOf), ...(hasLinks ? linkAddresses(topology, node.name) : [])]
+  return [...ownAddresses(node).map(cidrAddress), ...(hasLinks ? linkAddresses(topology, node.name) : [])]
 }

@@ -23,7 +23,7 @@ interface Cable {
   readonly modules: LabLink['modules'] | null
 }
 
-export type Piece =
+export type LabPiece =
   | {
       readonly kind: 'namespace'
       readonly name: string
@@ -49,10 +49,10 @@ export type Piece =
       readonly hasMemory: boolean
     })
 
-export const keyOf = ({ kind, name }: Piece): string => `${kind} ${name}`
+export const pieceKey = ({ kind, name }: LabPiece): string => `${kind} ${name}`
 
 /** The pieces that one goes with. */
-function needsOf(piece: Piece): string[] {
+function needsOf(piece: LabPiece): string[] {
   switch (piece.kind) {
     case 'namespace':
       return []
@@ -66,7 +66,7 @@ function needsOf(piece: Piece): string[] {
 }
 
 /** The ends that a cable has at nodes. */
-export function endsOf(piece: Piece): readonly CableEnd[] {
+export function cableEnds(piece: LabPiece): readonly CableEnd[] {
   if (piece.kind === 'pair') return piece.ends
   return piece.kind === 'port' ? [piece.end] : []
 }
@@ -82,7 +82,7 @@ export function portName({ numbers }: Topology, { name }: LabLink, node: string)
     : `${name.slice(0, 6)}.${numbers!['segments']![name]}.${member}`
 }
 
-const namespaceOf = (lab: string, node: LabNode): Piece => ({
+const namespaceOf = (lab: string, node: LabNode): LabPiece => ({
   kind: 'namespace',
   name: namespaceName(lab, node.name),
   congestion: node.congestion,
@@ -90,7 +90,7 @@ const namespaceOf = (lab: string, node: LabNode): Piece => ({
   exec: node.exec,
 })
 
-export function piecesOf(topology: Topology): Piece[] {
+export function piecesOf(topology: Topology): LabPiece[] {
   const { name: lab, nodes, links, ethernet } = topology
   const fabric = namespaceName(lab, FABRIC)
   const kinds = new Map(nodes.map(({ name, kind }) => [name, kind]))
@@ -100,7 +100,7 @@ export function piecesOf(topology: Topology): Piece[] {
     isSilent: ethernet === true && kinds.get(end.node) !== 'linux',
     isHost: kinds.get(end.node) === 'linux',
   })
-  const cables = links.flatMap((link): Piece[] => {
+  const cables = links.flatMap((link): LabPiece[] => {
     const { name, mtu } = link
     const cable = { mtu, modules: link.modules ?? null }
     if (link.kind === 'pair') {
@@ -108,7 +108,7 @@ export function piecesOf(topology: Topology): Piece[] {
       return [{ kind: 'pair', name, ...cable, ends: link.ends.map(cableEnd), hasMemory }]
     }
     const ports = link.ends.map(
-      (end): Piece => ({
+      (end): LabPiece => ({
         ...{ kind: 'port', name: portName(topology, link, end.node), namespace: fabric },
         ...{ bridge: name, end: cableEnd(end), ...cable },
       }),
@@ -116,15 +116,15 @@ export function piecesOf(topology: Topology): Piece[] {
     return [{ kind: 'bridge', name, namespace: fabric, mtu }, ...ports]
   })
   const needsFabric = links.some(({ kind }) => kind === 'segment')
-  const common: Piece = { kind: 'namespace', name: fabric, congestion: null, addresses: [], exec: [] }
+  const common: LabPiece = { kind: 'namespace', name: fabric, congestion: null, addresses: [], exec: [] }
   return [...nodes.map(node => namespaceOf(lab, node)), ...(needsFabric ? [common] : []), ...cables]
 }
 
 export interface Difference {
   readonly stay: ReadonlySet<string>
   /** The last one first. */
-  readonly gone: readonly Piece[]
-  readonly missing: readonly Piece[]
+  readonly gone: readonly LabPiece[]
+  readonly missing: readonly LabPiece[]
 }
 
 /**
@@ -132,19 +132,19 @@ export interface Difference {
  * @param isSound - false for what has to be made again in any case
  */
 export function differenceOf(
-  there: ReadonlyMap<string, Piece>,
-  wanted: readonly Piece[],
-  isSound: (piece: Piece) => boolean = () => true,
+  there: ReadonlyMap<string, LabPiece>,
+  wanted: readonly LabPiece[],
+  isSound: (piece: LabPiece) => boolean = () => true,
 ): Difference {
   const stay = new Set<string>()
   for (const piece of wanted) {
-    const key = keyOf(piece)
+    const key = pieceKey(piece)
     const needsStay = needsOf(piece).every(need => stay.has(need))
     if (needsStay && isSound(piece) && isDeepStrictEqual(there.get(key), piece)) stay.add(key)
   }
   return {
     stay,
-    gone: [...there.values()].filter(piece => !stay.has(keyOf(piece))).reverse(),
-    missing: wanted.filter(piece => !stay.has(keyOf(piece))),
+    gone: [...there.values()].filter(piece => !stay.has(pieceKey(piece))).reverse(),
+    missing: wanted.filter(piece => !stay.has(pieceKey(piece))),
   }
 }

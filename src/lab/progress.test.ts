@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { Progress } from './progress.ts'
+import { LabProgress } from './progress.ts'
 
 function rig(total: number) {
   const said: string[] = []
   const clock = { ms: 0 }
-  const progress = new Progress(
+  const progress = new LabProgress(
     total,
     text => said.push(text),
     () => clock.ms,

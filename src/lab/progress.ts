@@ -11,7 +11,7 @@ const COUNT_EVERY_MS = 1_000
 const SILENCE_MS = 5_000
 const NAMED_MAX = 4
 
-export class Progress {
+export class LabProgress {
   private readonly total: number
   private readonly say: (text: string) => void
   private readonly now: () => number
@@ -28,7 +28,7 @@ export class Progress {
     this.saidAt = now()
   }
 
-  private tell(text: string): void {
+  private report(text: string): void {
     this.saidAt = this.now()
     this.say(text)
   }
@@ -46,8 +46,8 @@ export class Progress {
   ready(node: string, text: string): void {
     this.waiting.delete(node)
     this.done++
-    if (this.total <= SMALL_LAB) this.tell(text)
-    else if (this.done === this.total || this.now() - this.saidAt >= COUNT_EVERY_MS) this.tell(this.count)
+    if (this.total <= SMALL_LAB) this.report(text)
+    else if (this.done === this.total || this.now() - this.saidAt >= COUNT_EVERY_MS) this.report(this.count)
   }
 
   /** To be called now and then. */
@@ -55,6 +55,6 @@ export class Progress {
     if (this.now() - this.saidAt < SILENCE_MS || this.waiting.size === 0) return
     const named = [...this.waiting.values()].slice(0, NAMED_MAX)
     const more = this.waiting.size - named.length
-    this.tell(`${this.count}; waiting for ${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`)
+    this.report(`${this.count}; waiting for ${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`)
   }
 }

@@ -89,7 +89,7 @@ export function timesTo(
  * @param namespace - path
  * @returns those that did not answer in time
  */
-export async function unreachable(
+export async function findUnreachable(
   shim: Shim,
   namespace: string,
   addresses: readonly string[],

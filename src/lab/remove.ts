@@ -11,7 +11,7 @@ import { endProcesses, guardedBy, isAlive, labMark, markedProcesses, processesIn
 import { type NamespaceSite, ownNamespaces, removeNamespace } from './namespaces.ts'
 import { isInside } from './privileges.ts'
 import { removeUplink } from './uplink.ts'
-import { tellIfSlow } from './waiting.ts'
+import { reportIfSlow } from './waiting.ts'
 
 export interface Removal {
   readonly processes: number
@@ -91,7 +91,7 @@ export async function removeLab(
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
   const count = living().filter(record => guardedBy(record) === null).length
   const ended = endProcesses(() => nextToEnd(living(), summary))
-  const left = await tellIfSlow(say, `${count} processes of ${lab} to end`, ended)
+  const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
     throw new StackError(
       'ERR_PERMISSION',

@@ -6,10 +6,10 @@
  * first destination in the smallest common prefix; the node there has no route that covers its own prefix, so it
  * answers "unreachable", and no packet loops.
  */
-import { type NumberedPrefix, numberPrefix, prefixText, startOf } from './addressing.ts'
+import { type NumberedPrefix, numberPrefix, prefixStart, prefixText } from './addressing.ts'
 
 /** Somewhere to go: a prefix that overlaps no other. */
-export interface Destination {
+export interface RouteDestination {
   readonly prefix: string
 }
 
@@ -21,7 +21,7 @@ interface Branch {
   readonly halves: readonly [Branch, Branch] | null
 }
 
-export class RouteTree<D extends Destination> {
+export class RouteTree<D extends RouteDestination> {
   /** In the order of their addresses, family by family. */
   private readonly destinations: readonly D[]
   private readonly roots: readonly Branch[]
@@ -69,7 +69,7 @@ function branch(ranges: readonly NumberedPrefix[], first: number, end: number): 
   const different = low.start ^ ranges[end - 1]!.start
   const length = bits - different.toString(2).length
   // The first bit in which they differ parts them.
-  const start = startOf(low.start, bits, length)
+  const start = prefixStart(low.start, bits, length)
   const border = start + (1n << BigInt(bits - length - 1))
   let middle = first
   while (ranges[middle]!.start < border) middle++

@@ -1,5 +1,5 @@
 /** Shortest paths between nodes over the links, and the routes that they need in each namespace. */
-import { asHostRoute, familyOf, hostOf, subnetOf } from './addressing.ts'
+import { asHostRoute, cidrAddress, familyOf, subnetOf } from './addressing.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { asRouted } from './switched.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
@@ -68,7 +68,7 @@ function route(start: LabNode, first: Hop, to: string): PlannedRoute[] {
   const own = first.link.ends.find(end => end.node === start.name)!
   const next = first.link.ends.find(end => end.node === first.node)!
   const via = next.addresses.find(address => familyOf(address) === family)
-  return via === undefined ? [] : [{ to, via: hostOf(via), device: own.interface }]
+  return via === undefined ? [] : [{ to, via: cidrAddress(via), device: own.interface }]
 }
 
 /** Routes of a namespace to every other node and every link that is not its own. */

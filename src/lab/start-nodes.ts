@@ -10,12 +10,12 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import type { Journal } from './journal.ts'
 import { untilAnnounced } from './named-services.ts'
-import { type LabPlace, runCommands, startNode, startOf } from './node-process.ts'
+import { type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
 import { addressesOf } from './own-addresses.ts'
-import { Progress } from './progress.ts'
+import { LabProgress } from './progress.ts'
 import type { LabNode } from './topology.ts'
 import { Turns } from './turns.ts'
-import { tellIfSlow } from './waiting.ts'
+import { reportIfSlow } from './waiting.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -45,7 +45,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
   // Every command that runs listens, and a lab may have hundreds of them.
   setMaxListeners(0, signal)
   const turns = new Turns(STARTS_A_PROCESSOR * availableParallelism())
-  const progress = new Progress(nodes.length, options.say)
+  const progress = new LabProgress(nodes.length, options.say)
   const starting = new Map<string, Starting>()
 
   const startStack = async (node: LabNode, hasStarted: () => void): Promise<string> => {
@@ -63,7 +63,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
     announceHost(place, node)
     await runCommands(place, node, signal)
-    journal.write({ kind: 'started', node: node.name, as: startOf(node) })
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
     return "the kernel's stack"
   }
   const bring = async (node: LabNode, hasStarted: () => void): Promise<void> => {
@@ -103,5 +103,5 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     await Promise.allSettled(all)
     clearInterval(timer)
   }
-  await tellIfSlow(options.say, 'services to be found by name', untilAnnounced(place.directory, nodes))
+  await reportIfSlow(options.say, 'services to be found by name', untilAnnounced(place.directory, nodes))
 }

@@ -1,5 +1,5 @@
 /** How a lab is doing, node by node and link by link. */
-import { hostOf } from './addressing.ts'
+import { cidrAddress } from './addressing.ts'
 import { controlAnswers } from './health.ts'
 import { IMPAIR_FAULT } from './impairments.ts'
 import { type JournalSummary, readJournal, summarize } from './journal.ts'
@@ -94,7 +94,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
     healthy: state === 'up' || (state === 'running' && (await controlAnswers(control))),
     pid: lab.process(node.name)?.pid ?? null,
     namespace: namespaceName(lab.name, node.name),
-    addresses: node.addresses.map(hostOf),
+    addresses: node.addresses.map(cidrAddress),
     control: isStack ? control : null,
     log: lab.directory.log(node.name),
   }
@@ -145,7 +145,7 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
       healthy,
       pid: owner?.pid ?? null,
       namespace: '-',
-      addresses: node.addresses.map(hostOf),
+      addresses: node.addresses.map(cidrAddress),
       control,
       log: '',
     }

@@ -15,7 +15,7 @@ export function labNameOf(word: string): string {
   return looksLikeFile(word) && existsSync(word) ? readLab(word).name : word
 }
 
-export interface Target {
+export interface LabTarget {
   readonly lab: string
   readonly name: string
 }
@@ -32,7 +32,7 @@ function resolve(
   namesIn: (topology: Topology) => string[],
   state?: string,
   hasAlias: (topology: Topology, name: string) => boolean = () => false,
-): Target {
+): LabTarget {
   const slash = word.indexOf('/')
   const name = word.slice(slash + 1)
   const labs = slash < 0 ? knownLabs(state) : [word.slice(0, slash)]
@@ -61,12 +61,12 @@ function resolve(
 }
 
 /** @throws StackError `ERR_NOT_FOUND` */
-export function resolveLabNode(word: string, state?: string): Target {
+export function resolveLabNode(word: string, state?: string): LabTarget {
   return resolve(word, 'node', topology => topology.nodes.map(node => node.name), state)
 }
 
 /** Accepts the names that {@link findLink} does. @throws StackError `ERR_NOT_FOUND` */
-export function resolveLabLink(word: string, state?: string): Target {
+export function resolveLabLink(word: string, state?: string): LabTarget {
   const names = (topology: Topology): string[] => topology.links.map(link => link.name)
   return resolve(word, 'link', names, state, (topology, name) => findLink(topology, name) !== undefined)
 }

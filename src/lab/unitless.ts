@@ -1,9 +1,9 @@
 /** Numbers without a unit that a lab file gives to links: they work, but few readers know what they mean. */
 import { withUnits } from '../module/impair/impair-options.ts'
-import type { Complaint, FilePath } from './complaints.ts'
+import type { Complaint, LabKeyPath } from './complaints.ts'
 
 /** @param value - of the file, or a part of it: wherever something is impaired, its settings stand under this key */
-export function unitlessNumbers(value: unknown, path: FilePath = []): Complaint[] {
+export function unitlessNumbers(value: unknown, path: LabKeyPath = []): Complaint[] {
   if (typeof value !== 'object' || value === null) return []
   const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value)
   const isImpaired = path.includes('impair') && !Array.isArray(value)

@@ -12,7 +12,7 @@ import { insideNamespace, NETNS_DIRECTORY, netnsPath } from '../host/namespace.t
 import { findProgram } from '../host/privilege.ts'
 import type { Shim } from '../host/shim.ts'
 import { getSysctl, setSysctl } from '../host/sysctl.ts'
-import { familyOf, hostOf } from './addressing.ts'
+import { cidrAddress, familyOf } from './addressing.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 import { type NamespaceSite, using } from './namespaces.ts'
 import { prefixesOf } from './routes.ts'
@@ -103,7 +103,7 @@ function leadIntoStack(control: LinkControl, topology: Topology): void {
   ]
   const routes = prefixes
     .filter(prefix => familyOf(prefix) === 4)
-    .map(to => ({ to, via: hostOf(address), device: kernel.device }))
+    .map(to => ({ to, via: cidrAddress(address), device: kernel.device }))
   control.addRoutes(routes, { replace: true })
 }
 

@@ -6,7 +6,7 @@ const PATIENCE_MS = 1_500
  * @param what - as `n1 to answer`
  * @param work - what takes the time
  */
-export async function tellIfSlow<T>(
+export async function reportIfSlow<T>(
   say: ((text: string) => void) | undefined,
   what: string,
   work: Promise<T>,

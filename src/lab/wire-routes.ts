@@ -1,12 +1,12 @@
 /** The routes of a stack whose links are wires to its neighbours. */
-import { asHostRoute, familyOf, hostOf } from './addressing.ts'
-import { type Destination, RouteTree } from './route-tree.ts'
+import { asHostRoute, cidrAddress, familyOf } from './addressing.ts'
+import { type RouteDestination, RouteTree } from './route-tree.ts'
 import { type Hop, pathsFrom, prefixesOf } from './routes.ts'
 import { asRouted } from './switched.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
 
 /** An address of the lab, and whose it is. */
-interface WireDestination extends Destination {
+interface WireDestination extends RouteDestination {
   readonly node: string
   /** The link, if the destination is an address on one. */
   readonly link: LabLink | null
@@ -59,7 +59,7 @@ export function wireRoutes(
     if (wire !== null && !carriesFrames(lab, hop.link)) return () => wire
     const name = wire ?? hop.link.ends.find(end => end.node === node.name)!.interface
     const { addresses } = hop.link.ends.find(end => end.node === hop.node)!
-    const vias = new Map(addresses.map(address => [familyOf(address), `${name} ${hostOf(address)}`]))
+    const vias = new Map(addresses.map(address => [familyOf(address), `${name} ${cidrAddress(address)}`]))
     return prefix => vias.get(familyOf(prefix)) ?? null
   }
   // A node on the same subnet needs no route: the other end of a pair, and all behind the same switches.

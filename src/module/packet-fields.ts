@@ -33,7 +33,7 @@ function u16At(mp: BorrowedMblk, offset: number): number {
 }
 
 /** Fields of one packet: filled by {@link readFields}, and reused for the next. */
-export interface PacketFields {
+export interface FlowFields {
   /** 4, 6, or 0 for what is no IP packet. */
   version: number
   /** The transport's protocol number, -1 if it cannot be determined. */
@@ -43,7 +43,7 @@ export interface PacketFields {
   destinationPort: number
 }
 
-export const makeFields = (): PacketFields => ({
+export const makeFields = (): FlowFields => ({
   version: 0,
   protocol: -1,
   sourcePort: -1,
@@ -51,7 +51,7 @@ export const makeFields = (): PacketFields => ({
 })
 
 /** @param mp - borrowed: a packet, its IP header first */
-export function readFields(mp: BorrowedMblk, fields: PacketFields): void {
+export function readFields(mp: BorrowedMblk, fields: FlowFields): void {
   const first = byteAt(mp, 0)
   const version = first >> 4
   fields.version = version === 4 || version === 6 ? version : 0
@@ -66,13 +66,13 @@ export function readFields(mp: BorrowedMblk, fields: PacketFields): void {
 }
 
 /** @returns where the transport header begins, -1 if it is not in this packet */
-function readV4(mp: BorrowedMblk, first: number, fields: PacketFields): number {
+function readV4(mp: BorrowedMblk, first: number, fields: FlowFields): number {
   fields.protocol = byteAt(mp, 9)
   const fragmentOffset = u16At(mp, 6) & 0x1fff
   return fragmentOffset === 0 ? 4 * (first & 0x0f) : -1
 }
 
-function readV6(mp: BorrowedMblk, fields: PacketFields): number {
+function readV6(mp: BorrowedMblk, fields: FlowFields): number {
   let next = byteAt(mp, 6)
   let at = V6_HEADER_BYTES
   let later = false

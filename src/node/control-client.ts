@@ -3,7 +3,7 @@ import { type IncomingHttpHeaders, type IncomingMessage, request } from 'node:ht
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ERROR_CODES, type ErrorCode, StackError } from '../base/errors.ts'
-import { isAlive } from '../host/socket-file.ts'
+import { isListening } from '../host/socket-file.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'
 import type { BalancerStatus } from '../service/balancer/service.ts'
 import type { IperfLine } from '../service/iperf/lines.ts'
@@ -305,7 +305,7 @@ export class ControlClient {
       asked.on('response', response => {
         const status = response.statusCode ?? 500
         if (status < 400) resolve(response)
-        else textOf(response).then(told => reject(remoteError(status, told)), reject)
+        else textOf(response).then(reported => reject(remoteError(status, reported)), reject)
       })
       asked.end(text)
     })
@@ -331,7 +331,7 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
     })
   if (error.code === 'ECONNRESET' || error.code === 'EPIPE') {
     await sleep(DYING_MS)
-    if (!(await isAlive(path))) return gone(path, error)
+    if (!(await isListening(path))) return gone(path, error)
     const why = 'too many commands are at work on it, or it has no free file descriptors'
     return new StackError('ERR_BUSY', `the node at ${path} is busy: ${why}`, {
       cause: error,

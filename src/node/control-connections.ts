@@ -3,7 +3,7 @@
  * active, new ones get the answer that the node is busy.
  */
 import type { Duplex } from 'node:stream'
-import { ServiceLimit, type TellLimit } from '../service/service-limit.ts'
+import { type LimitReporter, ServiceLimit } from '../service/service-limit.ts'
 
 /** Connections with something to do: commands that follow, capture, serve, carry a connection. */
 export const CONNECTIONS_MAX = 64
@@ -16,9 +16,9 @@ export class ControlConnections {
   private readonly refused = new WeakSet<Duplex>()
   private readonly limit: ServiceLimit
 
-  constructor(tell: TellLimit) {
+  constructor(report: LimitReporter) {
     this.limit = new ServiceLimit(
-      tell,
+      report,
       'control.full',
       `${CONNECTIONS_MAX} commands are at work on the control port, which is the most; others are refused`,
     )

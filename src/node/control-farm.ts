@@ -1,6 +1,6 @@
 /** Control requests for a node that is a load balancer. */
 import { StackError } from '../base/errors.ts'
-import { readPlace } from '../service/balancer/declaration.ts'
+import { readBackend } from '../service/balancer/declaration.ts'
 import type { BalancerService, BalancerStatus } from '../service/balancer/service.ts'
 import type { FarmRequest } from './control-requests.ts'
 import type { Node } from './node.ts'
@@ -18,9 +18,9 @@ export function changeFarm(
   balancer: BalancerService,
   { backend, of, op, weight }: FarmRequest,
 ): BalancerStatus {
-  const virtual = of === undefined ? null : readPlace(of)
+  const virtual = of === undefined ? null : readBackend(of)
   const farm = balancer.farm(virtual?.address ?? null, virtual?.port || null)
-  const { address, port } = readPlace(backend)!
+  const { address, port } = readBackend(backend)!
   switch (op) {
     case 'drain':
     case 'undrain':

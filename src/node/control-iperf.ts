@@ -21,7 +21,7 @@ export async function postIperf({ node, body, response, signal }: ControlContext
   const request = body as IperfRequest
   const network = new TcpNetwork(node.runtime)
   // The head goes out with the first line, so that a test which cannot begin gets a status of its own.
-  const tell = (line: IperfLine): void => {
+  const report = (line: IperfLine): void => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
   }
@@ -29,8 +29,8 @@ export async function postIperf({ node, body, response, signal }: ControlContext
     if (request.role === 'client') {
       const { address, port, intervalSeconds, timeoutMs } = request
       const parameters = parametersOf(request)
-      await runClient({ network, address, port, parameters, intervalSeconds, timeoutMs, tell }, signal)
-    } else await serve(network, request, signal, tell)
+      await runClient({ network, address, port, parameters, intervalSeconds, timeoutMs, report }, signal)
+    } else await serve(network, request, signal, report)
   } catch (error) {
     throw request.role === 'server' ? portInUse(error, 'tcp', request.port, node.config.services) : error
   } finally {
@@ -42,16 +42,19 @@ async function serve(
   network: TcpNetwork,
   request: Extract<IperfRequest, { role: 'server' }>,
   signal: AbortSignal,
-  tell: (line: IperfLine) => void,
+  report: (line: IperfLine) => void,
 ): Promise<void> {
   const { port, address, intervalSeconds, once } = request
   await new Promise<void>((resolve, reject) => {
     const place = address === undefined ? { port } : { port, address }
-    IperfServer.start({ network, ...place, intervalSeconds, once, tell, onClosed: resolve }).then(server => {
-      const stop = (): void => server.close()
-      signal.addEventListener('abort', stop, { once: true })
-      if (signal.aborted) stop()
-    }, reject)
+    IperfServer.start({ network, ...place, intervalSeconds, once, report, onClosed: resolve }).then(
+      server => {
+        const stop = (): void => server.close()
+        signal.addEventListener('abort', stop, { once: true })
+        if (signal.aborted) stop()
+      },
+      reject,
+    )
   })
 }
 

@@ -11,7 +11,7 @@ import { Arena } from '../streams/index.ts'
 import { checkNodeConfig } from './config.ts'
 import { ControlPort } from './control.ts'
 import { ControlClient } from './control-client.ts'
-import { FrameReader, frame } from './datagram-frames.ts'
+import { DatagramReader, frameDatagram } from './datagram-frames.ts'
 import type { EchoResult } from './network.ts'
 import { Node } from './node.ts'
 import type { PingSummary } from './ping-statistics.ts'
@@ -69,7 +69,7 @@ async function ping(options: Parameters<ControlClient['ping']>[0]): Promise<(Ech
 
 /** The next datagrams that come over an upgraded socket. */
 async function receive(socket: Duplex, count: number): Promise<string[]> {
-  const reader = new FrameReader()
+  const reader = new DatagramReader()
   const found: string[] = []
   for await (const chunk of socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     for (const data of reader.take(chunk)) found.push(Buffer.from(data).toString())
@@ -139,7 +139,7 @@ describe('node/control udp', () => {
   it('RFC 862: talks to the echo service of the other node, each datagram whole', async () => {
     const { socket, port: own } = await client.datagrams({ to: '10.0.0.2', toPort: 7 })
     expect(own).toBeGreaterThan(1_023)
-    for (const text of ['one', '', 'three']) socket.write(frame(Buffer.from(text)))
+    for (const text of ['one', '', 'three']) socket.write(frameDatagram(Buffer.from(text)))
     expect(await receive(socket, 3)).toEqual(['one', '', 'three'])
     socket.destroy()
   })
@@ -152,7 +152,7 @@ describe('node/control udp', () => {
     })
     await far.send(Buffer.from('question'), { address: '10.0.0.1', port: 9_000 })
     expect(await receive(socket, 1)).toEqual(['question'])
-    socket.write(frame(Buffer.from('answer')))
+    socket.write(frameDatagram(Buffer.from('answer')))
     expect(await answer).toBe('answer')
     await expect(client.datagrams({ port: 9_000 })).rejects.toMatchObject({ code: 'ERR_ADDR_IN_USE' })
     socket.destroy()
@@ -161,7 +161,7 @@ describe('node/control udp', () => {
 
   it('a port where nobody listens is an event of the node', async () => {
     const { socket } = await client.datagrams({ to: '10.0.0.2', toPort: 4_000 })
-    socket.write(frame(Buffer.from('anybody?')))
+    socket.write(frameDatagram(Buffer.from('anybody?')))
     await new Promise(resolve => setTimeout(resolve, 30))
     expect(nodes[0]!.events.since().find(({ name }) => name === 'udp.error')?.text).toContain(
       'nobody listens',

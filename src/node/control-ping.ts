@@ -13,7 +13,7 @@ async function pingSeries(
   network: Network,
   request: PingRequest,
   signal: AbortSignal,
-  tell: (line: EchoResult | PingSummary) => void,
+  report: (line: EchoResult | PingSummary) => void,
 ): Promise<void> {
   const statistics = new PingStatistics(request.address)
   const { address, bytes, timeoutMs, ttl } = request
@@ -30,11 +30,11 @@ async function pingSeries(
     // A request that was aborted before its timeout does not count as lost.
     if (signal.aborted && result.kind === 'timeout') break
     statistics.add(result)
-    tell(result)
+    report(result)
     const rest = request.intervalMs - (performance.now() - began)
     if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
   }
-  tell(statistics.summary())
+  report(statistics.summary())
 }
 
 export async function postPing({ node, body, response, signal }: ControlContext): Promise<void> {

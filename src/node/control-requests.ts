@@ -1,7 +1,7 @@
 /** Schemas of the request bodies of a control port, checked before anything is done. */
 import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
-import { readPlace } from '../service/balancer/declaration.ts'
+import { readBackend } from '../service/balancer/declaration.ts'
 import { IPERF_PORT } from '../service/iperf/declaration.ts'
 import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../service/iperf/parameters.ts'
 
@@ -73,13 +73,13 @@ export const farmRequest = v.strictObject({
   /** Address of the backend, optionally with a port. */
   backend: v.pipe(
     text,
-    v.check(given => readPlace(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
+    v.check(given => readBackend(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
   ),
   /** The virtual address, perhaps with a port, where the node has several. */
   of: v.optional(
     v.pipe(
       text,
-      v.check(given => readPlace(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
+      v.check(given => readBackend(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
     ),
   ),
   /** Weight of a backend that is added; 0 for a spare. */

@@ -16,7 +16,7 @@ export type ServeLine =
   | ({ readonly kind: 'request' } & RequestEntry)
 
 export async function postServe({ node, body, response, signal }: ControlContext): Promise<void> {
-  const tell = (line: ServeLine): void => {
+  const report = (line: ServeLine): void => {
     // A reader that is slow misses lines; requests are not held up by it.
     if (!response.destroyed && !response.writableNeedDrain) response.write(`${JSON.stringify(line)}\n`)
   }
@@ -24,14 +24,14 @@ export async function postServe({ node, body, response, signal }: ControlContext
   const service: FileService = await startFileService(node.network, {
     ...options,
     directory,
-    tellLimit: (name, text) => node.events.add('warn', name, text),
-    onRequest: entry => tell({ kind: 'request', ...entry }),
+    reportLimit: (name, text) => node.events.add('warn', name, text),
+    onRequest: entry => report({ kind: 'request', ...entry }),
   }).catch(error => {
     throw portInUse(error, 'tcp', options.port, node.config.services)
   })
   try {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' })
-    tell({ kind: 'listening', address: service.address, port: service.port, directory: service.directory })
+    report({ kind: 'listening', address: service.address, port: service.port, directory: service.directory })
     node.events.add('info', 'files.started', `${service.directory} on port ${service.port}`)
     await new Promise<void>(resolve => {
       signal.addEventListener('abort', () => resolve(), { once: true })

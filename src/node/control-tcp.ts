@@ -69,11 +69,11 @@ async function connect(
   // Only reading reveals that the client has gone. It should send nothing before the response; if it does, the data is
   // kept for later.
   const early: Buffer[] = []
-  const hear = (chunk: Buffer): void => {
+  const onChunk = (chunk: Buffer): void => {
     early.push(chunk)
     carrier.pause()
   }
-  carrier.on('close', hangUp).on('end', hangUp).on('data', hear)
+  carrier.on('close', hangUp).on('end', hangUp).on('data', onChunk)
   const late = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs)
   const signal = late === null ? gone.signal : AbortSignal.any([gone.signal, late])
   try {
@@ -92,7 +92,7 @@ async function connect(
       cause: error,
     })
   } finally {
-    carrier.off('close', hangUp).off('end', hangUp).off('data', hear).pause()
+    carrier.off('close', hangUp).off('end', hangUp).off('data', onChunk).pause()
     for (const chunk of early) carrier.unshift(chunk)
   }
 }
@@ -142,19 +142,19 @@ export async function postListen({ node, body, response, signal }: ControlContex
     throw portInUse(error, 'tcp', port, node.config.services)
   })
   let left = count
-  const tell = (line: ListenLine): void => {
+  const report = (line: ListenLine): void => {
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
   }
   try {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' })
-    tell({ kind: 'listening', address: listener.address, port: listener.port })
+    report({ kind: 'listening', address: listener.address, port: listener.port })
     await new Promise<void>(resolve => {
       signal.addEventListener('abort', () => resolve(), { once: true })
       if (signal.aborted) resolve()
       listener.onConnection = socket => {
         const id = left <= 0 ? null : announce(node, socket)
         if (id === null) return void socket.resetAndDestroy()
-        tell({ kind: 'connection', id, address: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 })
+        report({ kind: 'connection', id, address: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 })
         if (--left === 0) resolve()
       }
     })

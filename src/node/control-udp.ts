@@ -8,7 +8,7 @@ import { isIPv6 } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { StackError } from '../base/errors.ts'
 import { checkRequest, type UdpRequest, udpRequest } from './control-requests.ts'
-import { DATAGRAMS_PROTOCOL, FrameReader, frame } from './datagram-frames.ts'
+import { DATAGRAMS_PROTOCOL, DatagramReader, frameDatagram } from './datagram-frames.ts'
 import type { DatagramEndpoint, DatagramOptions } from './network.ts'
 import type { Node } from './node.ts'
 import { portInUse } from './port-in-use.ts'
@@ -56,16 +56,16 @@ function join(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: U
   endpoint.onDatagram = ({ from, port, data }) => {
     if (listens) peer = { address: from, port }
     // A reader that is slow loses datagrams, as on any socket; nothing piles up here.
-    if (!socket.writableNeedDrain) socket.write(frame(data))
+    if (!socket.writableNeedDrain) socket.write(frameDatagram(data))
   }
-  const tell = (error: Error): void => node.events.add('warn', 'udp.error', error.message)
-  endpoint.onError = tell
-  const reader = new FrameReader()
+  const report = (error: Error): void => node.events.add('warn', 'udp.error', error.message)
+  endpoint.onError = report
+  const reader = new DatagramReader()
   const forward = async (): Promise<void> => {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
       for (const data of reader.take(chunk)) {
         // A listener has no peer to send to until it has received a datagram.
-        if (!listens || peer !== null) await endpoint.send(data, peer).catch(tell)
+        if (!listens || peer !== null) await endpoint.send(data, peer).catch(report)
       }
     }
   }

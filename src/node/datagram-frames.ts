@@ -5,7 +5,7 @@ export const DATAGRAMS_PROTOCOL = 'putnext-datagrams'
 const LENGTH_BYTES = 2
 
 /** One datagram as it goes over the stream. @param data - at most 65,535 bytes */
-export function frame(data: Uint8Array): Uint8Array {
+export function frameDatagram(data: Uint8Array): Uint8Array {
   const framed = new Uint8Array(LENGTH_BYTES + data.length)
   framed[0] = data.length >> 8
   framed[1] = data.length
@@ -14,7 +14,7 @@ export function frame(data: Uint8Array): Uint8Array {
 }
 
 /** Cuts a byte stream back into datagrams. */
-export class FrameReader {
+export class DatagramReader {
   private rest = new Uint8Array(0)
 
   /** @returns the datagrams that are complete with this chunk */

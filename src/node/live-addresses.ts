@@ -35,7 +35,7 @@ export function ownAddress(node: {
 }
 
 /** All by which others reach a node, without their prefix lengths. */
-export function ownAddresses({ network }: { readonly network: Pick<Network, 'describe'> }): string[] {
+export function currentAddresses({ network }: { readonly network: Pick<Network, 'describe'> }): string[] {
   const { interfaces } = network.describe() as InterfacesView
   const found = interfaces.flatMap(({ addresses }) => addresses.filter(isReachable))
   return found.map(prefix => prefix.split('/')[0]!).filter(address => !isOwnAlone(address))

@@ -73,7 +73,7 @@ export class NodeLoop {
   private running = false
   private ticking = false
   /** The only pending event is being delivered. */
-  private telling = false
+  private notifying = false
   /** That is in the phase in which the event loop looks at devices: what it puts off runs before the next look. */
   private polled = false
   /** A program may have put something off (`setImmediate`) that has not run. */
@@ -128,7 +128,7 @@ export class NodeLoop {
 
   /** The driver for a kind of device, wrapped to notify this loop when a device opens or closes. */
   private tunDriver(shim: Shim, kind: DeviceKind): ReturnType<typeof tunDriver> {
-    const info = tunDriver({ shim, arenaId: this.arenaId, onReady: () => this.runAndTell(true) }, kind)
+    const info = tunDriver({ shim, arenaId: this.arenaId, onReady: () => this.runAndNotify(true) }, kind)
     return {
       ...info,
       open: (q, options) => {
@@ -154,7 +154,7 @@ export class NodeLoop {
       this.unsettled = true
       this.machine.nextTurn(settledOf, this)
     }
-    if (this.telling && this.mayGoOn) this.answered = true
+    if (this.notifying && this.mayGoOn) this.answered = true
     else if (this.scheduled) return
     if (this.runtime.recent[0]! >= this.tickUntil) return this.again()
     this.ticking = true
@@ -194,7 +194,7 @@ export class NodeLoop {
   /**
    * Like `run`, but as the last action of such a callback, so that an event can be delivered to a program within it.
    */
-  private runAndTell(polled: boolean): void {
+  private runAndNotify(polled: boolean): void {
     if (this.running || this.closed) return
     this.begin()
     const { scheduler } = this.runtime
@@ -206,17 +206,17 @@ export class NodeLoop {
       scheduler.takesEvent = false
       const { event } = scheduler
       scheduler.event = null
-      if (event !== null) this.tell(event, polled)
+      if (event !== null) this.notify(event, polled)
     }
   }
 
-  private tell(event: ProgramEvent, polled: boolean): void {
-    this.telling = true
+  private notify(event: ProgramEvent, polled: boolean): void {
+    this.notifying = true
     this.polled = polled
     try {
       event.step()
     } finally {
-      this.telling = false
+      this.notifying = false
       this.polled = false
     }
   }
@@ -339,7 +339,7 @@ export class NodeLoop {
     this.machine.nextTurn(() => {
       this.machine.nextTurn(() => {
         this.looksLater = false
-        this.runAndTell(false)
+        this.runAndNotify(false)
       }, undefined)
     }, undefined)
   }

@@ -13,7 +13,7 @@ import type { Member } from '../cluster/member.ts'
 import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
 import { loadShim, type Shim } from '../host/shim.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
-import { Patience } from '../ipc/leaving.ts'
+import { LeaveDeadline } from '../ipc/leaving.ts'
 import type { IpcPort, IpcPortOptions } from '../ipc/node/port.ts'
 import type { ElectionServer } from '../lecture/election/server.ts'
 import type { Disk } from '../machine/disk.ts'
@@ -21,7 +21,7 @@ import { HostMachine } from '../machine/host.ts'
 import { type Machine, turnOf } from '../machine/machine.ts'
 import type { BalancerService } from '../service/balancer/service.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
-import { Resolver } from '../service/naming/dns/resolver.ts'
+import { DnsResolver } from '../service/naming/dns/resolver.ts'
 import type { Names } from '../service/naming/names.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Hosts } from '../socket/host.ts'
@@ -122,7 +122,7 @@ export class Node {
   private readonly memory: SharedMemory | null
   private readonly services: RunningServices
   /** Queries the name servers from the configuration, or those that the links have learned. */
-  private readonly resolver = new Resolver(this, () => nameServersOf(this.config, this.open.values()))
+  private readonly resolver = new DnsResolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
   /** Null where the node can have no devices. */
   private guard: NodeGuard | null = null
@@ -131,7 +131,7 @@ export class Node {
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
   /** With peers of connections that the program leaves open as it ends. */
-  private patience: Patience | null = null
+  private patience: LeaveDeadline | null = null
 
   private constructor(config: NodeConfig, options: NodeOptions) {
     const machine = options.machine ?? new HostMachine(options.shim)
@@ -426,8 +426,8 @@ export class Node {
     return (this.port?.listenOn() ?? 0) + (this.network.unfinished ?? 0)
   }
 
-  private newPatience(): Patience {
-    return new Patience(() => this.machine.clock.now() / 1_000)
+  private newPatience(): LeaveDeadline {
+    return new LeaveDeadline(() => this.machine.clock.now() / 1_000)
   }
 
   private pause(): Promise<void> {

@@ -261,11 +261,11 @@ function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
 }
 
 function refusal(argument: unknown): StackError {
-  const told = argument as { code?: StackError['code']; message?: string; hint?: string } | undefined
-  const hint = told?.hint === undefined ? {} : { hint: told.hint }
+  const reported = argument as { code?: StackError['code']; message?: string; hint?: string } | undefined
+  const hint = reported?.hint === undefined ? {} : { hint: reported.hint }
   return new StackError(
-    told?.code ?? 'ERR_IOCTL',
-    told?.message ?? 'nobody on the stream knows the request',
+    reported?.code ?? 'ERR_IOCTL',
+    reported?.message ?? 'nobody on the stream knows the request',
     hint,
   )
 }

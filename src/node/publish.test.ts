@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { checkNodeConfig } from './config.ts'
 import type { Network } from './network.ts'
-import { hostOf } from './publish.ts'
+import { publishedHost } from './publish.ts'
 
 it('a published port leads to the farm that the node balances there, or else to the node', () => {
   const backends = ['10.0.0.1']
@@ -18,6 +18,6 @@ it('a published port leads to the farm that the node balances there, or else to 
     },
   })
   const network = { describe: () => ({ interfaces: [] }) } as unknown as Network
-  const hosts = [443, 81, 82, 83, 22].map(port => hostOf({ config, network }, port))
+  const hosts = [443, 81, 82, 83, 22].map(port => publishedHost({ config, network }, port))
   expect(hosts).toEqual(['10.0.0.100', '10.0.0.101', '10.0.0.2', '10.0.0.2', '10.0.0.2'])
 })

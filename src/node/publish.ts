@@ -26,7 +26,7 @@ export function forwardConnections(server: Server, target: () => Node | null, po
   return server.on('connection', socket => {
     const node = target()
     if (node === null) return resetSocket(socket)
-    const there = connect(node, { host: hostOf(node, port), port, allowHalfOpen: true })
+    const there = connect(node, { host: publishedHost(node, port), port, allowHalfOpen: true })
     there.on('error', () => resetSocket(socket))
     void Promise.allSettled([pipeline(socket, there), pipeline(there, socket)])
   })
@@ -36,7 +36,7 @@ export function forwardConnections(server: Server, target: () => Node | null, po
  * Where a port of a node is served: by the farm that it balances there, or else by itself. Servers on all addresses are at its own one, too. With direct
  * return, a farm does not answer its balancer.
  */
-export function hostOf(node: Pick<Node, 'config' | 'network'>, port: number): string {
+export function publishedHost(node: Pick<Node, 'config' | 'network'>, port: number): string {
   const { balancer } = node.config.services
   const farm = balancer?.farms.find(
     ({ mode, ports, protocol }) => mode !== 'direct' && protocol !== 'udp' && ports.includes(port),

@@ -74,7 +74,7 @@ export async function rpcCalls(
   host: SocketHost,
   request: RpcCallsRequest,
   signal: AbortSignal,
-  tell: (line: RpcCallLine) => void,
+  report: (line: RpcCallLine) => void,
 ): Promise<void> {
   const { address, port, transport, program, version, timeoutMs } = request
   const credentials = credentialsOf(request)
@@ -103,7 +103,7 @@ export async function rpcCalls(
       const began = performance.now()
       const line = await one(client, procedure, args, sequence, signal)
       if (signal.aborted) return
-      tell(line)
+      report(line)
       const rest = request.intervalMs - (performance.now() - began)
       if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
     }
@@ -116,18 +116,19 @@ export async function rpcCalls(
 /** Adds to a "connection refused" error which server refused. */
 function withPlace(error: unknown, { address, port, transport, program }: RpcCallsRequest): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
-  const told = (message: string, hint: string) => new StackError(error.code, message, { cause: error, hint })
+  const explained = (message: string, hint: string) =>
+    new StackError(error.code, message, { cause: error, hint })
   if (port !== undefined) {
     const hint =
       program === RPCBIND_PROGRAM
         ? 'without an rpcbind a server is reached by its own port: --port'
         : `"putnext rpc info ${address}" shows what an rpcbind there knows`
-    return told(`nobody listens at ${address} on ${transport} port ${port}`, hint)
+    return explained(`nobody listens at ${address} on ${transport} port ${port}`, hint)
   }
   // The lookup's errors are those of its own calls.
   if (!error.message.startsWith('connect:'))
-    return told(`no rpcbind listens at ${address}`, "give the server's port: --port")
-  return told(
+    return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
+  return explained(
     `nobody listens at ${address} where its rpcbind says that program ${program} is`,
     'the server is gone, and did not tell its rpcbind: start it',
   )
@@ -191,4 +192,4 @@ function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8A
 }
 
 /** Makes the calls of a request. */
-export type CallMaker = (request: RpcCallsRequest, tell: (line: RpcCallLine) => void) => Promise<void>
+export type CallMaker = (request: RpcCallsRequest, report: (line: RpcCallLine) => void) => Promise<void>

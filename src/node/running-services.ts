@@ -7,7 +7,7 @@ import type { RunningService, ServiceContext, ServiceInfo } from '../service/dec
 import type { SocketHost } from '../socket/host.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, type ServicesConfig } from './config-services.ts'
-import { ownAddress, ownAddresses } from './live-addresses.ts'
+import { currentAddresses, ownAddress } from './live-addresses.ts'
 import { importFile } from './module-loader.ts'
 import type { Network } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
@@ -63,7 +63,7 @@ export class RunningServices {
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
-      addresses: () => ownAddresses(node),
+      addresses: () => currentAddresses(node),
       importFile: file => importFile(file, directory),
       programEnvironment: () => programEnvironment(node),
     }

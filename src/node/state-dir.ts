@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
-import { isAlive } from '../host/socket-file.ts'
+import { isListening } from '../host/socket-file.ts'
 import { didYouMean } from './did-you-mean.ts'
 
 const SOCKET_SUFFIX = '.sock'
@@ -119,6 +119,6 @@ export async function removeStaleSockets(directory: string): Promise<void> {
     const path = join(directory, entry.name)
     if (!entry.isSocket() || !(path.endsWith(SOCKET_SUFFIX) || path.endsWith(PORT_SUFFIX))) continue
     const changed = lstatSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Number.POSITIVE_INFINITY
-    if (Date.now() - changed > STALE_AFTER_MS && !(await isAlive(path))) rmSync(path, { force: true })
+    if (Date.now() - changed > STALE_AFTER_MS && !(await isListening(path))) rmSync(path, { force: true })
   }
 }

@@ -21,7 +21,7 @@ interface Loaded {
 /** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
 const loaded = new Set<Loaded>()
 /** When a runtime last had an event about an error that took nothing off. */
-const toldAt = new WeakMap<Runtime, Instant>()
+const reportedAt = new WeakMap<Runtime, Instant>()
 
 /** Has the modules of a file answer for its stray errors until their node ends. */
 export function answersFor(runtime: Runtime, names: readonly string[], modules: readonly AnyModule[]): void {
@@ -51,8 +51,8 @@ export function blameModules(error: unknown, isRejection: boolean): boolean {
     const running = isSure ? own.flatMap(instancesOf) : []
     runtime.refresh()
     for (const q of running) q.stream.moduleFault(q, error)
-    if (running.length === 0) tell(runtime, own, error)
-    else toldAt.set(runtime, runtime.clock.now())
+    if (running.length === 0) reportFault(runtime, own, error)
+    else reportedAt.set(runtime, runtime.clock.now())
   }
   return suspects.length > 0
 }
@@ -73,11 +73,11 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
 }
 
 /** Nothing is taken off: the module is off already, or it may be any of several. */
-function tell(runtime: Runtime, files: readonly Loaded[], error: unknown): void {
+function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown): void {
   const now = runtime.clock.now()
-  const last = toldAt.get(runtime)
+  const last = reportedAt.get(runtime)
   if (last !== undefined && now - last < QUIET_US) return
-  toldAt.set(runtime, now)
+  reportedAt.set(runtime, now)
   const names = files.flatMap(({ modules }) => modules.map(({ name }) => name))
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)

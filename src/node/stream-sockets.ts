@@ -44,7 +44,7 @@ export function openStreamSocket(
       socket.off('error', failed)
       act()
     }
-    const failed = (error: Error): void => settle(() => reject(told(error, address, port)))
+    const failed = (error: Error): void => settle(() => reject(socketError(error, address, port)))
     socket.on('error', failed)
     socket.on('connect', () => settle(() => resolve(socket)))
     signal?.addEventListener('abort', giveUp, { once: true })
@@ -52,7 +52,7 @@ export function openStreamSocket(
   })
 }
 
-function told(error: Error, address: string, port: number): StackError {
+function socketError(error: Error, address: string, port: number): StackError {
   // Where the stack knows a way out its own words say more than those of a socket.
   if (error.cause instanceof StackError && error.cause.hint !== undefined) return error.cause
   const found = asStackError(error, ERROR_CODES)

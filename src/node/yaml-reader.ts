@@ -114,10 +114,10 @@ export class ConfigFile {
   check<const S extends v.GenericSchema>(schema: S): v.InferOutput<S> {
     const result = v.safeParse(schema, this.value)
     if (result.success) return result.output
-    const told = result.issues.slice(0, PROBLEMS_MAX)
-    const problems = told.flatMap(issue => this.problemsOf(issue, schema))
+    const reported = result.issues.slice(0, PROBLEMS_MAX)
+    const problems = reported.flatMap(issue => this.problemsOf(issue, schema))
     const distinct = new Map(problems.map(problem => [problemText('', problem), problem]))
-    throw new ConfigError(this.name, [...distinct.values()], result.issues.length - told.length)
+    throw new ConfigError(this.name, [...distinct.values()], result.issues.length - reported.length)
   }
 
   private problemsOf(

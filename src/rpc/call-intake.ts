@@ -11,7 +11,7 @@ import type { CallRunner } from './call-runner.ts'
 import { takeEnvelope } from './channel.ts'
 import type { Dispatch } from './dispatch.ts'
 import type { CachedCall, DuplicateCache } from './duplicate-cache.ts'
-import { heldBytes } from './kept-reply.ts'
+import { replyBytes } from './kept-reply.ts'
 import {
   CallHeader,
   readCall,
@@ -241,7 +241,7 @@ export class CallIntake {
     call.beganAt = now
     call.isMeasured = true
     call.waitUntil = now + Math.min(this.settings.maxWaitMs * 1_000, this.patience(call, now))
-    call.waitingBytes = heldBytes(mp)
+    call.waitingBytes = replyBytes(mp)
     call.mp = mp
     if (queue.wait(lane, call)) this.onWaiting()
     else this.runner.refuseWaiting(call, 'shed-queue-full')
@@ -260,7 +260,7 @@ export class CallIntake {
     adjmsg(mp, headerBytes)
     const rest = dropEmptyHead(mp)
     const size = messageBytes(rest)
-    if (heldBytes(rest) <= size * LOOSE_RATIO) return rest
+    if (replyBytes(rest) <= size * LOOSE_RATIO) return rest
     const copy = allocb(this.runtime.arena, size)
     if (copy === null) return rest
     readMessage(rest, 0, copy.dblk.bytes, copy.wptr, size, 'stack')

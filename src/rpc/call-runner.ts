@@ -235,13 +235,13 @@ export class CallRunner {
       return this.refuse(call, error.acceptStatus, 'refused')
     }
     // An exception caused by cancelling the call is not the handler's fault.
-    if (!call.isCancelled) this.tell(error, call.entry!.procedure.name)
+    if (!call.isCancelled) this.reportError(error, call.entry!.procedure.name)
     this.counters['system-err']++
     this.refuse(call, SYSTEM_ERR, 'failed')
   }
 
   /** Reports an error to the program; peers never see it. */
-  tell(error: unknown, where: string): void {
+  reportError(error: unknown, where: string): void {
     try {
       this.onError(error, where)
     } catch {

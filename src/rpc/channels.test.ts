@@ -8,7 +8,7 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
 import { type RpcChannel, takeEnvelope } from './channel.ts'
 import { DatagramChannel } from './datagram-channel.ts'
-import { StreamChannel, StreamListener } from './stream-channel.ts'
+import { ChannelListener, StreamChannel } from './stream-channel.ts'
 
 const pattern = (size: number, seed = 0) => Uint8Array.from({ length: size }, (_, i) => i * 7 + seed)
 
@@ -58,7 +58,7 @@ describe('a channel over TCP', () => {
   for (const address of ['127.0.0.1', '::1'])
     it(`${address}: what is sent before it is open waits; messages of all sizes come back whole and in order`, async () => {
       host = makeNetHost()
-      const listener = new StreamListener(host, { port: 0 })
+      const listener = new ChannelListener(host, { port: 0 })
       const names: string[] = []
       listener.onChannel = channel => {
         names.push(channel.peerOf())
@@ -80,7 +80,7 @@ describe('a channel over TCP', () => {
 
   it('the end of the peer is told once, without an error', async () => {
     host = makeNetHost()
-    const listener = new StreamListener(host, { port: 0 })
+    const listener = new ChannelListener(host, { port: 0 })
     listener.onChannel = channel => channel.close()
     const client = StreamChannel.connect(host, { address: '127.0.0.1', port: listener.listener.local.port })
     const ends: (StackError | null)[] = []
@@ -111,7 +111,7 @@ describe('a channel over TCP', () => {
 
   it('a peer that announces 2^31-1 bytes is closed, and told why; the others go on', async () => {
     host = makeNetHost()
-    const listener = new StreamListener(host, { port: 0 })
+    const listener = new ChannelListener(host, { port: 0 })
     const ends: (StackError | null)[] = []
     listener.onChannel = channel => {
       channel.onClosed = error => {

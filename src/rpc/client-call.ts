@@ -3,7 +3,7 @@ import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, linkb, messageBytes } from '../streams/mblk/message.ts'
 import { CallSlot } from './client-core.ts'
-import type { ClientSession } from './client-session.ts'
+import type { RpcClientSession } from './client-session.ts'
 import { REPLY_FAULTS, writeCall } from './message.ts'
 import type { ProcedureMetrics } from './procedure-metrics.ts'
 import type { RpcProcedure } from './stub-types.ts'
@@ -65,7 +65,7 @@ const IDLE = nullProcedure(0, 0) as unknown as RpcProcedure<unknown, unknown>
 /** The epoch of a call that has to get a header before it is sent. */
 export const NO_EPOCH = -1
 
-export class Call extends CallSlot {
+export class ClientCall extends CallSlot {
   procedure = IDLE
   metrics: ClientProcedureMetrics | null = null
   /** The encoded call: of one that may be sent again until it ends, else until it was sent. */
@@ -111,8 +111,8 @@ function ignore(): void {}
  */
 export function encodeCall(
   xdr: XdrEncoder,
-  call: Call,
-  session: ClientSession,
+  call: ClientCall,
+  session: RpcClientSession,
   oldestXid: number,
   leftUs: number,
   argument: unknown,
@@ -129,8 +129,8 @@ export function encodeCall(
  */
 export function renewHeader(
   xdr: XdrEncoder,
-  call: Call,
-  session: ClientSession,
+  call: ClientCall,
+  session: RpcClientSession,
   oldestXid: number,
   leftUs: number,
 ): void {
@@ -149,8 +149,8 @@ export function renewHeader(
 
 function writeHeader(
   xdr: XdrEncoder,
-  call: Call,
-  session: ClientSession,
+  call: ClientCall,
+  session: RpcClientSession,
   oldestXid: number,
   leftUs: number,
 ): void {
@@ -163,7 +163,7 @@ function writeHeader(
 }
 
 /** Writes the call that asks for a session. @throws XdrError */
-export function encodeSessionRequest(xdr: XdrEncoder, call: Call, session: ClientSession): void {
+export function encodeSessionRequest(xdr: XdrEncoder, call: ClientCall, session: RpcClientSession): void {
   const { program, version, procedure } = call.procedure
   xdr.start()
   writeCall(xdr, call.xid, program, version, procedure, session.ask())

@@ -11,13 +11,13 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { OpaqueAuth } from './auth.ts'
 import { takeEnvelope } from './channel.ts'
-import { type Call, CLIENT_COUNTERS, type ClientCounter } from './client-call.ts'
+import { CLIENT_COUNTERS, type ClientCall, type ClientCounter } from './client-call.ts'
 import { type ChannelSource, ClientConnection, type ConnectionOwner } from './client-connection.ts'
 import { type ClientCore, type DueHandler, FREE } from './client-core.ts'
 import type { ClientSettings } from './client-options.ts'
 import { ReplyReader, type ReplySink } from './client-replies.ts'
 import { ClientSender } from './client-sender.ts'
-import type { ClientSession } from './client-session.ts'
+import type { RpcClientSession } from './client-session.ts'
 import { ClientSignals } from './client-signals.ts'
 import type { ClientTracer } from './client-tracer.ts'
 import type { ReplyFault, ReplyHeader } from './message.ts'
@@ -38,11 +38,11 @@ interface ReadyWaiter {
   reject(error: StackError): void
 }
 
-export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySink {
+export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, ReplySink {
   readonly counters: Counters<ClientCounter> = makeCounters(CLIENT_COUNTERS)
   readonly sender: ClientSender
-  readonly core: ClientCore<Call>
-  readonly session: ClientSession
+  readonly core: ClientCore<ClientCall>
+  readonly session: RpcClientSession
   readonly signals = new ClientSignals(call => this.cancelled(call))
   isClosed = false
   private readonly connection: ClientConnection
@@ -74,7 +74,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
   ) {
     const { counters } = this
     const connection = new ClientConnection(runtime, source, settings, this)
-    const failed = (call: Call, error: RpcError): void => this.fail(call, error)
+    const failed = (call: ClientCall, error: RpcError): void => this.fail(call, error)
     this.runtime = runtime
     this.settings = settings
     this.isStream = isStream
@@ -131,9 +131,9 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     this.counters['connections-lost']++
     if (error.code === RECORD_FAULT_CODE) this.counters['record-faults']++
     this.runtime.refresh()
-    let next: Call | null
+    let next: ClientCall | null
     for (let call = this.core.firstSent(); call !== null; call = next) {
-      next = call.behind as Call | null
+      next = call.behind as ClientCall | null
       if (call.message !== null) this.core.again(call)
       else this.fail(call, unknownOutcome(error.code, call.procedure.name, 'the connection was lost', error))
     }
@@ -194,24 +194,24 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
   }
 
   /** A malformed reply arrived. */
-  spoiled(call: Call, fault: ReplyFault): void {
+  spoiled(call: ClientCall, fault: ReplyFault): void {
     if (call.asksForSession) return this.sessionAnswered(call, null)
     this.fail(call, unknownOutcome('ERR_PROTOCOL', call.procedure.name, `a reply with ${fault}`, null, fault))
   }
 
-  results(call: Call, value: unknown, verifier: OpaqueAuth): void {
+  results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void {
     this.connection.proved()
     if (call.asksForSession) return this.sessionAnswered(call, verifier)
-    if (!this.isStream) this.session.heard(this.runtime.recent[0]!)
+    if (!this.isStream) this.session.noteReply(this.runtime.recent[0]!)
     this.succeed(call, value)
   }
 
-  undecodable(call: Call, error: unknown): void {
+  undecodable(call: ClientCall, error: unknown): void {
     if (call.asksForSession) this.sessionAnswered(call, null)
     else this.fail(call, undecodable(call.procedure.name, error))
   }
 
-  denied(call: Call, reply: ReplyHeader): void {
+  denied(call: ClientCall, reply: ReplyHeader): void {
     this.connection.proved()
     if (call.asksForSession) return this.sessionAnswered(call, null)
     const isAuth = reply.reply === MSG_DENIED && reply.status === AUTH_ERROR
@@ -226,7 +226,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
   }
 
   /** @param verifier - of the reply; null if there is no session to be had */
-  private sessionAnswered(call: Call, verifier: OpaqueAuth | null): void {
+  private sessionAnswered(call: ClientCall, verifier: OpaqueAuth | null): void {
     this.over(call)
     this.sender.sessionAnswered(verifier)
     if (this.session.isReady) this.flowOn()
@@ -241,7 +241,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
 
   // ---- ends
 
-  private succeed(call: Call, value: unknown): void {
+  private succeed(call: ClientCall, value: unknown): void {
     const now = this.runtime.recent[0]!
     const { resolve, metrics } = call
     if (metrics !== null) {
@@ -254,7 +254,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     this.programHasNews()
   }
 
-  fail(call: Call, error: RpcError): void {
+  fail(call: ClientCall, error: RpcError): void {
     const { reject, metrics } = call
     const { outcome } = error
     if (metrics !== null) {
@@ -272,14 +272,14 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
   }
 
   /** A call ends without an answer: what that means depends on whether it was sent. */
-  private failEither(call: Call, code: StackError['code'], why: string, cause: unknown): void {
+  private failEither(call: ClientCall, code: StackError['code'], why: string, cause: unknown): void {
     const { name } = call.procedure
     const error =
       call.transmissions === 0 ? refused(code, name, why, cause) : unknownOutcome(code, name, why, cause)
     this.fail(call, error)
   }
 
-  private over(call: Call): void {
+  private over(call: ClientCall): void {
     this.core.end(call)
     if (call.signal !== null) this.signals.delete(call)
     call.clear()
@@ -304,7 +304,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     else this.setTimer()
   }
 
-  expired(call: Call): void {
+  expired(call: ClientCall): void {
     this.counters['timed-out']++
     const { lastError } = this.connection
     const sent = call.transmissions > 0
@@ -313,11 +313,11 @@ export class ClientEngine implements ConnectionOwner, DueHandler<Call>, ReplySin
     this.failEither(call, 'ERR_TIMED_OUT', why + because, lastError)
   }
 
-  resend(call: Call): void {
+  resend(call: ClientCall): void {
     this.sender.resend(call)
   }
 
-  private cancelled(call: Call): void {
+  private cancelled(call: ClientCall): void {
     if (call.state === FREE) return
     this.counters.cancelled++
     this.runtime.refresh()

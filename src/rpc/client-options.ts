@@ -75,8 +75,8 @@ export interface ClientSettings {
 /** @throws StackError `ERR_BAD_ARGUMENT` */
 export function clientSettings(options: RpcClientOptions): ClientSettings {
   const { program = -1, version = -1, credentials = NO_AUTH, atMostOnce = false } = options
-  const retransmitUs = microseconds('retransmitMs', options.retransmitMs, 500)
-  const reconnectUs = microseconds('reconnectMs', options.reconnectMs, 100)
+  const retransmitUs = durationOption('retransmitMs', options.retransmitMs, 500)
+  const reconnectUs = durationOption('reconnectMs', options.reconnectMs, 100)
   if (atMostOnce !== false) checkSession(options, credentials)
   return {
     program,
@@ -84,11 +84,14 @@ export function clientSettings(options: RpcClientOptions): ClientSettings {
     credentials,
     atMostOnce,
     persistent: options.persistent ?? true,
-    timeoutUs: microseconds('timeoutMs', options.timeoutMs, 10_000),
+    timeoutUs: durationOption('timeoutMs', options.timeoutMs, 10_000),
     retransmitUs,
-    retransmitMaxUs: Math.max(retransmitUs, microseconds('retransmitMaxMs', options.retransmitMaxMs, 8_000)),
+    retransmitMaxUs: Math.max(
+      retransmitUs,
+      durationOption('retransmitMaxMs', options.retransmitMaxMs, 8_000),
+    ),
     reconnectUs,
-    reconnectMaxUs: Math.max(reconnectUs, microseconds('reconnectMaxMs', options.reconnectMaxMs, 5_000)),
+    reconnectMaxUs: Math.max(reconnectUs, durationOption('reconnectMaxMs', options.reconnectMaxMs, 5_000)),
     maxMessageBytes: whole('maxMessageBytes', options.maxMessageBytes ?? 4 * 1024 * 1024, 1_024, 0x7fff_ffff),
     maxInFlight: whole('maxInFlight', options.maxInFlight ?? 1_024, 1, 2 ** 20),
     maxWaiting: whole('maxWaiting', options.maxWaiting ?? 4_096, 0, 2 ** 20),
@@ -103,7 +106,7 @@ function checkSession(options: RpcClientOptions, credentials: OpaqueAuth): void 
 }
 
 /** @returns microseconds @throws StackError `ERR_BAD_ARGUMENT` */
-export function microseconds(name: string, given: number | undefined, otherwise: number): number {
+export function durationOption(name: string, given: number | undefined, otherwise: number): number {
   const ms = given ?? otherwise
   if (typeof ms !== 'number' || !(ms > 0)) throw bad(name, `is a number of milliseconds above 0, not ${ms}`)
   return ms * 1_000

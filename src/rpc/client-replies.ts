@@ -3,31 +3,31 @@ import type { Counters } from '../base/counters.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { OpaqueAuth } from './auth.ts'
-import type { Call, ClientCounter } from './client-call.ts'
+import type { ClientCall, ClientCounter } from './client-call.ts'
 import type { ClientCore } from './client-core.ts'
 import { type ReplyFault, ReplyHeader, readReply } from './message.ts'
 import { XdrDecoder, type XdrDecoderOptions } from './xdr/index.ts'
 
 /** Receives each outstanding call for which a reply arrived; each method ends the call or has it resent. */
 export interface ReplySink {
-  results(call: Call, value: unknown, verifier: OpaqueAuth): void
+  results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void
   /** The call succeeded, and what came is no result. */
-  undecodable(call: Call, error: unknown): void
+  undecodable(call: ClientCall, error: unknown): void
   /** Any other status. @param reply - good until the next message */
-  denied(call: Call, reply: ReplyHeader): void
+  denied(call: ClientCall, reply: ReplyHeader): void
   /** A reply whose header is wrong. */
-  spoiled(call: Call, fault: ReplyFault): void
+  spoiled(call: ClientCall, fault: ReplyFault): void
 }
 
 export class ReplyReader {
-  private readonly core: ClientCore<Call>
+  private readonly core: ClientCore<ClientCall>
   private readonly sink: ReplySink
   private readonly counters: Counters<ClientCounter>
   private readonly decoder: XdrDecoder
   private readonly header = new ReplyHeader()
 
   constructor(
-    core: ClientCore<Call>,
+    core: ClientCore<ClientCall>,
     sink: ReplySink,
     counters: Counters<ClientCounter>,
     options: XdrDecoderOptions | undefined,
@@ -59,7 +59,7 @@ export class ReplyReader {
   }
 
   /** @param mp - consumed; the decoder has read the header */
-  private takeResults(call: Call, mp: Mblk): void {
+  private takeResults(call: ClientCall, mp: Mblk): void {
     const { decoder, header, sink } = this
     let value: unknown
     try {

@@ -9,7 +9,7 @@ import { dupmsg, freemsg } from '../streams/mblk/alloc.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { OpaqueAuth } from './auth.ts'
 import {
-  Call,
+  ClientCall,
   type ClientCounter,
   encodeCall,
   encodeSessionRequest,
@@ -20,7 +20,7 @@ import {
 import type { ClientConnection } from './client-connection.ts'
 import { ClientCore, FREE, SENT, WAITING } from './client-core.ts'
 import type { ClientSettings } from './client-options.ts'
-import { ClientSession } from './client-session.ts'
+import { RpcClientSession } from './client-session.ts'
 import { DATAGRAM_BYTES_MAX } from './datagram-channel.ts'
 import { type RpcError, refused } from './outcome.ts'
 import { keptOutside } from './waiting-message.ts'
@@ -32,8 +32,8 @@ const NO_MEMORY_US = 5_000
 const STALE_US = 5_000
 
 export class ClientSender {
-  readonly core: ClientCore<Call>
-  readonly session: ClientSession
+  readonly core: ClientCore<ClientCall>
+  readonly session: RpcClientSession
   /** A codec is at work: what it calls is sent behind what it encodes. */
   isEncoding = false
   private readonly runtime: Runtime
@@ -41,7 +41,7 @@ export class ClientSender {
   private readonly isStream: boolean
   private readonly connection: ClientConnection
   private readonly counters: Counters<ClientCounter>
-  private readonly failed: (call: Call, error: RpcError) => void
+  private readonly failed: (call: ClientCall, error: RpcError) => void
   private readonly encoder: XdrEncoder
   private readonly maxMessageBytes: number
   /** The channel took no message, and will say when it does. */
@@ -49,7 +49,7 @@ export class ClientSender {
   /** No block was left: it is tried again when the timer comes. */
   private isShort = false
   /** The call that asked for a session last. Its slot may have another by now, which does not ask. */
-  private asking: Call | null = null
+  private asking: ClientCall | null = null
 
   /** @param failed - ends a call that cannot be sent */
   constructor(
@@ -58,7 +58,7 @@ export class ClientSender {
     isStream: boolean,
     connection: ClientConnection,
     counters: Counters<ClientCounter>,
-    failed: (call: Call, error: RpcError) => void,
+    failed: (call: ClientCall, error: RpcError) => void,
   ) {
     const { retransmitUs: firstUs, retransmitMaxUs: maxUs, maxInFlight, maxWaiting } = settings
     const { identity, arena } = runtime
@@ -69,14 +69,14 @@ export class ClientSender {
     this.connection = connection
     this.counters = counters
     this.failed = failed
-    this.core = new ClientCore(limits, identity, () => new Call())
-    this.session = new ClientSession(settings.atMostOnce, settings.credentials, identity)
+    this.core = new ClientCore(limits, identity, () => new ClientCall())
+    this.session = new RpcClientSession(settings.atMostOnce, settings.credentials, identity)
     this.encoder = new XdrEncoder(arena)
     this.maxMessageBytes = Math.min(settings.maxMessageBytes, isStream ? Infinity : DATAGRAM_BYTES_MAX)
   }
 
   /** Encodes a call that was begun. @throws XdrError, what a codec throws; StackError `ERR_MSG_TOO_LONG` */
-  encode(call: Call, argument: unknown): void {
+  encode(call: ClientCall, argument: unknown): void {
     // A getter of the argument may call, too.
     const xdr = this.isEncoding ? new XdrEncoder(this.runtime.arena) : this.encoder
     const isOuter = !this.isEncoding
@@ -128,7 +128,7 @@ export class ClientSender {
   }
 
   /** The answer to a call is late. */
-  resend(call: Call): void {
+  resend(call: ClientCall): void {
     const now = this.runtime.recent[0]!
     const mayGo = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
     if (mayGo) this.transmit(call)
@@ -146,7 +146,7 @@ export class ClientSender {
     runtime.refresh()
     const call = core.begin(runtime.recent[0]!, settings.timeoutUs, true)
     if (call === null) return
-    call.procedure = nullProcedure(settings.program, settings.version) as unknown as Call['procedure']
+    call.procedure = nullProcedure(settings.program, settings.version) as unknown as ClientCall['procedure']
     call.asksForSession = true
     this.asking = call
     try {
@@ -171,7 +171,7 @@ export class ClientSender {
    * and might run again under a new session.
    * @returns whether the call is sent again
    */
-  sessionRejected(call: Call): boolean {
+  sessionRejected(call: ClientCall): boolean {
     this.counters['sessions-rejected']++
     this.session.rejected(call.epoch)
     if (this.isStream && call.transmissions === 1) call.transmissions = 0
@@ -182,7 +182,7 @@ export class ClientSender {
   }
 
   /** @returns false if it was not sent: it waits, or it is over */
-  private transmit(call: Call): boolean {
+  private transmit(call: ClientCall): boolean {
     const { channel } = this.connection
     if (channel === null) return false
     let again = true
@@ -209,7 +209,7 @@ export class ClientSender {
   }
 
   /** A call that was never sent, or may run twice, goes under the session as it is now; any other only under the one that it went under. */
-  private bringUpToDate(call: Call): void {
+  private bringUpToDate(call: ClientCall): void {
     if (call.asksForSession || (call.transmissions > 0 && !call.procedure.isIdempotent)) return
     const { session, core } = this
     const now = this.runtime.recent[0]!
@@ -230,7 +230,7 @@ export class ClientSender {
   }
 
   /** @param error - the channel is going down, which its `onClosed` will report; or no block was left */
-  private notSent(call: Call, again: boolean, error: unknown): boolean {
+  private notSent(call: ClientCall, again: boolean, error: unknown): boolean {
     if (!(error instanceof StackError)) throw error
     if (error.code === 'ERR_NO_BUFFERS') return this.outOfMemory()
     this.blocked = true

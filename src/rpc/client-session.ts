@@ -23,7 +23,7 @@ const TRUST_UNUSED_US = 5_000_000
 /** Keeps milliseconds from being taken for {@link NO_DEADLINE}. */
 const LONGEST_MS = 0xffff_fffe
 
-export class ClientSession {
+export class RpcClientSession {
   /** 32 hexadecimal digits. */
   readonly clientId: string
   /** Credentials for calls from now on. */
@@ -36,7 +36,7 @@ export class ClientSession {
   private readonly isRequired: boolean
   private boot: number
   /** When the server last answered under it; microseconds. */
-  private heardAt = 0
+  private repliedAt = 0
   private isUsed = false
   /** The next request is for the same session again. */
   private isRenewal = false
@@ -82,7 +82,7 @@ export class ClientSession {
   answered(verifier: OpaqueAuth | null, now: number): void {
     assert(this.state === 'asking', 'an answer to what was asked')
     this.epoch++
-    this.heardAt = now
+    this.repliedAt = now
     this.isUsed = false
     const handle = verifier?.flavor === AUTH_SHORT ? readSessionHandle(verifier.body) : null
     if (verifier === null || handle === null) {
@@ -102,8 +102,8 @@ export class ClientSession {
   }
 
   /** A call got its results. @param now - microseconds */
-  heard(now: number): void {
-    this.heardAt = now
+  noteReply(now: number): void {
+    this.repliedAt = now
     this.isUsed = true
   }
 
@@ -114,7 +114,7 @@ export class ClientSession {
    * @param now - microseconds
    */
   renewAfterSilence(now: number): void {
-    if (this.state !== 'bound' || now - this.heardAt < (this.isUsed ? TRUST_US : TRUST_UNUSED_US)) return
+    if (this.state !== 'bound' || now - this.repliedAt < (this.isUsed ? TRUST_US : TRUST_UNUSED_US)) return
     this.state = 'none'
     this.isRenewal = true
   }

@@ -1,12 +1,12 @@
 /** The signals that calls of a client are cancelled by: one listener for each, however many calls it is given to. */
-import type { Call } from './client-call.ts'
+import type { ClientCall } from './client-call.ts'
 
 /** The calls of one signal. */
 class SignalWatch {
-  readonly calls = new Set<Call>()
-  private readonly cancelled: (call: Call) => void
+  readonly calls = new Set<ClientCall>()
+  private readonly cancelled: (call: ClientCall) => void
 
-  constructor(cancelled: (call: Call) => void) {
+  constructor(cancelled: (call: ClientCall) => void) {
     this.cancelled = cancelled
   }
 
@@ -18,10 +18,10 @@ class SignalWatch {
 
 export class ClientSignals {
   private readonly watches = new Map<AbortSignal, SignalWatch>()
-  private readonly cancelled: (call: Call) => void
+  private readonly cancelled: (call: ClientCall) => void
 
   /** @param cancelled - called for each call of a signal that aborts */
-  constructor(cancelled: (call: Call) => void) {
+  constructor(cancelled: (call: ClientCall) => void) {
     this.cancelled = cancelled
   }
 
@@ -30,7 +30,7 @@ export class ClientSignals {
     return this.watches.size
   }
 
-  add(call: Call, signal: AbortSignal): void {
+  add(call: ClientCall, signal: AbortSignal): void {
     let watch = this.watches.get(signal)
     if (watch === undefined) {
       watch = new SignalWatch(this.cancelled)
@@ -43,7 +43,7 @@ export class ClientSignals {
   }
 
   /** A call is over. */
-  delete(call: Call): void {
+  delete(call: ClientCall): void {
     const { signal } = call
     if (signal === null) return
     call.signal = null

@@ -1,5 +1,5 @@
 /** Tells a client's trace hook of calls that ended, never from within the client: a hook may call what it likes. */
-import type { Call } from './client-call.ts'
+import type { ClientCall } from './client-call.ts'
 import type { RpcTrace, RpcTraceEvent } from './trace.ts'
 
 /** Most events queued for the hook; further ones are dropped. */
@@ -15,7 +15,7 @@ export class ClientTracer {
     this.trace = trace
   }
 
-  ended(call: Call, endedAt: number, peer: string, result: string): void {
+  ended(call: ClientCall, endedAt: number, peer: string, result: string): void {
     if (this.events.length >= EVENTS_MAX) {
       this.dropped++
       return

@@ -2,14 +2,14 @@
 import { StackError } from '../base/errors.ts'
 import { keepaliveOf, type SocketHost } from '../socket/host.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type Call, CLIENT_PROCEDURE_COUNTERS } from './client-call.ts'
+import { CLIENT_PROCEDURE_COUNTERS, type ClientCall } from './client-call.ts'
 import type { ChannelSource } from './client-connection.ts'
 import { ASIDE_MAX, FREE } from './client-core.ts'
 import { ClientEngine } from './client-engine.ts'
 import {
   type ClientSettings,
   clientSettings,
-  microseconds,
+  durationOption,
   type RpcClientOptions,
   type RpcConnectOptions,
 } from './client-options.ts'
@@ -150,17 +150,17 @@ export class RpcClient implements RpcCaller {
     const metrics = this.procedures.of(procedure)
     metrics.counters.calls++
     runtime.refresh()
-    let call: Call | null = null
+    let call: ClientCall | null = null
     try {
       if (engine.isClosed) throw closed()
       const signal = options?.signal
       if (signal?.aborted === true) throw cancelled(signal)
       const { timeoutMs, stepsAside = false } = options ?? NO_OPTIONS
       const timeoutUs =
-        timeoutMs === undefined ? this.settings.timeoutUs : microseconds('timeoutMs', timeoutMs, 0)
+        timeoutMs === undefined ? this.settings.timeoutUs : durationOption('timeoutMs', timeoutMs, 0)
       call = engine.core.begin(runtime.recent[0]!, timeoutUs, false, stepsAside)
       if (call === null) throw this.busy(stepsAside)
-      call.procedure = procedure as unknown as Call['procedure']
+      call.procedure = procedure as unknown as ClientCall['procedure']
       call.metrics = metrics
       engine.sender.encode(call, argument)
       if (signal !== undefined) {
@@ -216,7 +216,7 @@ export class RpcClient implements RpcCaller {
 const NO_OPTIONS: RpcCallOptions = {}
 
 /** An executor that is a closure costs a tenth less than one that is shared and leaves the functions in variables: it is inlined. */
-function promiseOf<R>(call: Call): Promise<R> {
+function promiseOf<R>(call: ClientCall): Promise<R> {
   return new Promise<R>((resolve, reject) => {
     call.resolve = resolve as (value: unknown) => void
     call.reject = reject

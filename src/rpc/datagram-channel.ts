@@ -65,7 +65,7 @@ export class DatagramChannel implements RpcChannel {
 
   receive(): Mblk | null {
     for (let mp = this.endpoint.getmsg(); mp !== null; mp = this.endpoint.getmsg()) {
-      if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.tell(mp)
+      if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.onControl(mp)
       // A datagram without bytes is no message.
       else if (mp.cont === null || messageBytes(mp.cont) === 0) freemsg(mp)
       else return mp
@@ -100,7 +100,7 @@ export class DatagramChannel implements RpcChannel {
   }
 
   /** @param mp - consumed: an ERROR_IND */
-  private tell(mp: Mblk): void {
+  private onControl(mp: Mblk): void {
     const { error } = readUdpError(mp)
     freemsg(mp)
     this.onTrouble?.(error)

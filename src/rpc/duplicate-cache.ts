@@ -12,7 +12,7 @@ import { assert } from '../base/assert.ts'
 import { seqDiff } from '../base/seq32.ts'
 import { HEADER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { freeReply, heldBytes, type KeptCall, type KeptState, type ReplyBudget } from './kept-reply.ts'
+import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import type { CallVerdict } from './session.ts'
 
 interface DuplicateCacheLimits {
@@ -194,7 +194,7 @@ export class DuplicateCache {
    */
   answered(record: CachedCall, reply: Mblk | null, now: number): void {
     this.end(record, now)
-    const bytes = reply === null ? 0 : heldBytes(reply)
+    const bytes = reply === null ? 0 : replyBytes(reply)
     // As many as there may be calls are no danger; only large ones are, and those of one peer must not cost another its small ones.
     const fits = bytes <= HEADER_BLOCK_BYTES || !this.budget.isSpent
     if (reply === null || !fits || this.isClosed) {

@@ -4,14 +4,14 @@
  */
 
 /** Most procedures that get a warning. */
-const TOLD_MAX = 64
+const REPORTED_MAX = 64
 
 /** @returns what stands for a server's `onError` */
 export function warnOfEach(): (error: unknown, where: string) => void {
-  const told = new Set<string>()
+  const reported = new Set<string>()
   return (error, where) => {
-    if (told.has(where) || told.size >= TOLD_MAX) return
-    told.add(where)
+    if (reported.has(where) || reported.size >= REPORTED_MAX) return
+    reported.add(where)
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
     process.emitWarning(
       `${where}: what a handler threw, answered SYSTEM_ERR (told once; onError is told each time)`,

@@ -52,7 +52,7 @@ export class ReplyBudget {
 }
 
 /** Bytes that a message keeps from being used: whole blocks of the arena, and the program's memory as far as it is lent. */
-export function heldBytes(mp: BorrowedMblk): number {
+export function replyBytes(mp: BorrowedMblk): number {
   let bytes = 0
   for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
     const { sizeClass } = bp.dblk
@@ -72,7 +72,7 @@ const LOOSE_RATIO = 4
  */
 export function keptReply(reply: BorrowedMblk): Mblk | null {
   const size = messageBytes(reply)
-  const held = heldBytes(reply)
+  const held = replyBytes(reply)
   if (held <= size * LOOSE_RATIO || held <= FRAME_BLOCK_BYTES) return dupmsg(reply)
   const { arena } = reply.dblk
   let copy: Mblk | null = null

@@ -3,7 +3,7 @@ import { StackError } from '../base/errors.ts'
 import { AUTH_NONE, AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from './auth.ts'
 import type { CallHeader } from './message.ts'
 import { NOBODY, type RpcPrincipal } from './principal.ts'
-import type { Session } from './session.ts'
+import type { RpcSession } from './session.ts'
 import type { OpenSession, SessionTable } from './session-table.ts'
 import { AUTH_SESSION, readSessionRequest, SessionCall } from './session-wire.ts'
 import {
@@ -41,7 +41,7 @@ export class LastCredentials {
 export class ServerAuth {
   principal: RpcPrincipal = NOBODY
   /** The session of the call, if it has one; set together with {@link call}. */
-  session: Session | null = null
+  session: RpcSession | null = null
   readonly call = new SessionCall()
   /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH

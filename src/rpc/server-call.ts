@@ -9,7 +9,7 @@ import type { CachedCall } from './duplicate-cache.ts'
 import { NOBODY, type RpcPrincipal } from './principal.ts'
 import type { ServerChannel } from './server-channel.ts'
 import type { ProcedureCounter } from './server-settings.ts'
-import type { Lane, ServiceQueue, Waiting } from './service-queue.ts'
+import type { Lane, QueueEntry, ServiceQueue } from './service-queue.ts'
 import type { SessionRecord } from './session.ts'
 import type { RpcContext } from './stub-types.ts'
 import type { XdrOpaque } from './xdr/opaque.ts'
@@ -21,7 +21,7 @@ export type ServerEntry = DispatchEntry<ServerQueue, ProcedureCounter>
 
 const NEVER = Number.POSITIVE_INFINITY
 
-export class ServerCall implements RpcContext, Waiting {
+export class ServerCall implements RpcContext, QueueEntry {
   /** In the list of those that wait, or of those that are free. */
   next: ServerCall | null = null
   waitingBytes = 0

@@ -12,10 +12,10 @@ import { type RpcChannel, takeEnvelope } from './channel.ts'
 import { RECORD_FAULT_CODE } from './rpcmod.ts'
 import { LastCredentials } from './server-auth.ts'
 import type { ServerCounter, ServerSettings } from './server-settings.ts'
-import type { Lane, ServiceQueue, Waiting } from './service-queue.ts'
+import type { Lane, QueueEntry, ServiceQueue } from './service-queue.ts'
 
 /** A call as its channel sees it: calls whose promise is pending are in a linked list. */
-interface Call<C> extends Waiting {
+interface Call<C> extends QueueEntry {
   prevRunning: C | null
   nextRunning: C | null
 }

@@ -5,7 +5,7 @@ import type { ConnectionSettings } from '../transport/settings.ts'
 import type { RpcChannel } from './channel.ts'
 import { DatagramChannel } from './datagram-channel.ts'
 import type { RpcmodOptions } from './rpcmod.ts'
-import { StreamListener } from './stream-channel.ts'
+import { ChannelListener } from './stream-channel.ts'
 
 /** The transport of calls. */
 export type RpcTransport = 'tcp' | 'udp'
@@ -82,7 +82,7 @@ async function openTcp(
   events: DoorEvents,
 ): Promise<ServerDoor> {
   const { port, address = '::', settings = {} } = options
-  const door = new StreamListener(host, { port, address, settings }, records)
+  const door = new ChannelListener(host, { port, address, settings }, records)
   const { listener } = door
   if (!listener.isOpen) {
     await new Promise<void>((resolve, reject) => {

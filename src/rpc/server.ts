@@ -112,7 +112,7 @@ export class RpcServer {
     this.runner = new CallRunner(runtime, settings, this.counters, options, this.cache)
     this.runner.onShort = () => this.channels.relieve()
     this.auth = new ServerAuth(this.sessions, options.authenticate ?? null, error =>
-      this.runner.tell(error, 'authenticate'),
+      this.runner.reportError(error, 'authenticate'),
     )
     this.intake = new CallIntake(
       runtime,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { type Lane, type ServiceOptions, ServiceQueue, type Waiting } from './service-queue.ts'
+import { type Lane, type QueueEntry, type ServiceOptions, ServiceQueue } from './service-queue.ts'
 
-class Call implements Waiting {
+class Call implements QueueEntry {
   next: Call | null = null
   readonly name: string
   waitingBytes: number

@@ -64,14 +64,14 @@ function bad(name: string, value: unknown, hint = 'a whole number'): StackError 
 }
 
 /** An entry of a queue; an object can be in only one queue at a time. */
-export interface Waiting {
-  next: Waiting | null
+export interface QueueEntry {
+  next: QueueEntry | null
   /** Bytes that it holds while it waits. */
   waitingBytes: number
 }
 
 /** One connection's calls in one queue. */
-export class Lane<C extends Waiting> {
+export class Lane<C extends QueueEntry> {
   running = 0
   waiting = 0
   waitingBytes = 0
@@ -89,7 +89,7 @@ export class Lane<C extends Waiting> {
   }
 }
 
-export class ServiceQueue<C extends Waiting> {
+export class ServiceQueue<C extends QueueEntry> {
   readonly options: Required<ServiceOptions>
   running = 0
   waiting = 0
@@ -253,6 +253,6 @@ function placesFor(held: number, all: number): number {
   return held * FEW_PART < all ? all : all - Math.floor(all / RESERVED_PART)
 }
 
-function isReady(lane: Lane<Waiting>): boolean {
+function isReady(lane: Lane<QueueEntry>): boolean {
   return lane.first !== null && !lane.isHeld && lane.running < lane.maxRunning
 }

@@ -7,7 +7,7 @@ import { AUTH_NONE, AUTH_SYS, readSysAuth } from './auth.ts'
 import type { ReplyBudget } from './kept-reply.ts'
 import type { RpcPrincipal } from './principal.ts'
 import type { SavedCall, SavedSession } from './saved-sessions.ts'
-import { Session, type SessionLimits, type SessionRecord } from './session.ts'
+import { RpcSession, type SessionLimits, type SessionRecord } from './session.ts'
 import {
   readSessionHandle,
   readSessionRequest,
@@ -27,7 +27,7 @@ interface SessionTableOptions extends SessionLimits {
 
 /** A session and the principal it acts for. */
 export interface OpenSession {
-  readonly session: Session
+  readonly session: RpcSession
   readonly request: SessionRequest
   readonly principal: RpcPrincipal
   /** The body of its AUTH_SHORT. */
@@ -169,7 +169,7 @@ export class SessionTable {
     secret: Int32Array,
     now: number,
   ): OpenSession {
-    const session = new Session(id, request.clientId, request.boot, this.options, this.budget, now)
+    const session = new RpcSession(id, request.clientId, request.boot, this.options, this.budget, now)
     session.onGivenUp = record => this.onGivenUp?.(record)
     const { credentials } = request
     const principal = { flavor: credentials === null ? AUTH_NONE : AUTH_SYS, sys: credentials }

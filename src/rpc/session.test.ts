@@ -4,7 +4,7 @@ import { allocb } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { ReplyBudget } from './kept-reply.ts'
-import { Session, type SessionLimits, type SessionRecord } from './session.ts'
+import { RpcSession, type SessionLimits, type SessionRecord } from './session.ts'
 import { type OpenSession, SessionTable } from './session-table.ts'
 
 let bench: TestRuntime
@@ -24,11 +24,11 @@ const wordOf = (mp: Mblk): number => bench.arena.words[mp.rptr >> 2]!
 
 const LIMITS: SessionLimits = { windowCalls: 8, maxReplyBytes: 1_000_000 }
 
-function sessionOf(limits: Partial<SessionLimits> = {}, budget = new ReplyBudget(1_000_000)): Session {
-  return new Session(1, 'client', 1, { ...LIMITS, ...limits }, budget, 0)
+function sessionOf(limits: Partial<SessionLimits> = {}, budget = new ReplyBudget(1_000_000)): RpcSession {
+  return new RpcSession(1, 'client', 1, { ...LIMITS, ...limits }, budget, 0)
 }
 
-function ran(session: Session, xid: number, oldest: number, reply: number | null = xid): SessionRecord {
+function ran(session: RpcSession, xid: number, oldest: number, reply: number | null = xid): SessionRecord {
   expect(session.begin(xid, oldest, 0)).toBe('run')
   const record = session.record!
   session.answered(record, reply === null ? null : replyOf(reply))

@@ -10,7 +10,7 @@
 import { assert } from '../base/assert.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from '../base/seq32.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { freeReply, heldBytes, type KeptCall, type KeptState, type ReplyBudget } from './kept-reply.ts'
+import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 
 /** The action to take for a call. */
@@ -43,7 +43,7 @@ export interface SessionLimits {
 
 /** One call of a session. */
 export class SessionRecord implements KeptCall {
-  readonly session: Session
+  readonly session: RpcSession
   readonly xid: number
   readonly checksum: number
   state: KeptState
@@ -52,7 +52,7 @@ export class SessionRecord implements KeptCall {
   /** The server's handle for the call while it is `running`; opaque to the session. */
   holder: unknown = null
 
-  constructor(session: Session, xid: number, checksum: number, state: KeptState) {
+  constructor(session: RpcSession, xid: number, checksum: number, state: KeptState) {
     this.session = session
     this.xid = xid
     this.checksum = checksum
@@ -60,7 +60,7 @@ export class SessionRecord implements KeptCall {
   }
 }
 
-export class Session {
+export class RpcSession {
   readonly id: number
   /** The client's, and of its request for this session. */
   readonly clientId: string
@@ -138,7 +138,7 @@ export class Session {
    */
   answered(record: SessionRecord, reply: Mblk | null): void {
     this.ended(record)
-    const bytes = reply === null ? 0 : heldBytes(reply)
+    const bytes = reply === null ? 0 : replyBytes(reply)
     const fits = this.mayKeep && this.budget.fits(this.replyBytes, bytes)
     if (reply === null || !fits || !this.holds(record)) {
       freeReply(reply)

@@ -101,7 +101,7 @@ export class StreamChannel implements RpcChannel {
 }
 
 /** Accepts connections as channels. */
-export class StreamListener {
+export class ChannelListener {
   readonly listener: TcpListener
   /** Takes each connection, by the run queue; without it they wait. */
   onChannel: ((channel: StreamChannel) => void) | null = null

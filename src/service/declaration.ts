@@ -7,7 +7,7 @@ import type { Disk } from '../machine/disk.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StreamNetwork } from '../socket/stream-listener.ts'
 import type { PacketBalancer } from './balancer/packets.ts'
-import type { TellLimit } from './service-limit.ts'
+import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
   readonly protocol: 'udp' | 'tcp'
@@ -57,7 +57,7 @@ export interface ServiceContext {
   readonly disk: Disk
   readonly network: ServiceNetwork
   /** Writes a warning to the node's log. */
-  readonly warn: TellLimit
+  readonly warn: LimitReporter
   /** Resolves a path of the node file. */
   path(relative: string): string
   /** The first address at which others reach the node, or null. */

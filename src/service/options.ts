@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
-import { bytesOf } from '../base/size.ts'
+import { parseBytes } from '../base/size.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 
 /** Bytes, written `64MiB`. */
@@ -10,7 +10,7 @@ export const size = (min: number, max: number) =>
   v.pipe(
     v.union([v.number(), v.string()], 'must be a size as 64MiB, or a number of bytes'),
     v.rawTransform(({ dataset, addIssue, NEVER }) => {
-      const bytes = bytesOf(String(dataset.value))
+      const bytes = parseBytes(String(dataset.value))
       if (bytes >= min && bytes <= max) return bytes
       addIssue({
         message: Number.isNaN(bytes)

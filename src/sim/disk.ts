@@ -6,7 +6,7 @@ import { StackError } from '../base/errors.ts'
 import type { Random } from '../base/prng.ts'
 import { after, type Instant, microseconds } from '../base/time.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from '../machine/disk.ts'
-import { type Asked, type Inode, Platter } from './platter.ts'
+import { type Inode, Platter, type SyncRequest } from './platter.ts'
 
 export type DiskOperation =
   | 'open'
@@ -263,7 +263,7 @@ class VirtualFile implements DiskFile {
   }
 
   /** Data written while the sync is in progress may still be lost. */
-  private keep(asked: Asked): Promise<void> {
+  private keep(asked: SyncRequest): Promise<void> {
     return this.program.perform('sync', this.path, fault => {
       if (fault?.kind === 'error' || fault?.kind === 'full') this.inode.forget()
       else this.inode.keep(asked)

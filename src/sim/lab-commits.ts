@@ -1,6 +1,6 @@
 /** Transactions over the stores of a simulated lab, and what became of them on each node. */
 
-import { hostOf } from '../lab/addressing.ts'
+import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
 import { connectStore } from '../store/client/remote.ts'
@@ -53,7 +53,7 @@ export class LabCommits {
     const node = this.lab.node(names[0]!)
     const shares: Share[] = []
     for (const name of names) {
-      const address = hostOf(nodeOf(this.lab.topology, name).addresses[0]!)
+      const address = cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
       const store = await connectStore(node, { address, timeoutMs: TIMEOUT_MS })
       const txn = store.begin()
       txn.put(keyOf(number), 'done')
@@ -82,7 +82,7 @@ export class LabCommits {
   private async look(name: string, key: string): Promise<boolean | null> {
     if (!this.lab.names.includes(name)) return null
     try {
-      const address = hostOf(nodeOf(this.lab.topology, name).addresses[0]!)
+      const address = cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
       const store = await connectStore(this.lab.node(name), { address, timeoutMs: TIMEOUT_MS })
       const value = await store.get(key)
       await store.close()

@@ -9,7 +9,7 @@ import { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { StoreV1Client } from '../store/protocol/store-client.ts'
-import { type Program, type ProgramPlace, pause, runProgram } from './lab-programs.ts'
+import { pause, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 const KEY = 'count'
 
@@ -91,7 +91,7 @@ function countIn(store: StoreClient): Promise<number> {
   })
 }
 
-export interface CounterPlace extends ProgramPlace {
+export interface CounterPlace extends SimProgramContext {
   /** Addresses of the nodes that share the store, or that have a store each. */
   readonly addresses: readonly string[]
   readonly isShared: boolean
@@ -99,7 +99,7 @@ export interface CounterPlace extends ProgramPlace {
   readonly say: (text: string) => void
 }
 
-export class Counter implements Program {
+export class Counter implements SimProgram {
   readonly numbers: number[] = []
   private readonly place: CounterPlace
   private way: Way | null = null
@@ -111,7 +111,7 @@ export class Counter implements Program {
   }
 
   run(): Promise<void> {
-    return runProgram(this.place, this)
+    return runSimProgram(this.place, this)
   }
 
   async live(node: Node): Promise<void> {

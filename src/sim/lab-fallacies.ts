@@ -1,5 +1,5 @@
 /** Stories of a simulated lab: a program that believes a fallacy of distributed computing does its work, and then ours does the same. */
-import { hostOf } from '../lab/addressing.ts'
+import { cidrAddress } from '../lab/addressing.ts'
 import type { FallacyName } from '../lab/fallacies.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { type LabEvent, nodeOf } from '../lab/topology.ts'
@@ -7,7 +7,7 @@ import { fallacies } from '../lecture/fallacies/fallacies.ts'
 import type { Ending, Scene } from '../lecture/fallacies/scene.ts'
 import { RpcError } from '../rpc/index.ts'
 import { Names } from '../service/naming/names.ts'
-import { endOf } from './lab-programs.ts'
+import { runtimeEnd } from './lab-programs.ts'
 import type { World } from './world.ts'
 
 /** Virtual time for each of both programs. */
@@ -27,7 +27,7 @@ export class LabFallacies {
   private readonly say: (text: string) => void
   /** One story after the other, so that none is in the way of another one. */
   private last: Promise<unknown> = Promise.resolve()
-  private readonly told: BeliefReport[] = []
+  private readonly reported: BeliefReport[] = []
   /** A program still runs that took too long, and has its port. */
   private isStuck = false
 
@@ -38,15 +38,19 @@ export class LabFallacies {
   }
 
   begin(names: readonly string[], { that, times }: LabEvent['options']): void {
-    this.last = this.last.then(() => this.tell(names, that as FallacyName, times))
+    this.last = this.last.then(() => this.report(names, that as FallacyName, times))
   }
 
-  private async tell(names: readonly string[], that: FallacyName, times: string | undefined): Promise<void> {
+  private async report(
+    names: readonly string[],
+    that: FallacyName,
+    times: string | undefined,
+  ): Promise<void> {
     const { sentence, belief, remedy, naive, ours } = fallacies[that]
     const scene = (): Scene => ({
       world: this.world,
       nodes: names.map(name => this.lab.node(name)),
-      addresses: names.map(name => hostOf(nodeOf(this.lab.topology, name).addresses[0]!)),
+      addresses: names.map(name => cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)),
       ...(times === undefined ? {} : { times: Number(times) }),
       say: this.say,
       names: (store, node) => new Names(store, node.runtime),
@@ -55,7 +59,7 @@ export class LabFallacies {
     const first = await this.play('the naive program', naive, scene)
     this.say(`our program does not: ${remedy}`)
     const second = await this.play('our program', ours, scene)
-    this.told.push({ that, sentence, naive: first, ours: second })
+    this.reported.push({ that, sentence, naive: first, ours: second })
   }
 
   /** @returns null if a node died, something did not answer, or it takes too long */
@@ -64,7 +68,7 @@ export class LabFallacies {
     try {
       const place = scene()
       const dead = place.nodes.map(async node => {
-        await endOf(node)
+        await runtimeEnd(node)
         throw new Error(`${node.name} has ended`)
       })
       const late = this.world.delay(LIMIT_MS).then(() => {
@@ -77,14 +81,14 @@ export class LabFallacies {
       this.say(`${who} ${ending.text}`)
       return ending
     } catch (error) {
-      const isUnheard = error instanceof RpcError && error.outcome !== 'answered'
-      this.say(`${who} did not get to its end: ${isUnheard ? 'no answer came' : (error as Error).message}`)
+      const isUnanswered = error instanceof RpcError && error.outcome !== 'answered'
+      this.say(`${who} did not get to its end: ${isUnanswered ? 'no answer came' : (error as Error).message}`)
       return null
     }
   }
 
   async reports(): Promise<readonly BeliefReport[]> {
     await this.last
-    return this.told
+    return this.reported
   }
 }

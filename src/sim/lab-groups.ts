@@ -1,6 +1,6 @@
 /** Replicated stores in a simulated lab: they are founded and used, and each leader announces itself. */
 
-import { hostOf } from '../lab/addressing.ts'
+import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
 import { foundGroup, Group } from '../store/client/group.ts'
@@ -27,7 +27,7 @@ interface Begun {
 }
 
 /** A new world, in which nodes say that they lead a store. */
-export function worldThatTells(seed: number, say: (text: string) => void): World {
+export function loggingWorld(seed: number, say: (text: string) => void): World {
   const world: World = new World({
     seed,
     onEvent: (node, { name, text }) => {
@@ -78,7 +78,7 @@ export class LabGroups {
   }
 
   private addressOf(name: string): string {
-    return hostOf(nodeOf(this.lab.topology, name).addresses[0]!)
+    return cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
   }
 
   async end(): Promise<void> {

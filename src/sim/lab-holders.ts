@@ -6,7 +6,7 @@ import { connectStore } from '../store/client/remote.ts'
 import type { Lease } from '../store/lease/lease.ts'
 import { Leases } from '../store/lease/leases.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
-import { type Program, type ProgramPlace, pause, runProgram } from './lab-programs.ts'
+import { pause, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 /** Name of the resource that they take turns at. */
 const NAME = 'printer'
@@ -18,7 +18,7 @@ const RESERVATION = 'reservation'
 /** After the death of a master, the next one has to wait so long. */
 const RESERVATION_MS = 3_000
 
-export interface HolderPlace extends ProgramPlace {
+export interface HolderPlace extends SimProgramContext {
   /** Address of the node with the store. */
   readonly address: string
   /** It keeps the lease as long as it can. */
@@ -26,7 +26,7 @@ export interface HolderPlace extends ProgramPlace {
   readonly say: (text: string) => void
 }
 
-export class Holder implements Program {
+export class LeaseHolder implements SimProgram {
   private readonly place: HolderPlace
   private store: StoreClient | null = null
   isOver = false
@@ -37,7 +37,7 @@ export class Holder implements Program {
 
   /** Takes its turns until it is ended. */
   run(): Promise<void> {
-    return runProgram(this.place, this)
+    return runSimProgram(this.place, this)
   }
 
   async live(node: Node): Promise<void> {

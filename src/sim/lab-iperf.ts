@@ -1,6 +1,6 @@
 /** Throughput tests between nodes of a simulated lab, as their iperf servers know them. */
 
-import { hostOf } from '../lab/addressing.ts'
+import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
 import type { Node } from '../node/node.ts'
@@ -10,7 +10,7 @@ import type { EndLine } from '../service/iperf/lines.ts'
 import { TCP_BLOCK_BYTES, type TestParameters } from '../service/iperf/parameters.ts'
 import { endSum } from '../service/iperf/report.ts'
 import { TcpNetwork } from '../service/iperf/tcp-network.ts'
-import { endOf } from './lab-programs.ts'
+import { runtimeEnd } from './lab-programs.ts'
 
 export interface IperfReport {
   readonly from: string
@@ -49,7 +49,7 @@ export class LabIperf {
     const node = this.lab.node(from)
     // The topology says that it has the service.
     const port = iperfPort(this.lab.node(to).config.services.iperf!)
-    const address = hostOf(nodeOf(this.lab.topology, to).addresses[0]!)
+    const address = cidrAddress(nodeOf(this.lab.topology, to).addresses[0]!)
     const run = this.measure(node, address, port, forMs / 1_000).then(
       result => ({ from, to, ...result, failed: null }),
       (error: Error) => ({ from, to, ...NOTHING, failed: error.message }),
@@ -70,13 +70,13 @@ export class LabIperf {
       parameters: parametersOf(seconds),
       intervalSeconds: INTERVAL_SECONDS,
       timeoutMs: TIMEOUT_MS,
-      tell: (line: { readonly kind: string }) => {
+      report: (line: { readonly kind: string }) => {
         if (line.kind === 'end') end = line as EndLine
       },
     }
     try {
       // Nothing of a node that has died calls back.
-      await Promise.race([runClient(options, this.over.signal), endOf(node)])
+      await Promise.race([runClient(options, this.over.signal), runtimeEnd(node)])
     } finally {
       network.close()
     }

@@ -10,7 +10,7 @@ import type { World } from './world.ts'
 
 const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */
-const TOLD_AFTER_MS = 50
+const REPORTED_AFTER_MS = 50
 const LOOK_MS = 200
 export const WORK_PIECES = 6
 
@@ -20,7 +20,7 @@ export class LabMembers {
   private readonly say: (text: string) => void
   /** By node. */
   private readonly work = new Map<string, Set<string>>()
-  private readonly told = new Set<string>()
+  private readonly reported = new Set<string>()
   private last = ''
   private isOver = false
 
@@ -43,7 +43,7 @@ export class LabMembers {
       if (node === null || node === before) continue
       before = node
       this.work.set(name, new Set())
-      node.events.listen(event => this.hear(event.name, event.text))
+      node.events.listen(event => this.onEvent(event.name, event.text))
       const { member } = node
       if (member === null) this.say(`${name} is no member of a cluster: its services name none`)
       // A request goes unanswered only if its node has died.
@@ -53,23 +53,23 @@ export class LabMembers {
   }
 
   /** All members report the same views, so each is shown once. */
-  private hear(event: string, text: string): void {
-    if (!['member.view', 'member.out'].includes(event) || this.told.has(text) || this.isOver) return
-    if (event === 'member.view') this.told.add(text)
+  private onEvent(event: string, text: string): void {
+    if (!['member.view', 'member.out'].includes(event) || this.reported.has(text) || this.isOver) return
+    if (event === 'member.view') this.reported.add(text)
     this.say(text)
   }
 
   private async do(name: string, { name: piece, signal }: Piece): Promise<void> {
     const pieces = this.work.get(name)!
     pieces.add(piece)
-    this.tellSoon()
+    this.reportSoon()
     await anyAborted(signal)
     pieces.delete(piece)
-    this.tellSoon()
+    this.reportSoon()
   }
 
-  private tellSoon(): void {
-    this.world.at(this.world.nowMs + TOLD_AFTER_MS, () => {
+  private reportSoon(): void {
+    this.world.at(this.world.nowMs + REPORTED_AFTER_MS, () => {
       const alive = [...this.work].filter(([name]) => this.lab.names.includes(name))
       const texts = alive.map(([name, pieces]) => `${name}: ${[...pieces].sort().join(' ') || 'nothing'}`)
       const text = `work of ${texts.sort().join(', ')}`

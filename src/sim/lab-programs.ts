@@ -8,24 +8,27 @@ import type { World } from './world.ts'
 /** Between two looks at whether the node runs. */
 const LOOK_MS = 200
 
-export interface ProgramPlace {
+export interface SimProgramContext {
   readonly world: World
   readonly lab: InprocLab
   /** The name of its node. */
   readonly from: string
 }
 
-export interface Program {
+export interface SimProgram {
   readonly isOver: boolean
   live(node: Node): Promise<void>
 }
 
 /** Runs a program until it is over. */
-export async function runProgram({ world, lab, from }: ProgramPlace, program: Program): Promise<void> {
+export async function runSimProgram(
+  { world, lab, from }: SimProgramContext,
+  program: SimProgram,
+): Promise<void> {
   while (!program.isOver) {
     if (lab.names.includes(from)) {
       const node = lab.node(from)
-      await Promise.race([program.live(node), endOf(node)])
+      await Promise.race([program.live(node), runtimeEnd(node)])
     }
     if (!program.isOver) await world.delay(LOOK_MS)
   }
@@ -36,5 +39,5 @@ export function pause({ runtime: { clock, timers } }: Node, ms: number): Promise
   return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
-export const endOf = ({ runtime }: Pick<Node, 'runtime'>): Promise<void> =>
+export const runtimeEnd = ({ runtime }: Pick<Node, 'runtime'>): Promise<void> =>
   new Promise(resolve => void runtime.ends.add(resolve))

@@ -1,5 +1,5 @@
 /** Pings and remote procedure calls between the nodes of a simulated lab, and what became of them. */
-import { hostOf } from '../lab/addressing.ts'
+import { cidrAddress } from '../lab/addressing.ts'
 import { readTimeMs } from '../lab/events.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { asRouted } from '../lab/switched.ts'
@@ -8,7 +8,7 @@ import type { Node } from '../node/node.ts'
 import { RpcClient } from '../rpc/client.ts'
 import { nullProcedure } from '../rpc/client-call.ts'
 import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../rpc/rpcbind/well-known.ts'
-import { Holder } from './lab-holders.ts'
+import { LeaseHolder } from './lab-holders.ts'
 import type { World } from './world.ts'
 
 export interface TrafficReport {
@@ -47,7 +47,7 @@ class Flow {
     this.kind = kind
     this.from = from
     this.to = to
-    this.address = hostOf(nodeOf(lab.topology, to).addresses[0]!)
+    this.address = cidrAddress(nodeOf(lab.topology, to).addresses[0]!)
   }
 
   async ask(): Promise<void> {
@@ -93,7 +93,7 @@ export class LabTraffic {
   private readonly lab: InprocLab
   private readonly flows: Flow[] = []
   private readonly asked = new Set<Promise<void>>()
-  private readonly holders: Holder[] = []
+  private readonly holders: LeaseHolder[] = []
   private ended = false
 
   constructor(world: World, lab: InprocLab) {
@@ -140,9 +140,9 @@ export class LabTraffic {
   /** A program on a node takes turns at the lease of another node's store, or keeps it to be the master. */
   hold(from: string, to: string, isMaster: boolean, say: (text: string) => void): void {
     const { world, lab } = this
-    const tell = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
-    const address = hostOf(nodeOf(lab.topology, to).addresses[0]!)
-    const holder = new Holder({ world, lab, from, address, isMaster, say: tell })
+    const report = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
+    const address = cidrAddress(nodeOf(lab.topology, to).addresses[0]!)
+    const holder = new LeaseHolder({ world, lab, from, address, isMaster, say: report })
     this.holders.push(holder)
     this.asked.add(holder.run())
   }

@@ -18,11 +18,11 @@ import type { Node } from '../node/node.ts'
 import { type CommitProtocol, type CommitReport, LabCommits } from './lab-commits.ts'
 import { type ElectionStep, LabElections } from './lab-elections.ts'
 import { type BeliefReport, LabFallacies } from './lab-fallacies.ts'
-import { type CountReport, LabGroups, worldThatTells } from './lab-groups.ts'
+import { type CountReport, LabGroups, loggingWorld } from './lab-groups.ts'
 import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
 import { LabMembers, WORK_PIECES } from './lab-members.ts'
 import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
-import { endOf, isOfMachine, playOnMachine } from './machine-faults.ts'
+import { faultEnd, isOfMachine, playOnMachine } from './machine-faults.ts'
 import type { Platter } from './platter.ts'
 import { rotLog } from './rot.ts'
 import type { World } from './world.ts'
@@ -33,10 +33,10 @@ export interface SimulationOptions {
   /** Told what happens, a line each. */
   readonly say?: (text: string) => void
   /** Instead of all at once. */
-  readonly pace?: Pace
+  readonly pace?: SimPace
 }
 
-export interface Pace {
+export interface SimPace {
   /** Virtual time that passes in a second of ours, if this machine is fast enough. */
   readonly secondsPerSecond: number
   /** Aborted when the lab is to end. */
@@ -152,10 +152,10 @@ export class Simulation implements LiveLab {
     const { say, sockets, onStarted, isSilent = false, mayPlay = () => true } = options
     let started: Simulation | null = null
     // At the end all nodes are stopped one after the other: leader changes during that are not worth reporting.
-    const tell = (text: string): void => {
+    const report = (text: string): void => {
       if (started?.ending !== true) say(text)
     }
-    const world = options.world ?? worldThatTells(topology.seed, tell)
+    const world = options.world ?? loggingWorld(topology.seed, report)
     const nodes = topology.nodes.map(node => simulated(node, say))
     const elections = new LabElections(world, say)
     const place: NodePlace = {
@@ -190,12 +190,12 @@ export class Simulation implements LiveLab {
     this.lab = lab
     this.say = say
     this.traffic = new LabTraffic(world, lab)
-    const tell = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
-    this.iperf = new LabIperf(lab, tell)
-    this.commits = new LabCommits(lab, tell)
-    this.groups = new LabGroups(world, lab, tell)
-    this.members = new LabMembers(world, lab, tell)
-    this.fallacies = new LabFallacies(world, lab, tell)
+    const report = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
+    this.iperf = new LabIperf(lab, report)
+    this.commits = new LabCommits(lab, report)
+    this.groups = new LabGroups(world, lab, report)
+    this.members = new LabMembers(world, lab, report)
+    this.fallacies = new LabFallacies(world, lab, report)
     this.random = new Prng(~world.seed)
     this.events = [...(lab.topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
   }
@@ -241,7 +241,7 @@ export class Simulation implements LiveLab {
   }
 
   /** Lets time pass as ours does, in whole milliseconds, and commands have their turn; ends at a whole second. */
-  async runAt({ secondsPerSecond, signal }: Pace, endMs: number): Promise<void> {
+  async runAt({ secondsPerSecond, signal }: SimPace, endMs: number): Promise<void> {
     let dueMs = this.world.nowMs
     const host = new HostMachine(null)
     for (let before = host.clock.now(); !signal.aborted && dueMs < endMs; ) {
@@ -295,7 +295,7 @@ export class Simulation implements LiveLab {
       await this.lab.killNode(targets[0]!)
       rotLog(this.world.machine(targets[0]!).disk.platter, this.random)
     } else await this.lab.play(event)
-    if (event.forMs !== undefined) this.plan(endOf(event, this.topology))
+    if (event.forMs !== undefined) this.plan(faultEnd(event, this.topology))
   }
 
   private plan(event: LabEvent): void {

@@ -57,7 +57,7 @@ const OPPOSITES: Partial<Record<LabAction, LabAction>> = {
 }
 
 /** The event that undoes an event with a duration. Links return to the settings in the file. */
-export function endOf({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
+export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
   const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
   if (action !== 'impair') return { ...end, action: OPPOSITES[action]! }
   const impair = findLink(topology, targets[0]!)!.impair

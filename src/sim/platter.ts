@@ -8,7 +8,7 @@ const SECTOR_BYTES = 512
 const ROOTS: readonly string[] = ['/', '.']
 
 /** The data that a sync has to make durable. */
-export interface Asked {
+export interface SyncRequest {
   readonly size: number
   /** Runs of adjacent sectors, by position. A new segment of a journal is one run of 32,768. */
   readonly runs: ReadonlyMap<number, Uint8Array>
@@ -49,7 +49,7 @@ export class Inode {
   }
 
   /** The data that a sync beginning now has to make durable, for a range or the whole file. */
-  begin(start = 0, end = Number.POSITIVE_INFINITY): Asked {
+  begin(start = 0, end = Number.POSITIVE_INFINITY): SyncRequest {
     const bounds: { from: number; to: number }[] = []
     for (const at of this.dirty) {
       if (at + SECTOR_BYTES <= start || at >= end) continue
@@ -63,7 +63,7 @@ export class Inode {
     }
   }
 
-  keep({ size, runs }: Asked): void {
+  keep({ size, runs }: SyncRequest): void {
     this.stable = withRoom(this.stable, size)
     for (const [from, run] of runs) {
       this.stable.set(run.subarray(0, Math.max(0, this.stable.length - from)), from)

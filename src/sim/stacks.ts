@@ -13,7 +13,7 @@ import {
 import { Lockstep } from '../streams/lockstep.ts'
 import type { TcpSettings } from '../transport/settings.ts'
 
-export interface Side {
+export interface StackSide {
   readonly runtime: Runtime
   readonly stack: InetStack
   readonly address: string
@@ -40,9 +40,9 @@ const START_US = 1_000_000
 const ARENA_BYTES = 32 * 1024 * 1024
 
 export class Stacks extends Lockstep {
-  readonly client: Side
-  readonly server: Side
-  readonly sides: readonly Side[]
+  readonly client: StackSide
+  readonly server: StackSide
+  readonly sides: readonly StackSide[]
 
   constructor(options: StacksOptions = {}) {
     super(new Arena({ sizeBytes: ARENA_BYTES, poison: true, ...options.arena }), START_US)
@@ -54,7 +54,7 @@ export class Stacks extends Lockstep {
     this.settle()
   }
 
-  private makeSide(end: AnyDriver | null, i: number, { seed = 0, impair, tcp }: StacksOptions): Side {
+  private makeSide(end: AnyDriver | null, i: number, { seed = 0, impair, tcp }: StacksOptions): StackSide {
     const events: StackEvent[] = []
     const salted = seed * 2 + i + 1
     const runtime = this.add(salted, event => events.push(event))

@@ -46,7 +46,7 @@ export class Trace {
 
   packet(mp: Mblk, runtime: Runtime, isRead: boolean): void {
     this.packets++
-    this.tell(mp, runtime, isRead)
+    this.record(mp, runtime, isRead)
     this.word(runtime.clock.now())
     const size = messageBytes(mp)
     this.bytes += size
@@ -59,7 +59,7 @@ export class Trace {
     }
   }
 
-  private tell(mp: Mblk, runtime: Runtime, isRead: boolean): void {
+  private record(mp: Mblk, runtime: Runtime, isRead: boolean): void {
     if (this.listener === null) return
     const packet = new Uint8Array(messageBytes(mp))
     readMessage(mp, 0, packet, 0, packet.length, 'kernel')

@@ -36,7 +36,7 @@ import {
 import type { ConnectionSettings } from '../transport/settings.ts'
 import type { StateName } from '../transport/states.ts'
 import type { TcpInfo } from '../transport/tcp-info.ts'
-import type { ConnectOptions } from '../transport/tcp-options.ts'
+import type { TcpConnectOptions } from '../transport/tcp-options.ts'
 import { checkMessage, checkOwned } from './tcp-arguments.ts'
 import { openTcp } from './tcp-open.ts'
 import { rethrow } from './uncaught.ts'
@@ -92,7 +92,7 @@ export class TcpConnection implements Program {
    * port left), `ERR_ADDR_IN_USE`, `ERR_NETWORK_UNREACHABLE`, `ERR_NO_BUFFERS` (too many connections),
    * `ERR_NETWORK_DOWN` (the stack is closed)
    */
-  static connect(runtime: Runtime, options: ConnectOptions): TcpConnection {
+  static connect(runtime: Runtime, options: TcpConnectOptions): TcpConnection {
     return new TcpConnection(openTcp(runtime, { options: { connect: options } }))
   }
 

@@ -9,7 +9,7 @@ import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
-import type { ListenOptions } from '../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../transport/tcp-options.ts'
 import { listenDriver } from './listen-driver.ts'
 import { TcpConnection } from './tcp-connection.ts'
 import { openTcp } from './tcp-open.ts'
@@ -40,7 +40,7 @@ export class TcpListener {
    * Listens from now on.
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` (the stack is closed)
    */
-  static open(runtime: Runtime, options: ListenOptions): TcpListener {
+  static open(runtime: Runtime, options: TcpListenOptions): TcpListener {
     const other = listenDriver(runtime, 'tcp', options)
     if (other === null) return new TcpListener(openTcp(runtime, { options: { listen: options } }))
     const listen = { ...options, address: other.address }
@@ -60,7 +60,7 @@ export class TcpListener {
   /** Called when connections wait and none did when it was last called: accept until null. */
   set onConnection(callback: (() => void) | null) {
     this.waitingCallback = callback
-    if (callback !== null) this.listening.tellAgain()
+    if (callback !== null) this.listening.notifyAgain()
   }
 
   private tell(): void {

@@ -42,9 +42,9 @@ export class Scheduler {
   takesEvent = false
   event: ProgramEvent | null = null
 
-  private telling = false
+  private reporting = false
   /** Events delivered since the answers to the previous ones were sent. */
-  private told = 0
+  private reported = 0
 
   constructor(wake: () => void) {
     this.wake = wake
@@ -52,7 +52,7 @@ export class Scheduler {
 
   /** Whether more events follow the one being delivered now: its answer can wait for theirs. */
   get gathersAnswers(): boolean {
-    return this.telling && this.programEvents > 0
+    return this.reporting && this.programEvents > 0
   }
 
   /** One of {@link programEvents} is being delivered, by a caller that cannot report when it ends. */
@@ -64,14 +64,14 @@ export class Scheduler {
   /** One of {@link programEvents} is being delivered, until {@link endEvent}. */
   beginEvent(): void {
     this.programEvents--
-    this.telling = true
+    this.reporting = true
   }
 
   endEvent(): void {
-    this.telling = false
+    this.reporting = false
     if (this.idle || this.running) return
-    if (this.programEvents > 0 && ++this.told < EVENTS_TOGETHER) return
-    this.told = 0
+    if (this.programEvents > 0 && ++this.reported < EVENTS_TOGETHER) return
+    this.reported = 0
     this.wake()
   }
 

@@ -120,7 +120,7 @@ function readPut(q: Queue<Head>, mp: Mblk): void {
     case M_SETOPTS:
       return freemsg(mp)
     case M_CTL:
-      return tellControl(head.program, mp)
+      return deliverControl(head.program, mp)
     default:
       // A head in error takes no more data; the high-priority queue is bounded like the rest.
       if (head.error !== null || q.removed || (isHighPriority(mp) && q.zero.full)) return freemsg(mp)
@@ -138,7 +138,7 @@ function takeDown(q: Queue<Head>, error: StackError | null, mp: Mblk): void {
     flushq(q, FLUSHALL)
   }
   if (head.pending !== null) failIoctls(head, error ?? new StackError('ERR_HANGUP', 'the stream hung up'))
-  if (first) tell(head.program, DOWN)
+  if (first) notifyProgram(head.program, DOWN)
 }
 
 export function failIoctls(head: Head, error: StackError): void {
@@ -170,18 +170,18 @@ function settleIoctl(head: Head, mp: Mblk): void {
 }
 
 function readService(q: Queue<Head>): void {
-  if (q.first !== null) tell(q.state.program, READABLE)
+  if (q.first !== null) notifyProgram(q.state.program, READABLE)
 }
 
 function writeService(q: Queue<Head>): void {
-  tell(q.state.program, WRITABLE)
+  notifyProgram(q.state.program, WRITABLE)
 }
 
 const READABLE = 0
 const WRITABLE = 1
 const DOWN = 2
 
-function tell(program: Program, what: number): void {
+function notifyProgram(program: Program, what: number): void {
   try {
     if (what === READABLE) program.readable()
     else if (what === WRITABLE) program.writable()
@@ -191,7 +191,7 @@ function tell(program: Program, what: number): void {
   }
 }
 
-function tellControl(program: Program, mp: Mblk): void {
+function deliverControl(program: Program, mp: Mblk): void {
   try {
     program.control(mp)
   } catch (error) {

@@ -30,7 +30,7 @@ export function flag(argument: Fields, name: string, otherwise: boolean): boolea
 }
 
 /** An address from text; a v4-mapped one is the IPv4 address that it maps. @throws StackError `ERR_BAD_ADDRESS` */
-export function addressOf(command: string, text: unknown): IpAddress {
+export function addressArgument(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is no IP address`)

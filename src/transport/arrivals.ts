@@ -14,8 +14,8 @@ export class Arrivals<T> {
   private readonly retryLater: (q: AnyQueue) => void
   private readonly waiting: T[] = []
   /** The program knows that connections wait. */
-  private told = false
-  private readonly untold: number[] = []
+  private reported = false
+  private readonly unreported: number[] = []
 
   /** @param q - read queue of the driver's end; @param retryLater - enables it again when there may be blocks */
   constructor(q: AnyQueue, retryLater: (q: AnyQueue) => void) {
@@ -29,7 +29,7 @@ export class Arrivals<T> {
 
   /** Whether a connection waits; if not, a CONN_IND comes up when one does. */
   get hasNext(): boolean {
-    if (this.waiting.length === 0) this.told = false
+    if (this.waiting.length === 0) this.reported = false
     return this.waiting.length > 0
   }
 
@@ -45,39 +45,39 @@ export class Arrivals<T> {
 
   add(connection: T): void {
     this.waiting.push(connection)
-    if (!this.told) this.tellAgain()
+    if (!this.reported) this.reportAgain()
   }
 
   /** Announces the waiting connections again, for a program that missed the first announcement. */
-  tellAgain(): void {
+  reportAgain(): void {
     if (this.waiting.length === 0) return
-    this.told = true
-    this.tell(CONN_IND)
+    this.reported = true
+    this.notify(CONN_IND)
   }
 
   /** It listens. */
   opened(): void {
-    this.tell(CONN_CON)
+    this.notify(CONN_CON)
   }
 
   /** It does not listen any more, or never did. */
   ended(): void {
-    this.tell(END)
+    this.notify(END)
   }
 
-  private tell(primitive: number): void {
-    this.untold.push(primitive)
+  private notify(primitive: number): void {
+    this.unreported.push(primitive)
     this.serveRead()
   }
 
   /** The read queue's service procedure: there may be a block now. */
   serveRead(): void {
     const { arena } = this.q.stream.runtime
-    while (this.untold.length > 0) {
-      const kind = this.untold[0]!
+    while (this.unreported.length > 0) {
+      const kind = this.unreported[0]!
       const mp = kind === END ? makeDisconnect(arena, 'aborted') : makePrimitive(arena, kind)
       if (mp === null) return this.retryLater(this.q)
-      this.untold.shift()
+      this.unreported.shift()
       putnext(this.q, mp)
     }
   }

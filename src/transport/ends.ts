@@ -55,5 +55,5 @@ export interface ListeningEnd {
   /** Changes settings: of what it answers from now on, and of the connections that come. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
   /** Announces the waiting connections again, for a program that missed the first announcement. */
-  tellAgain(): void
+  notifyAgain(): void
 }

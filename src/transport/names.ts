@@ -8,7 +8,7 @@ export interface SocketName {
 }
 
 /** The name of four words, most significant first; an IPv4 address with family 6 is shown v4-mapped. */
-export function nameOf(
+export function socketNameOf(
   family: 4 | 6,
   w0: number,
   w1: number,

@@ -1,6 +1,6 @@
 /** The valid ranges of settings, by unit, and their checks. Configurations, commands and programs all use them. */
 import { type ErrorCode, StackError } from '../base/errors.ts'
-import { bytesOf } from '../base/size.ts'
+import { parseBytes } from '../base/size.ts'
 import { CONGESTION_NAMES, congestionNamed } from './congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from './settings.ts'
 
@@ -103,7 +103,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1_000, m: 6
 function toNumber(value: unknown, unit: SettingUnit): number {
   if (typeof value === 'number') return value
   if (typeof value === 'boolean') return unit === 'count' ? Number(value) : Number.NaN
-  if (typeof value === 'string' && unit === 'bytes') return bytesOf(value)
+  if (typeof value === 'string' && unit === 'bytes') return parseBytes(value)
   const match = typeof value === 'string' ? /^([0-9]+(?:\.[0-9]+)?) ?([a-zA-Z]*)$/.exec(value) : null
   if (match === null) return Number.NaN
   const units = unit === 'ms' ? UNIT_MS : { '': 1 }

@@ -1,7 +1,7 @@
 /** How a program opens a connection or a listener: the options `connect` and `listen` of a stream of `tcp`. */
 import type { ConnectionSettings } from './settings.ts'
 
-export interface ConnectOptions {
+export interface TcpConnectOptions {
   /**
    * An IP address; names are not resolved here. A v4-mapped address is the IPv4 address that it maps; 0.0.0.0 and ::
    * are this host.
@@ -17,7 +17,7 @@ export interface ConnectOptions {
   readonly settings?: Partial<ConnectionSettings>
 }
 
-export interface ListenOptions {
+export interface TcpListenOptions {
   /** `::` by default, which takes IPv4 too unless `ipv6Only`; `0.0.0.0` takes IPv4 alone. */
   readonly address?: string
   /** 0: chosen. */

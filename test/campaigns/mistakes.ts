@@ -74,7 +74,7 @@ export const MISTAKES: readonly Found[] = [
     file: 'store/commit/coordinator.ts',
     right: 'const done = await store.joint.commit(commit)',
     wrong:
-      'for (const { store: place } of writers) void this.tell(place, id, true)\n    const done = await store.joint.commit(commit)',
+      'for (const { store: place } of writers) void this.sendOutcome(place, id, true)\n    const done = await store.joint.commit(commit)',
     faults: [...SLOW_DISKS, ...eachStore(OFTEN, store => `power-off ${store} for=20ms`)],
   },
   {

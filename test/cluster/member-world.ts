@@ -7,7 +7,7 @@ import { pause } from '../../src/cluster/again.ts'
 import { Cluster } from '../../src/cluster/cluster.ts'
 import { Member, type MemberOptions, type Piece, type View } from '../../src/cluster/index.ts'
 import { Mirror } from '../../src/cluster/mirror.ts'
-import { keysOf } from '../../src/cluster/names.ts'
+import { clusterKeys } from '../../src/cluster/names.ts'
 import { successors } from '../../src/cluster/views.ts'
 import { timersOf } from '../../src/machine/timers.ts'
 import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
@@ -63,7 +63,7 @@ export class MemberWorld {
   /** Between an end of the store and its next start, it answers nobody. */
   isStoreUp = true
   /** As the store has it. */
-  readonly cluster = new Cluster(keysOf('c'), new XdrBytes())
+  readonly cluster = new Cluster(clusterKeys('c'), new XdrBytes())
 
   private constructor(seed: number) {
     this.site = new Site(seed)

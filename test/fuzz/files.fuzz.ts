@@ -1,6 +1,11 @@
 import { StackError } from '../../src/base/errors.ts'
 import { parseAcknowledgement, parseMessages } from '../../src/host/netlink.ts'
-import { encodeLinkChange, encodeLinkQuery, parseAddress, parseLink } from '../../src/host/rtnetlink.ts'
+import {
+  encodeLinkChange,
+  encodeLinkQuery,
+  parseAddressMessage,
+  parseLink,
+} from '../../src/host/rtnetlink.ts'
 import { parseCaptureFilter } from '../../src/module/capture/capture-filter.ts'
 import {
   FLAG_INBOUND,
@@ -47,7 +52,7 @@ export const targets: readonly FuzzTarget[] = [
         const messages = parseMessages(input)
         for (const message of messages) {
           parseLink(message)
-          parseAddress(message)
+          parseAddressMessage(message)
           parseAcknowledgement(message)
         }
         return `${messages.length} messages`

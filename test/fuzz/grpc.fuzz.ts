@@ -8,7 +8,7 @@ import { watchRequest, watchResponse } from '../../src/service/etcd/messages/wat
 import { ClientCall } from '../../src/service/grpc/client-call.ts'
 import { exchanges } from '../../src/service/grpc/exchange.ts'
 import { framed } from '../../src/service/grpc/message-reader.ts'
-import { ServerCall } from '../../src/service/grpc/server-call.ts'
+import { GrpcServerCall } from '../../src/service/grpc/server-call.ts'
 import type { Http2Connection } from '../../src/service/http2/connection.ts'
 import { HeaderDecoder } from '../../src/service/http2/header-decoder.ts'
 import { encodeHeaders } from '../../src/service/http2/header-encoder.ts'
@@ -74,9 +74,9 @@ function talk(http2: Http2Connection, input: Uint8Array, random: Random): string
 }
 
 function server(input: Uint8Array, random: Random): string {
-  const calls: ServerCall[] = []
+  const calls: GrpcServerCall[] = []
   const { http2 } = greeted(stream => {
-    calls.push(new ServerCall(stream, ECHO, [], 2_000, pacer))
+    calls.push(new GrpcServerCall(stream, ECHO, [], 2_000, pacer))
     if (stream.peerEnded) calls.at(-1)!.requestsEnd()
   })
   const outcome = talk(http2, input, random)

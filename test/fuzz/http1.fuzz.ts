@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { assert } from '../../src/base/assert.ts'
 import type { Random } from '../../src/base/prng.ts'
-import type { Body } from '../../src/service/balancer/requests/http-body.ts'
+import type { HttpBody } from '../../src/service/balancer/requests/http-body.ts'
 import { HttpRequest } from '../../src/service/balancer/requests/http-request.ts'
 import { responseTo } from '../../src/service/balancer/requests/http-response.ts'
 import { endToEnd, readAuthority, readTarget } from '../../src/service/socks/http-targets.ts'
@@ -31,7 +31,7 @@ function split(input: Uint8Array): readonly [head: string, rest: Uint8Array] | n
 }
 
 /** @returns the bytes of a body that are passed on, when they arrive in pieces of at most `step` bytes */
-function passed(body: Body, bytes: Uint8Array, step: number): Buffer {
+function passed(body: HttpBody, bytes: Uint8Array, step: number): Buffer {
   const parts: Uint8Array[] = []
   for (let at = 0; at < bytes.length && !body.isOver && !body.isBroken; ) {
     const end = body.pass(bytes, at, Math.min(bytes.length, at + step))
@@ -45,7 +45,7 @@ function passed(body: Body, bytes: Uint8Array, step: number): Buffer {
 /** @param read - makes the head that is passed on, and a new reader of the body */
 function check(
   kind: number,
-  read: () => { text: string; body: Body },
+  read: () => { text: string; body: HttpBody },
   rest: Uint8Array,
   random: Random,
 ): string {

@@ -1,9 +1,9 @@
 import { Duplex } from 'node:stream'
 import { assert } from '../../src/base/assert.ts'
 import { BridgedStream } from '../../src/node/bridged-stream.ts'
-import { readRange } from '../../src/service/files/ranges.ts'
+import { readRangeHeader } from '../../src/service/files/ranges.ts'
 import { directoryLocation, readRequestPath } from '../../src/service/files/request-path.ts'
-import { type ClientHost, ClientSession } from '../../src/service/iperf/client-session.ts'
+import { type ClientHost, IperfClientSession } from '../../src/service/iperf/client-session.ts'
 import { readParameters, type TestParameters } from '../../src/service/iperf/parameters.ts'
 import { COOKIE_BYTES } from '../../src/service/iperf/protocol.ts'
 import type { SideResults } from '../../src/service/iperf/results.ts'
@@ -87,7 +87,7 @@ function server(input: Uint8Array): string {
 function client(input: Uint8Array): string {
   const host = new Host()
   const parameters = (readParameters({ tcp: true }) as { parameters: TestParameters }).parameters
-  const session = new ClientSession(host, COOKIE, parameters)
+  const session = new IperfClientSession(host, COOKIE, parameters)
   session.begin()
   for (let at = 0; at < input.length; at++) {
     session.controlIn(input.subarray(at, at + 1))
@@ -131,7 +131,7 @@ function request(input: Uint8Array): string {
     assert(!directoryLocation(path.names).startsWith('//'), 'a location on another host')
   }
   const size = 1_000
-  const answer = readRange(range, size)
+  const answer = readRangeHeader(range, size)
   if (answer.kind === 'parts') {
     let sum = 0
     for (const { first, last } of answer.ranges) {

@@ -3,7 +3,7 @@
 
 import { parseAddress } from '../../src/base/address.ts'
 import { microseconds } from '../../src/base/time.ts'
-import { type Side, Stacks } from '../../src/sim/stacks.ts'
+import { type StackSide, Stacks } from '../../src/sim/stacks.ts'
 import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
 import { messageBytes } from '../../src/streams/mblk/message.ts'
 import { Stream } from '../../src/streams/stream.ts'
@@ -24,7 +24,8 @@ const PORT = 7
 
 const stacks = new Stacks({ arena: { sizeBytes: 8 * 1024 * 1024, poison: false } })
 const { arena, clock, client, server } = stacks
-const open = ({ runtime }: Side): Stream => Stream.open(runtime, 'udp', { options: { bind: { port: PORT } } })
+const open = ({ runtime }: StackSide): Stream =>
+  Stream.open(runtime, 'udp', { options: { bind: { port: PORT } } })
 const [near, far] = [open(client), open(server)]
 const remotes = [parseAddress(server.address)!.words, parseAddress(server.address6)!.words]
 let back = 0

@@ -8,7 +8,7 @@ import { Browser, findChromium } from '../../scripts/project/browser.mjs'
 import { figurePicture } from '../../scripts/project/figure-picture.mjs'
 import type { CopiesResult } from '../../src/bench/copies-result.ts'
 import { copiesPage } from '../../src/bench/report/copies-page.ts'
-import { type Summary, summarize } from '../../src/bench/statistics.ts'
+import { type Summary, summarizeSamples } from '../../src/bench/statistics.ts'
 import * as inPage from './report-in-page.mjs'
 
 const CHROMIUM = findChromium()
@@ -61,7 +61,7 @@ function roughened({ samples }: Summary, arm: number): Summary {
   const rough = samples.map(
     (value, i) => value * [1, 300, 0, 7, 0.02][(i + arm) % 5]! * (arm % 3 === 0 ? 1_000 : 1),
   )
-  const summary = summarize(rough)
+  const summary = summarizeSamples(rough)
   // JSON has no infinity.
   return arm % 4 === 0 ? { ...summary, max: null as never } : summary
 }

@@ -52,7 +52,7 @@ async function measure(
       parameters: read.parameters,
       intervalSeconds: 1,
       timeoutMs: 30_000,
-      tell: line => lines.push(line),
+      report: line => lines.push(line),
     },
     new AbortController().signal,
   )
@@ -100,7 +100,7 @@ async function measureDatagrams(
     parameters: { ...read.parameters, blockBytes: 0, bitsPerSecond: 2_000_000, ...changes },
     intervalSeconds: 1,
     timeoutMs: 30_000,
-    tell: (line: IperfLine) => lines.push(line),
+    report: (line: IperfLine) => lines.push(line),
   }
   await run(runClient(options, new AbortController().signal)).finally(() => network.close())
   const [first, last] = [lines[0] as StartLine, lines.at(-1) as EndLine]

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { hostOf } from '../../src/lab/addressing.ts'
+import { cidrAddress } from '../../src/lab/addressing.ts'
 import { pingAllPairs } from '../../src/lab/all-pairs.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
 import { setLink } from '../../src/lab/link-faults.ts'
@@ -174,7 +174,7 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
     await bringUp(parseLab('pxm.yaml', text), { shim: shim!, state: state.path })
     const lab = new RunningLab('pxm', shim!, state.path)
     const memory = lab.directory.memory
-    const to = hostOf(lab.topology.nodes[2]!.addresses[0]!)
+    const to = cidrAddress(lab.topology.nodes[2]!.addresses[0]!)
     const asking = new ControlClient(lab.directory.socket('a'))
     const kinds: string[] = []
     for await (const { kind } of asking.ping({ address: to, count: 3, bytes: 8_000 })) kinds.push(kind)

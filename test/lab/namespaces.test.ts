@@ -16,7 +16,7 @@ import { setLink, setPartition } from '../../src/lab/link-faults.ts'
 import { guardedBy, isAlive, labMark, MARK_VARIABLE, markedProcesses, recordOf } from '../../src/lab/marks.ts'
 import { killNode, powerOffNode, startAgain } from '../../src/lab/node-faults.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
-import { unreachable } from '../../src/lab/reach.ts'
+import { findUnreachable } from '../../src/lab/reach.ts'
 import { reconfigure } from '../../src/lab/reconfigure.ts'
 import { removeLab } from '../../src/lab/remove.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
@@ -352,7 +352,7 @@ describe.skipIf(stackReason !== '')(titled('a lab of 45 nodes in namespaces', st
       const lab = new RunningLab('pnchain', shim!, state.path)
       expect((await labStatus(lab)).nodes.filter(node => !node.healthy)).toEqual([])
       const far = ['10.77.45.2', 'fd77:2d::2']
-      expect(await unreachable(shim!, lab.namespacePath('n0'), far, 60_000)).toEqual([])
+      expect(await findUnreachable(shim!, lab.namespacePath('n0'), far, 60_000)).toEqual([])
     } finally {
       await pruneLabs({ shim: shim!, state: state.path, all: true })
       expect(hostState(shim!, 'pnchain', state.path)).toEqual(before)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { hostOf } from '../../src/lab/addressing.ts'
+import { cidrAddress } from '../../src/lab/addressing.ts'
 import { pingAllPairs } from '../../src/lab/all-pairs.ts'
 import { LabDirectory } from '../../src/lab/lab-directory.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
@@ -50,7 +50,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     })
 
   const connect = async (from: string, to: string): Promise<void> => {
-    const address = hostOf(addressOf(to))
+    const address = cidrAddress(addressOf(to))
     socket = (await client(from).openStream({ to: address, toPort: 7 })).socket
   }
   const addressOf = (name: string): string => nodeOf(lab().topology, name).addresses[0]!
@@ -120,7 +120,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     await impairLink(lab(), 'lan', { loss: '100%' })
     const { ends } = lab().link('lan')
     const [address = ''] = ends.find(({ node }) => node === 'a')!.addresses
-    run('ip', ['netns', 'exec', `${LAB}-c`, 'ping', '-c', '1', '-W', '1', hostOf(address)])
+    run('ip', ['netns', 'exec', `${LAB}-c`, 'ping', '-c', '1', '-W', '1', cidrAddress(address)])
     expect(await lostOnTheWayTo('a')).toBeGreaterThan(0)
     await clearImpairment(lab(), 'lan')
     expect(await unreached()).toEqual([])
@@ -143,7 +143,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     await bringUp(change('c'), options())
     const addressesOf = (node: string): string[] =>
       lab().topology.links.flatMap(({ ends }) =>
-        ends.flatMap(end => (end.node === node ? end.addresses.map(hostOf) : [])),
+        ends.flatMap(end => (end.node === node ? end.addresses.map(cidrAddress) : [])),
       )
     const old = ['c', 'hc'].flatMap(addressesOf)
     expect(await unreached()).toEqual([])

@@ -14,12 +14,12 @@ import {
   type Envelope,
   has,
   type SiteSet,
-  type Step,
+  type SiteStep,
   sitesOf,
   toAll,
 } from '../../src/store/commit/sites.ts'
 
-type Sent = Envelope<core.Message>
+type Sent = Envelope<core.ElectionMessage>
 
 /** A member's state and each message have numbers. */
 export interface ElectionWorld {
@@ -31,10 +31,10 @@ export interface ElectionWorld {
 /** A mistake in the protocol, to see that it is found. */
 export interface Mistake {
   /** What a member is after a step. */
-  readonly member?: (member: core.Member) => core.Member
-  readonly message?: (message: core.Message) => core.Message
+  readonly member?: (member: core.ElectionMember) => core.ElectionMember
+  readonly message?: (message: core.ElectionMessage) => core.ElectionMessage
   /** What a crash leaves. */
-  readonly crash?: (member: core.Member) => core.Member
+  readonly crash?: (member: core.ElectionMember) => core.ElectionMember
   readonly receive?: typeof core.receive
 }
 
@@ -71,7 +71,7 @@ export const nameOf = (member: number): string => 'ABCDE'[member]!
 
 export class ElectionRuns implements Model<ElectionWorld> {
   readonly first: ElectionWorld
-  private readonly members = new Numbers<core.Member>()
+  private readonly members = new Numbers<core.ElectionMember>()
   private readonly envelopes = new Numbers<Sent>()
   private readonly limits: ElectionLimits
   /** What a member does is worked out once. */
@@ -85,7 +85,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
     this.first = { members: members.map(one => this.members.of(one)), sent: [] }
   }
 
-  at({ members }: ElectionWorld): core.Member[] {
+  at({ members }: ElectionWorld): core.ElectionMember[] {
     const rule = ruleOf('largest', members.length, 1)
     return members.map(number => ({ ...this.members.all[number]!, rule }))
   }
@@ -129,7 +129,10 @@ export class ElectionRuns implements Model<ElectionWorld> {
           const next = this.step(number, 'nominate', nominate)
           yield [() => `${nameOf(at)} nominates itself`, this.after(world, at, next)]
         }
-        yield [() => `${nameOf(at)} judges`, this.after(world, at, this.step(number, 'judge', core.judge))]
+        yield [
+          () => `${nameOf(at)} judges`,
+          this.after(world, at, this.step(number, 'judge', core.judgeElection)),
+        ]
         const { crash = same } = this.limits.mistake ?? {}
         const again = this.step(number, 'crash', member => ({
           ...{ site: crash(core.restartMember(member)), sendAfterKept: [] },
@@ -155,7 +158,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
   private step(
     number: number,
     action: string,
-    act: (member: core.Member) => Step<core.Member, core.Message>,
+    act: (member: core.ElectionMember) => SiteStep<core.ElectionMember, core.ElectionMessage>,
   ): Numbered {
     const key = `${number} ${action}`
     const known = this.done.get(key)
@@ -194,7 +197,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
 const MESSAGES_MAX = 65_536
 
 /** Nobody has to say whom it hears. What is left of a round that a member does not need any more goes. */
-function simple(member: core.Member): core.Member {
+function simple(member: core.ElectionMember): core.ElectionMember {
   const everybody = allOf(member.count)
   const { kept } = member
   const isDecided = kept.winner !== null
@@ -210,7 +213,7 @@ function simple(member: core.Member): core.Member {
 }
 
 /** All hear it from now on. */
-function nominate(member: core.Member): Step<core.Member, core.Message> {
+function nominate(member: core.ElectionMember): SiteStep<core.ElectionMember, core.ElectionMessage> {
   const { self, count, nominee, kept, isResting } = member
   if (isResting) return { site: member, sendAfterKept: [] }
   const everybody = allOf(count)
@@ -221,7 +224,7 @@ function nominate(member: core.Member): Step<core.Member, core.Message> {
 }
 
 /** Whether nothing will ever come of a message, but an answer that was given before. */
-function isVoidFor(member: core.Member, { from, message }: Sent): boolean {
+function isVoidFor(member: core.ElectionMember, { from, message }: Sent): boolean {
   const { kept, isResting, announced, acknowledgedBy, agreedBy } = member
   if (kept.winner !== null || message.kind === 'elected' || message.round < kept.round) return true
   if (message.round > kept.round) return false
@@ -237,7 +240,7 @@ function isVoidFor(member: core.Member, { from, message }: Sent): boolean {
   }
 }
 
-function textOf(message: core.Message): string {
+function textOf(message: core.ElectionMessage): string {
   const { kind, ...more } = message
   return [kind, ...Object.entries(more).map(([name, value]) => `${name} ${JSON.stringify(value)}`)].join(' ')
 }
@@ -256,10 +259,13 @@ export function problemOf(
  * From any state, a majority that stays connected elects somebody: what its members kept is all that they start from.
  * @returns who does not, if anybody
  */
-export function undecided(members: readonly core.Member[], connected: SiteSet): string | null {
+export function undecided(members: readonly core.ElectionMember[], connected: SiteSet): string | null {
   const now = members.map(core.restartMember)
   const flying: Sent[] = []
-  const take = (at: number, { site, sendAfterKept }: Step<core.Member, core.Message>): void => {
+  const take = (
+    at: number,
+    { site, sendAfterKept }: SiteStep<core.ElectionMember, core.ElectionMessage>,
+  ): void => {
     now[at] = site
     flying.push(...sendAfterKept.filter(({ to }) => has(connected, to)))
   }
@@ -268,7 +274,7 @@ export function undecided(members: readonly core.Member[], connected: SiteSet): 
   const begun = Math.max(1, ...all.map(at => now[at]!.kept.round))
   for (const at of waits()) if (now[at]!.kept.round === 0) now[at] = core.enter(now[at]!, begun)
   // In the round that they were in when they started again they nominate nobody; the next one ends the election.
-  const patient = [core.sayAgain, core.sayAgain, core.sayAgain, core.judge]
+  const patient = [core.sayAgain, core.sayAgain, core.sayAgain, core.judgeElection]
   for (const act of [...patient, core.giveUp, ...patient, core.sayAgain])
     for (const at of waits()) {
       take(at, act(now[at]!))

@@ -8,9 +8,9 @@ import * as core from '../../src/lecture/election/election.ts'
 import {
   atRest,
   boundOf,
-  hear,
   type Paced,
   type PacedStep,
+  receivePaced,
   tick,
   wake,
 } from '../../src/lecture/election/pace.ts'
@@ -38,7 +38,7 @@ export interface RunResult {
 interface Place {
   paced: Paced
   /** What its disk has. */
-  kept: core.Kept
+  kept: core.ElectionRecord
   /** Its disk writes until then, and nothing else happens on it. */
   busyUntil: number
   /** Another number after each crash; negative while it is dead. */
@@ -47,7 +47,7 @@ interface Place {
   seen: { readonly round: number; readonly nomination: Nomination }[]
 }
 
-type Message = Envelope<core.Message>
+type Message = Envelope<core.ElectionMessage>
 
 export class ElectionNetwork {
   private readonly random: Prng
@@ -171,7 +171,7 @@ export class ElectionNetwork {
     this.at(place.busyUntil, leave)
   }
 
-  private keep(place: Place, kept: core.Kept): void {
+  private keep(place: Place, kept: core.ElectionRecord): void {
     const winners = this.places.map(one => one.kept.winner)
     place.kept = kept
     this.problem ??= problemOf(
@@ -211,15 +211,15 @@ export class ElectionNetwork {
         const { round, nominee } = message
         this.places[to]!.seen.push({ round, nomination: { by: from, nominee } })
       }
-      return hear(paced, envelope, this.time, PACE)
+      return receivePaced(paced, envelope, this.time, PACE)
     })
   }
 
   /** The best of what all who acknowledged had seen has to be announced, unless an earlier announcement is repeated. */
   private look(
     self: number,
-    before: core.Member,
-    { kept, announced, latest, acknowledgedBy }: core.Member,
+    before: core.ElectionMember,
+    { kept, announced, latest, acknowledgedBy }: core.ElectionMember,
   ): void {
     const { round } = kept
     if (kept.acknowledged !== null && before.kept.acknowledged === null) {
@@ -278,7 +278,7 @@ export class ElectionNetwork {
     place.life = -place.life
     place.busyUntil = 0
     place.seen = []
-    const { crash = (member: core.Member) => member } = this.mistake
+    const { crash = (member: core.ElectionMember) => member } = this.mistake
     const member = crash(core.restartMember({ ...place.paced.member, kept: place.kept }))
     place.paced = atRest(member, this.time)
     if (member.kept.round > 0 && member.kept.winner === null) this.begin(self)

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import * as core from '../../src/lecture/election/election.ts'
 import { type Exploration, explore } from '../../src/sim/checkers/explore.ts'
-import { allOf, type SiteSet, setOf, sitesOf, sizeOf } from '../../src/store/commit/sites.ts'
+import { allOf, type SiteSet, setOf, siteCount, sitesOf } from '../../src/store/commit/sites.ts'
 import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './election-model.ts'
 
 /** Looks at every state, and from each lets every majority go on alone. */
@@ -10,7 +10,7 @@ function runs(count: number, limits: ElectionLimits): Exploration {
   const model = new ElectionRuns(count, limits)
   const known = new Set<string>()
   const majorities = Array.from({ length: 2 ** count }, (_, set): SiteSet => set).filter(
-    set => 2 * sizeOf(set) > count,
+    set => 2 * siteCount(set) > count,
   )
   return explore(model, world => {
     const members = model.at(world)
@@ -57,7 +57,7 @@ describe('lecture/election: every run', () => {
     expect(problem).toBe('A cannot decide while A are connected')
   })
 
-  const forgets = (what: Partial<core.Kept>): Mistake => ({
+  const forgets = (what: Partial<core.ElectionRecord>): Mistake => ({
     crash: member => ({ ...member, kept: { ...member.kept, ...what } }),
   })
   const LATE = { keepsAll: true }

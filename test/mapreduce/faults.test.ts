@@ -17,7 +17,7 @@ import type { RunPart } from '../../src/service/mapreduce/records.ts'
 import { MapReduceService } from '../../src/service/mapreduce/service.ts'
 import { splitsOf } from '../../src/service/mapreduce/splits.ts'
 import { removeJob, submitJob, watchJob } from '../../src/service/mapreduce/submit.ts'
-import { runMap, runReduce, type Steps, stepsOf } from '../../src/service/mapreduce/task.ts'
+import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/service/mapreduce/task.ts'
 import { Simulation } from '../../src/sim/lab.ts'
 import { prefixEnd } from '../../src/store/protocol/bytes.ts'
 import { seedsOf } from '../support/nightly.ts'
@@ -53,7 +53,7 @@ class JobWorld {
     this.random = random
   }
 
-  static async open(seed: number, steps: Steps, taskMs = 1_000): Promise<JobWorld> {
+  static async open(seed: number, steps: JobSteps, taskMs = 1_000): Promise<JobWorld> {
     const topology = parseLab('counts.yaml', LAB, { seed })
     const begun: Node[] = []
     let made: JobWorld | null = null
@@ -126,7 +126,7 @@ const TEXTS = ['a', 'b'].map((name, at) => {
 const FILES = TEXTS.map(({ name, bytes }, input) => ({ path: name, size: bytes.length, input }))
 
 /** The same steps, one after the other, in one process. */
-async function sequential(steps: Steps): Promise<string[]> {
+async function sequential(steps: JobSteps): Promise<string[]> {
   const made: { parts: readonly RunPart[]; bytes: Buffer }[] = []
   for (const { file, start, end } of splitsOf(FILES, SPEC.maps)) {
     const sink = new MemorySink()

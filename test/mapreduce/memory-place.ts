@@ -2,7 +2,7 @@
 import type { Random } from '../../src/base/prng.ts'
 import { pause } from '../../src/cluster/again.ts'
 import { MemorySource, type Sink } from '../../src/service/mapreduce/bytes-source.ts'
-import { runMap, runReduce, type Steps } from '../../src/service/mapreduce/task.ts'
+import { type JobSteps, runMap, runReduce } from '../../src/service/mapreduce/task.ts'
 import type { MapMade, MapWork, ReduceWork, Workplace } from '../../src/service/mapreduce/workplace.ts'
 import type { LeaseTime } from '../../src/store/lease/lease.ts'
 
@@ -36,12 +36,12 @@ export class MemoryPlace implements Workplace {
   isFull = false
   private readonly files = new Map<string, Buffer>()
   private readonly shared: SharedFolder
-  private readonly steps: Steps
+  private readonly steps: JobSteps
   private readonly time: LeaseTime
   private readonly random: Random
   private readonly taskMs: number
 
-  constructor(shared: SharedFolder, steps: Steps, time: LeaseTime, random: Random, taskMs: number) {
+  constructor(shared: SharedFolder, steps: JobSteps, time: LeaseTime, random: Random, taskMs: number) {
     this.shared = shared
     this.steps = steps
     this.time = time

@@ -2,7 +2,7 @@
 import { StackError } from '../../src/base/errors.ts'
 import { DatagramChannel } from '../../src/rpc/datagram-channel.ts'
 import { RpcServer, type RpcServerOptions } from '../../src/rpc/index.ts'
-import { type StreamChannel, StreamListener } from '../../src/rpc/stream-channel.ts'
+import { ChannelListener, type StreamChannel } from '../../src/rpc/stream-channel.ts'
 import { type CounterState, counterService, type ProgramRun } from './counter-service.ts'
 import type { World } from './world.ts'
 
@@ -21,7 +21,7 @@ export class CounterServer {
   private readonly waitMs: () => number
   private run: ProgramRun = { isAlive: false }
   private server: RpcServer | null = null
-  private listener: StreamListener | null = null
+  private listener: ChannelListener | null = null
   private channels: (StreamChannel | DatagramChannel)[] = []
 
   constructor(
@@ -55,7 +55,7 @@ export class CounterServer {
   }
 
   private listen(server: RpcServer): void {
-    this.listener = new StreamListener(this.world.server, { port: PORT, address: '0.0.0.0' })
+    this.listener = new ChannelListener(this.world.server, { port: PORT, address: '0.0.0.0' })
     this.listener.onChannel = channel => this.accept(server, channel)
   }
 

@@ -51,7 +51,7 @@ it('nfs/former-clients: a client that connects while the server connects to it i
       (error: Error) => (answer = error.message),
     )
     const former = new FormerClients(to, file)
-    await former.tell(server, PORT)
+    await former.notify(server, PORT)
     await world.pass(5_000, () => answer !== '')
     expect(answer).toBe('answered')
     const ended = [client.close(), server.close(), former.close()]

@@ -1,6 +1,6 @@
 /** Two stacks with promises between them, joined by a wire that can be made a bad one: what the campaigns of RPC run on. */
 import { after, milliseconds } from '../../src/base/time.ts'
-import { type Side, Stacks } from '../../src/sim/stacks.ts'
+import { type StackSide, Stacks } from '../../src/sim/stacks.ts'
 import { Timer } from '../../src/streams/index.ts'
 
 export interface WorldOptions {
@@ -36,14 +36,14 @@ export class World extends Stacks {
   }
 
   /** Something to be done at its time, by the run queue. */
-  at(delayMs: number, action: () => void, side: Side = this.client): Timer {
+  at(delayMs: number, action: () => void, side: StackSide = this.client): Timer {
     const timer = new Timer(action)
     side.runtime.timers.arm(timer, after(this.clock.now(), milliseconds(delayMs)))
     return timer
   }
 
   /** Kept after some virtual time. */
-  delay(delayMs: number, side: Side = this.client): Promise<void> {
+  delay(delayMs: number, side: StackSide = this.client): Promise<void> {
     return new Promise(resolve => this.at(delayMs, resolve, side))
   }
 

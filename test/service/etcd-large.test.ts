@@ -32,7 +32,7 @@ beforeAll(async () => {
     () => [],
   )
   server = await world.until(
-    EtcdServer.start(node, store, { port: ETCD_PORT, maxRequestBytes: 200_000, tellLimit: () => {} }),
+    EtcdServer.start(node, store, { port: ETCD_PORT, maxRequestBytes: 200_000, reportLimit: () => {} }),
   )
   client = await world.until(GrpcClient.connect(node, { address: '127.0.0.1', port: ETCD_PORT }))
 })

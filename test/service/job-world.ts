@@ -5,8 +5,8 @@ import { pause } from '../../src/cluster/again.ts'
 import { Mirror } from '../../src/cluster/mirror.ts'
 import { timersOf } from '../../src/machine/timers.ts'
 import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
-import { Board } from '../../src/service/jobs/board.ts'
-import { isOver, type TaskEnd } from '../../src/service/jobs/job.ts'
+import { JobBoard } from '../../src/service/jobs/board.ts'
+import { hasJobEnded, type TaskEnd } from '../../src/service/jobs/job.ts'
 import { JobNode, type Launch, type Leash, type TaskRunner } from '../../src/service/jobs/job-node.ts'
 import type { Job, Order } from '../../src/service/jobs/jobs-types.ts'
 import { MemberWorld, type Process } from '../cluster/member-world.ts'
@@ -34,7 +34,7 @@ export class JobWorld {
   readonly nodes = new Map<string, JobNode>()
   readonly programs: Program[] = []
   /** As the store has it. */
-  readonly board = new Board('c', new XdrBytes())
+  readonly board = new JobBoard('c', new XdrBytes())
   /** What a program does, by the name of its job. */
   behave: (launch: Launch) => { readonly ms: number; readonly exitCode: number } = () => ({
     ms: 1_000,
@@ -114,7 +114,7 @@ export class JobWorld {
   /** A job that is over stays what it is. */
   private look(): void {
     for (const [id, job] of this.board.jobs) {
-      if (!isOver(job)) {
+      if (!hasJobEnded(job)) {
         if (this.ended.has(id)) this.members.fail(`job ${id} goes on after its end`)
         continue
       }

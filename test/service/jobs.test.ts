@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import {
   cancelled,
   exitCodeOf,
-  isOver,
+  hasJobEnded,
   newJob,
   stateOf,
   taskEnded,
@@ -219,7 +219,7 @@ describe('service/jobs', () => {
       for (const name of names) if (!w.members.processes.has(name)) w.start(name)
       await w.run(150_000)
       expect(w.members.problems, `seed ${seed}`).toEqual([])
-      expect([...w.board.jobs.values()].filter(isOver), `seed ${seed}`).toHaveLength(count)
+      expect([...w.board.jobs.values()].filter(hasJobEnded), `seed ${seed}`).toHaveLength(count)
     }
   }, 120_000)
 })

@@ -4,7 +4,7 @@ import { checkNodeConfig } from '../../src/node/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../src/service/naming/dns/constants.ts'
 import { readName } from '../../src/service/naming/dns/names-text.ts'
-import { Question, u16 } from '../../src/service/naming/dns/question.ts'
+import { DnsQuestion, u16 } from '../../src/service/naming/dns/question.ts'
 import { recordsOf } from '../../src/service/naming/dns/records.ts'
 import { shortestTtl } from '../../src/service/naming/dns/ttl.ts'
 import { DnsWriter } from '../../src/service/naming/dns/writer.ts'
@@ -81,7 +81,7 @@ beforeEach(async () => {
   asked = []
   const server = upstream.network.openDatagrams({ family: 4, port: 53 })
   server.onDatagram = ({ data, from, port }) => {
-    const question = new Question()
+    const question = new DnsQuestion()
     question.read(data, 0, data.length)
     const { name } = readName(data, HEADER_BYTES, 0, data.length)!
     asked.push({ name, hasEdns: question.hasEdns, bytes: data.length - question.end })

@@ -80,7 +80,7 @@ export class StoreGroup {
     for (const [name, { coordinator, participant, sites }] of this.members) {
       if (this.unreachable.has(name)) continue
       participant.askAgain()
-      coordinator.tellAgain()
+      coordinator.resendOutcomes()
       sites.lookAgain()
     }
     await this.world.run(100)

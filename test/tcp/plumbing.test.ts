@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import type { Side } from '../../src/sim/stacks.ts'
+import type { StackSide } from '../../src/sim/stacks.ts'
 import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import { freemsg } from '../../src/streams/mblk/alloc.ts'
 import type { Mblk } from '../../src/streams/mblk/mblk.ts'
@@ -106,7 +106,7 @@ function lossy(every: number, isData: (mp: Mblk) => boolean): { info: ModuleInfo
   return { info, lost: () => lost }
 }
 
-const streamOf = ({ runtime }: Side, name: string): Stream =>
+const streamOf = ({ runtime }: StackSide, name: string): Stream =>
   [...runtime.streams].find(stream => stream.name === name)!
 
 /** Sends as much as is taken until all of it came and was checked. */

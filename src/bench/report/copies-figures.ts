@@ -1,20 +1,20 @@
 /** The figures of `bench copies`: plots, and the tables that they were drawn from. Only measured quantities get one. */
 import type { CopiesFigure, CopiesResult, CopiesSeries } from '../copies-result.ts'
-import { nameOf } from '../figures.ts'
-import { armLabel, type Run, runOf } from '../run.ts'
-import { summarize } from '../statistics.ts'
-import { cellOf, ratioCell, roundsOf, scenarioTable, type Table, verdictText } from '../tables.ts'
+import { figureName } from '../figures.ts'
+import { armLabel, type BenchRun, runOf } from '../run.ts'
+import { summarizeSamples } from '../statistics.ts'
+import { cellOf, type ResultTable, ratioCell, roundsOf, scenarioTable, verdictText } from '../tables.ts'
 import { bytesText } from './axis.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 
-export interface Figure {
+export interface ReportFigure {
   /** Unique in the page; the beginning of all ids in its drawings. */
   readonly id: string
   readonly title: string
   /** SVG. */
   readonly plots: readonly string[]
-  readonly tables: readonly Table[]
+  readonly tables: readonly ResultTable[]
 }
 
 /** Small panels, each of a question. An arm may stand in several of them. */
@@ -46,7 +46,7 @@ const BY_ARM: readonly (readonly [
   ['syscalls', 'System calls', ['syscallsPerMb'], []],
 ]
 
-export function copiesFigures(result: CopiesResult): Figure[] {
+export function copiesFigures(result: CopiesResult): ReportFigure[] {
   const run = runOf(result)
   const [throughput, ...others] = BY_ARM.map(([id, title, drawn, told]) =>
     armFigure(run, id, title, drawn, told),
@@ -62,36 +62,36 @@ export function copiesFigures(result: CopiesResult): Figure[] {
 }
 
 function armFigure(
-  run: Run,
+  run: BenchRun,
   id: string,
   title: string,
   drawn: readonly CopiesFigure[],
-  told: readonly CopiesFigure[],
-): Figure {
+  reported: readonly CopiesFigure[],
+): ReportFigure {
   const scenario = run.scenarios[0]!
   const plots = drawn.flatMap(name => {
     const rows = scenario.arms.flatMap((arm): DotRow[] => {
       const rounds = roundsOf(run.figures, scenario.name, arm.name, name)
       return rounds === undefined ? [] : [{ id: arm.name, label: arm.title, rounds }]
     })
-    const plot = { id: `${id}-${name}`, title: nameOf(name), axis: nameOf(name), rows }
+    const plot = { id: `${id}-${name}`, title: figureName(name), axis: figureName(name), rows }
     return rows.length === 0 ? [] : [dotPlot(plot)]
   })
   const caption = `${title}, messages of ${scenario.name}: medians and ranges`
-  return { id, title, plots, tables: [{ ...scenarioTable(run, scenario, [...drawn, ...told]), caption }] }
+  return { id, title, plots, tables: [{ ...scenarioTable(run, scenario, [...drawn, ...reported]), caption }] }
 }
 
-function stepsFigure({ arms, comparisons }: CopiesResult): Figure {
+function stepsFigure({ arms, comparisons }: CopiesResult): ReportFigure {
   const name = (id: string): string =>
     id.length === 1 ? `(${id})` : (arms.find(arm => arm.id === id)?.title ?? id)
-  const told = comparisons.map(one => ({
+  const reported = comparisons.map(one => ({
     ...one,
     label: `${name(one.arm)} over ${name(one.against)}: ${one.step}`,
   }))
   const id = 'steps'
   const title = 'What each step is worth'
   const axis = 'throughput of the first over the second, in the same round'
-  const rows = told.map(({ arm, label, ratio }) => ({ id: arm, label, rounds: ratio.samples }))
+  const rows = reported.map(({ arm, label, ratio }) => ({ id: arm, label, rounds: ratio.samples }))
   return {
     id,
     title,
@@ -100,7 +100,7 @@ function stepsFigure({ arms, comparisons }: CopiesResult): Figure {
       {
         caption: `${title}: ratios by round, medians and ranges`,
         head: ['step', 'throughput', 'verdict', 'processor time per byte, outside the kernel'],
-        rows: told.map(({ label, ratio, verdict, user }) => [
+        rows: reported.map(({ label, ratio, verdict, user }) => [
           label,
           ratioCell(ratio),
           verdictText(verdict),
@@ -112,7 +112,7 @@ function stepsFigure({ arms, comparisons }: CopiesResult): Figure {
 }
 
 /** One figure against the size of a message, or the number of modules. */
-function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): Figure {
+function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigure {
   const isSize = x.scale === 'log'
   const xs = [...new Set(lines.flatMap(({ points }) => points.map(point => point.x)))].sort((a, b) => a - b)
   const text = isSize ? bytesText : String
@@ -121,7 +121,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): Figure {
     label: armLabel(line.id, line.title),
     points: line.points.flatMap(point => {
       const samples = point.y.samples.filter(Number.isFinite)
-      return samples.length === 0 ? [] : [{ x: point.x, ...summarize(samples) }]
+      return samples.length === 0 ? [] : [{ x: point.x, ...summarizeSamples(samples) }]
     }),
   }))
   const panels: Panel[] = isSize
@@ -137,7 +137,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): Figure {
     title,
     panels,
     x: { title: x.title, log: isSize, at: xs, text },
-    y: { title: nameOf(figure), log: !isCount },
+    y: { title: figureName(figure), log: !isCount },
   }
   return {
     id,
@@ -145,7 +145,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): Figure {
     plots: panels.length === 0 || xs.length < 2 ? [] : [linePlot(plot)],
     tables: [
       {
-        caption: `${nameOf(figure)}: medians and ranges`,
+        caption: `${figureName(figure)}: medians and ranges`,
         head: ['', ...xs.map(text)],
         rows: all.map(({ label, points }) => [
           label,
@@ -159,7 +159,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): Figure {
   }
 }
 
-const crossoverFigure = ({ crossover }: CopiesResult): Figure => ({
+const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
   id: 'crossover',
   title: 'Where copying wins, and where it does not',
   plots: [],
@@ -176,7 +176,7 @@ const crossoverFigure = ({ crossover }: CopiesResult): Figure => ({
   ],
 })
 
-function operationsFigure(run: Run): Figure {
+function operationsFigure(run: BenchRun): ReportFigure {
   const calls = run.scenarios.find(({ name }) => name === 'calls')
   const id = 'operations'
   const title = 'What a call on a message costs'

@@ -4,7 +4,7 @@ import { moduleCost } from '../module-cost.ts'
 import { digits } from '../numbers.ts'
 import { timeText } from '../progress.ts'
 import { armLabel } from '../run.ts'
-import { requirementsTable, type Table } from '../tables.ts'
+import { type ResultTable, requirementsTable } from '../tables.ts'
 import { bytesText } from './axis.ts'
 import { copiesFigures } from './copies-figures.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
@@ -47,7 +47,7 @@ export function copiesPage(result: CopiesResult): string {
 }
 
 function armsSection({ arms, missing }: CopiesResult): Section {
-  const table: Table = {
+  const table: ResultTable = {
     caption: 'The arms, and the bytes that each moved and had compared before anything was timed',
     head: ['arm', 'what it is', 'compared'],
     rows: arms.map(({ id, title, what, check }) => [
@@ -70,7 +70,7 @@ function armsSection({ arms, missing }: CopiesResult): Section {
 }
 
 function machineSection({ machine, commit, commands, elapsedSeconds }: CopiesResult): Section {
-  const table: Table = {
+  const table: ResultTable = {
     caption: 'The machine',
     head: ['', ''],
     rows: [

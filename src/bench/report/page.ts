@@ -1,5 +1,5 @@
 /** A report as one HTML file: no script is needed to read it, nothing is fetched, and what it was made from is inside. */
-import type { Cell, Table } from '../tables.ts'
+import type { Cell, ResultTable } from '../tables.ts'
 import { PAGE_STYLE } from './page-style.ts'
 import { escapeText } from './svg.ts'
 
@@ -34,7 +34,7 @@ function cellMarkup(cell: Cell): string {
   return `<td class="text">${escapeText(cell)}</td>`
 }
 
-export function tableMarkup({ caption, head, rows }: Table): string {
+export function tableMarkup({ caption, head, rows }: ResultTable): string {
   const isText = (column: number): boolean =>
     rows.some(row => typeof row[column] === 'string' && row[column] !== '')
   const headCells = head.map((text, column) =>

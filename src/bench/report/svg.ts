@@ -1,6 +1,6 @@
 /** SVG as text: elements, and how wide a text will be. Nothing here knows what is drawn. */
 
-export type Attributes = Readonly<Record<string, string | number | undefined>>
+export type SvgAttributes = Readonly<Record<string, string | number | undefined>>
 
 /** Font size in figures, in units of the drawing; matches the page's style sheet. */
 export const FONT_SIZE = 12
@@ -24,7 +24,7 @@ export const escapeText = (text: string): string => text.replace(/[&<>"]/g, foun
 export const units = (value: number): string => String(Math.round(value * 10) / 10)
 
 /** @param children - markup already */
-export function element(name: string, attributes: Attributes, ...children: readonly string[]): string {
+export function element(name: string, attributes: SvgAttributes, ...children: readonly string[]): string {
   const given = Object.entries(attributes)
     .filter((entry): entry is [string, string | number] => entry[1] !== undefined)
     .map(([key, value]) => ` ${key}="${typeof value === 'number' ? units(value) : escapeText(value)}"`)

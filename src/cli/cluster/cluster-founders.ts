@@ -17,14 +17,14 @@ export function checkWaits(node: string, { stage }: MembersTold, first: string):
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` the same node, or one of the same name, was given before */
-export function checkIsNew(node: string, told: MembersTold, before: readonly MembersTold[]): void {
-  const same = before.find(({ name }) => name === told.name)
+export function checkIsNew(node: string, reported: MembersTold, before: readonly MembersTold[]): void {
+  const same = before.find(({ name }) => name === reported.name)
   if (same === undefined) return
-  if (same.self === told.self)
+  if (same.self === reported.self)
     throw new StackError('ERR_BAD_ARGUMENT', `${node} is named twice; nothing was founded`, {
       hint: 'name each node once',
     })
-  throw new StackError('ERR_BAD_ARGUMENT', `two of these nodes call their store "${told.name}"`, {
+  throw new StackError('ERR_BAD_ARGUMENT', `two of these nodes call their store "${reported.name}"`, {
     hint: `give ${node} another "name" in services.store, and start it again`,
   })
 }

@@ -5,7 +5,7 @@ import { Group } from '../../store/client/group.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { MemberStage, type MembersTold } from '../../store/protocol/store-types.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { callerOf } from '../remote/node-store.ts'
+import { storeCallerOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
@@ -20,7 +20,7 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 
 function groupOf(invocation: Invocation, node?: string): Group {
   const { out, signal } = invocation
-  return new Group(callerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
+  return new Group(storeCallerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
 }
 
 /** A node on another machine is named by its address, and reached through a local node. */
@@ -39,9 +39,9 @@ export const clusterFound: CommandRun = async invocation => {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
   const places: MembersTold[] = []
   // A store that is founded stays so: all that can be wrong is looked at before.
-  const told = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
+  const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
   for (const [index, node] of [first, ...others].entries()) {
-    const place = told[index]!
+    const place = reported[index]!
     checkWaits(node, place, first)
     checkIsNew(node, place, places)
     places.push(place)
@@ -87,8 +87,8 @@ async function changed(invocation: Invocation, act: (group: Group) => Promise<vo
   report(invocation, await group.members())
 }
 
-function report({ out }: Invocation, told: MembersTold): void {
-  const { name, stage, term, cluster, members, witness, witnessSilent } = told
+function report({ out }: Invocation, reported: MembersTold): void {
+  const { name, stage, term, cluster, members, witness, witnessSilent } = reported
   const shown = members.map(({ id: _, ...member }) => member)
   const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
   const state =

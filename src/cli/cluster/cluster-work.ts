@@ -1,8 +1,8 @@
 /** `putnext cluster status` and `watch`: members that share work. */
 import { StackError } from '../../base/errors.ts'
 import { Cluster } from '../../cluster/cluster.ts'
-import { type ClusterTold, describeCluster, type MemberTold } from '../../cluster/describe.ts'
-import { CLUSTERS, keysOf, textOfKey } from '../../cluster/names.ts'
+import { type ClusterReport, describeCluster, type MemberReport } from '../../cluster/describe.ts'
+import { CLUSTERS, clusterKeys, textOfKey } from '../../cluster/names.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { StoreClient } from '../../store/client/client.ts'
 import { keyBytes, prefixEnd } from '../../store/protocol/bytes.ts'
@@ -30,24 +30,24 @@ export interface FoundCluster {
 
 export const clusterStatus: CommandRun = async invocation => {
   const { name, cluster } = await findCluster(invocation)
-  const told = describeCluster(cluster)
-  invocation.out.report({ cluster: name, ...told }, () => textOf(name, told))
+  const reported = describeCluster(cluster)
+  invocation.out.report({ cluster: name, ...reported }, () => textOf(name, reported))
 }
 
 export const clusterWatch: CommandRun = async invocation => {
   const { out, signal } = invocation
   const { name, store, cluster } = await findCluster(invocation)
   let last = ''
-  const tell = (): void => {
-    const told = describeCluster(cluster)
-    const text = textOf(name, told)
-    if (text !== last) out.record({ cluster: name, ...told }, last === '' ? text : `\n${text}`)
+  const report = (): void => {
+    const reported = describeCluster(cluster)
+    const text = textOf(name, reported)
+    if (text !== last) out.record({ cluster: name, ...reported }, last === '' ? text : `\n${text}`)
     last = text
   }
-  tell()
+  report()
   for await (const change of store.watch(keyBytes(cluster.keys.prefix), cluster.revision + 1n)) {
     cluster.apply(change)
-    tell()
+    report()
     if (signal.aborted) return
   }
 }
@@ -82,7 +82,7 @@ export async function findClusterStore(invocation: Invocation): Promise<Omit<Fou
 
 async function read(store: StoreClient, given: string | null): Promise<FoundCluster> {
   const name = given ?? (await onlyOne(store))
-  const cluster = new Cluster(keysOf(name), new XdrBytes())
+  const cluster = new Cluster(clusterKeys(name), new XdrBytes())
   const { prefix } = cluster.keys
   const { revision, range } = await store.look({ key: prefix, end: prefixEnd(prefix) })
   if (range.values.length === 0)
@@ -106,7 +106,7 @@ async function onlyOne(store: StoreClient): Promise<string> {
   return name
 }
 
-function textOf(name: string, { view, master, members, delegates, waiting }: ClusterTold): string {
+function textOf(name: string, { view, master, members, delegates, waiting }: ClusterReport): string {
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
   if (members.length > 0) lines.push(tableText(members.map(rowOf)))
   for (const [group, member] of Object.entries(delegates)) lines.push(`${member} decides who does ${group}`)
@@ -114,7 +114,7 @@ function textOf(name: string, { view, master, members, delegates, waiting }: Clu
   return lines.join('\n')
 }
 
-function rowOf({ name, address, is, latencyMs, drops, work }: MemberTold): string[] {
+function rowOf({ name, address, is, latencyMs, drops, work }: MemberReport): string[] {
   const marks = drops === 0 ? is : [...is, `dropped out ${drops === 1 ? 'once' : `${drops} times`}`]
   const latency = latencyMs === null ? '' : `${latencyMs.toFixed(1)} ms`
   return [name, address, latency, marks.join(', ') || 'well', work.length === 0 ? 'no work' : listOf(work)]

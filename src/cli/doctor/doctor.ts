@@ -31,7 +31,7 @@ import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 /** `privilege` and `missing` keep nodes on devices from running; `optional` is only good to know. */
 export type CheckState = 'ok' | 'missing' | 'privilege' | 'optional'
 
-export interface Check {
+export interface DoctorCheck {
   readonly name: string
   readonly state: CheckState
   readonly detail: string
@@ -39,10 +39,10 @@ export interface Check {
   readonly remedy: string
 }
 
-const ok = (name: string, detail: string): Check => ({ name, state: 'ok', detail, remedy: '' })
+const ok = (name: string, detail: string): DoctorCheck => ({ name, state: 'ok', detail, remedy: '' })
 
 /** Result of the probe in a namespace. */
-export type Probe =
+export type ProbeResult =
   | { readonly kind: 'opened'; readonly how: 'root' | 'user namespace'; readonly offloads: readonly string[] }
   | { readonly kind: 'refused'; readonly reason: string }
 
@@ -53,7 +53,7 @@ const PROBE_DEVICE = 'doctor0'
 export const doctor: CommandRun = async ({ out }) => {
   const privileges = readPrivileges()
   const shim = shimCheck(privileges)
-  const probe: Probe =
+  const probe: ProbeResult =
     shim.state === 'ok' ? probeInNamespace() : { kind: 'refused', reason: 'no native shim' }
   const checks = [
     nodeCheck(process.versions.node),
@@ -82,7 +82,7 @@ const MARKS = { ok: 'ok', missing: 'missing', privilege: 'missing', optional: 'w
 const COLORS = { ok: 'green', missing: 'red', privilege: 'red', optional: 'yellow' } as const
 
 function checkLines(
-  check: Check,
+  check: DoctorCheck,
   width: number,
   out: { style(style: 'green' | 'red' | 'yellow', text: string): string },
 ): string[] {
@@ -97,12 +97,12 @@ function summary(code: number): string {
 }
 
 /** The exit code for what was found. */
-export function verdict(checks: readonly Check[]): number {
+export function verdict(checks: readonly DoctorCheck[]): number {
   if (checks.some(({ state }) => state === 'missing')) return EXIT_FAILED
   return checks.some(({ state }) => state === 'privilege') ? EXIT_NOT_PERMITTED : EXIT_DONE
 }
 
-export function nodeCheck(version: string): Check {
+export function nodeCheck(version: string): DoctorCheck {
   const [major = 0, minor = 0] = version.split('.').map(Number)
   const [wantedMajor, wantedMinor] = NODE_WANTED
   if (major > wantedMajor || (major === wantedMajor && minor >= wantedMinor)) return ok('node', version)
@@ -114,7 +114,7 @@ export function nodeCheck(version: string): Check {
   }
 }
 
-function shimCheck({ compiler }: Privileges): Check {
+function shimCheck({ compiler }: Privileges): DoctorCheck {
   try {
     loadShim()
     return ok('native shim', 'loads')
@@ -128,7 +128,7 @@ function shimCheck({ compiler }: Privileges): Check {
   }
 }
 
-function compilerCheck({ compiler }: Privileges, built: boolean): Check {
+function compilerCheck({ compiler }: Privileges, built: boolean): DoctorCheck {
   if (compiler !== null) return ok('C compiler', compiler)
   const detail = built ? 'none, and the shim is built already' : 'none'
   const remedy = built ? '' : 'install one, as gcc or clang (Debian: apt-get install gcc)'
@@ -138,7 +138,7 @@ function compilerCheck({ compiler }: Privileges, built: boolean): Check {
 /** States that a privilege would mend; the others lack the device. */
 const TUN_PRIVILEGES: readonly TunNodeState[] = ['denied', 'barred', 'restricted']
 
-export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): Check {
+export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): DoctorCheck {
   const { detail, remedy } = explainTunNode(tun)
   if (tun.state === 'ok') return ok(TUN_NODE, detail)
   const state = TUN_PRIVILEGES.includes(tun.state) ? 'privilege' : 'missing'
@@ -147,8 +147,8 @@ export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): Check {
 
 export function capabilityCheck(
   { capabilities, uid }: Pick<Privileges, 'capabilities' | 'uid'>,
-  probe: Probe,
-): Check {
+  probe: ProbeResult,
+): DoctorCheck {
   const name = 'CAP_NET_ADMIN'
   if (capabilities.includes(name)) return ok(name, uid === 0 ? 'as root' : `as user ${uid}`)
   const detail = `not in this process (user ${uid})`
@@ -162,7 +162,7 @@ export function capabilityCheck(
   }
 }
 
-function userNamespaceCheck({ userNamespacesBarredBy: bar, inUserNamespace }: Privileges): Check {
+function userNamespaceCheck({ userNamespacesBarredBy: bar, inUserNamespace }: Privileges): DoctorCheck {
   const name = 'user namespaces'
   if (inUserNamespace) return ok(name, 'we are in one')
   if (bar === '') return ok(name, 'allowed')
@@ -176,12 +176,12 @@ function userNamespaceCheck({ userNamespacesBarredBy: bar, inUserNamespace }: Pr
   return { name, state: 'optional', detail: `barred by ${bar}`, remedy }
 }
 
-function deviceCheck(probe: Probe): Check {
+function deviceCheck(probe: ProbeResult): DoctorCheck {
   if (probe.kind === 'opened') return ok('TUN device', `opened as ${probe.how}, in a namespace of its own`)
   return { name: 'TUN device', state: 'privilege', detail: probe.reason, remedy: 'see the lines above' }
 }
 
-function offloadCheck(probe: Probe): Check {
+function offloadCheck(probe: ProbeResult): DoctorCheck {
   const name = 'offload'
   if (probe.kind === 'refused')
     return { name, state: 'optional', detail: 'not known without a device', remedy: '' }
@@ -194,7 +194,7 @@ function offloadCheck(probe: Probe): Check {
   }
 }
 
-function stateCheck(): Check {
+function stateCheck(): DoctorCheck {
   const directory = stateDirectory()
   try {
     makeStateDirectory(directory)
@@ -206,8 +206,8 @@ function stateCheck(): Check {
   }
 }
 
-function toolChecks(): Check[] {
-  const tool = (name: string, use: string, remedy: string): Check => {
+function toolChecks(): DoctorCheck[] {
+  const tool = (name: string, use: string, remedy: string): DoctorCheck => {
     const found = findProgram([name])
     return found === null ? { name, state: 'optional', detail: `${use} do without`, remedy } : ok(name, found)
   }
@@ -226,7 +226,7 @@ function toolChecks(): Check[] {
 const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
 
 /** Opens a device in isolation: as root in a new network namespace, else in a new user namespace. */
-function probeInNamespace(): Probe {
+function probeInNamespace(): ProbeResult {
   if (findProgram(['unshare']) === null) return { kind: 'refused', reason: 'no unshare(1) to try it with' }
   const attempts = [
     { how: 'root', flags: ['-n'] },
@@ -235,9 +235,9 @@ function probeInNamespace(): Probe {
   let reason = ''
   for (const { how, flags } of attempts) {
     const { stdout, stderr } = runProbe(flags)
-    const told = readProbe(stdout)
-    if (told?.offloads !== undefined) return { kind: 'opened', how, offloads: told.offloads }
-    reason = told?.message ?? stderr.trim().split('\n').at(-1) ?? 'no answer'
+    const reported = readProbe(stdout)
+    if (reported?.offloads !== undefined) return { kind: 'opened', how, offloads: reported.offloads }
+    reason = reported?.message ?? stderr.trim().split('\n').at(-1) ?? 'no answer'
   }
   return { kind: 'refused', reason }
 }

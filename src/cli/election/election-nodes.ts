@@ -47,7 +47,7 @@ export async function electAmongNodes(invocation: Invocation): Promise<number> {
     steps.push(step)
     out.line(stepText(step, names))
   })
-  return tell(invocation, wanted, names, answers, steps)
+  return report(invocation, wanted, names, answers, steps)
 }
 
 class Watch {
@@ -77,8 +77,8 @@ class Watch {
       const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
       const lateMs = performance.now() - endsAt
       // The latest steps are held back for one more round of questions.
-      const isTold = !this.timeline.isWaiting || lateMs >= NEWS_MS
-      if (signal.aborted || ((isOver || lateMs >= 0) && isTold)) return answers
+      const isReported = !this.timeline.isWaiting || lateMs >= NEWS_MS
+      if (signal.aborted || ((isOver || lateMs >= 0) && isReported)) return answers
       if (!isOver) await delay(LOOK_MS, undefined, { signal }).catch(() => {})
     }
   }
@@ -100,7 +100,7 @@ class Watch {
   }
 }
 
-function tell(
+function report(
   { out }: Invocation,
   election: number,
   names: readonly string[],

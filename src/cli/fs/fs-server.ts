@@ -7,7 +7,7 @@ import { Files, type FilesPlace, readPlace, type WaitReason } from '../../servic
 import type { SocketHost } from '../../socket/host.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { addressFrom, addressOf } from '../remote/host-port.ts'
+import { addressFrom, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const WAIT_MS = 120_000
@@ -60,7 +60,7 @@ export class FileServers {
     const { args, out, signal } = this.invocation
     const node = args.string('node')
     const host = await (node === undefined
-      ? addressOf(name)
+      ? resolveAddress(name)
       : addressFrom(nodeClient(this.invocation, node), name))
     const patienceMs = args.number('wait') ?? WAIT_MS
     const given = { uid: args.number('uid'), gid: args.number('gid'), mountPort: args.number('mount-port') }

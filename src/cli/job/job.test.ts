@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { StoreNode } from '../../../test/support/cli/store-node.ts'
 import { until } from '../../../test/support/until.ts'
 import { StackError } from '../../base/errors.ts'
-import { EXIT_FAILED, exitCodeOf } from '../exit-codes.ts'
+import { EXIT_FAILED, exitCodeOfError } from '../exit-codes.ts'
 import { lostSight } from './job.ts'
 
 it('who cannot see the output of a job any more hears that it was accepted', async () => {
@@ -20,7 +20,7 @@ it('who cannot see the output of a job any more hears that it was accepted', asy
 
 it('a job that was accepted and cannot be followed has failed, whatever the reason: 77 would mean that nothing was done', () => {
   const error = lostSight(new StackError('ERR_PERMISSION', 'n2 takes no jobs from 10.0.0.1'), 'n1', 7)
-  expect(exitCodeOf(error)).toBe(EXIT_FAILED)
+  expect(exitCodeOfError(error)).toBe(EXIT_FAILED)
 })
 
 it('jobs are cancelled beside one that has ended, and one that does not exist', async () => {

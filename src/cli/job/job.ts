@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { type JobOptions, Jobs, type Printed } from '../../service/jobs/client.ts'
-import { exitCodeOf, isOver, stateOf } from '../../service/jobs/job.ts'
+import { exitCodeOf, hasJobEnded, stateOf } from '../../service/jobs/job.ts'
 import { type KnownJob, type Task, TaskState } from '../../service/jobs/jobs-types.ts'
 import { JOBS_PORT } from '../../service/jobs/limits.ts'
 import type { Sending } from '../../service/jobs/send-file.ts'
@@ -71,7 +71,7 @@ export const jobSubmit: CommandRun = async invocation => {
   signal.addEventListener('abort', cancel, { once: true })
   if (signal.aborted) cancel()
   const begun = new AbortController()
-  void tellWait(invocation, patient, id, begun.signal).catch(() => {})
+  void reportWait(invocation, patient, id, begun.signal).catch(() => {})
   const print = printer(invocation)
   let missing = 0
   const show = (printed: Printed): Promise<void> => {
@@ -95,16 +95,16 @@ async function submitted(invocation: Invocation, options: JobOptions): Promise<n
   const { args, out } = invocation
   const jobs = jobsOf(invocation)
   try {
-    return await jobs.submit(args.rest, { ...options, onSending: sendingTold(invocation) })
+    return await jobs.submit(args.rest, { ...options, onSending: sendProgress(invocation) })
   } finally {
     out.progressDone()
   }
 }
 
 /** Says how far files are that take more than a moment. */
-function sendingTold({ out, signal }: Invocation): (sending: Sending) => void {
+function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
   const began = performance.now()
-  let told = ''
+  let reported = ''
   return ({ path, step, bytes, size }) => {
     signal.throwIfAborted()
     const share = `${inLine(path)}: ${Math.floor((bytes / size) * 100)} %`
@@ -112,8 +112,8 @@ function sendingTold({ out, signal }: Invocation): (sending: Sending) => void {
     const text = isThere
       ? 'another node gets the files, too'
       : `${step === 'read' ? 'reading' : 'sending'} ${share}`
-    if (text === told || performance.now() - began < SENDING_SHOWN_MS) return
-    told = text
+    if (text === reported || performance.now() - began < SENDING_SHOWN_MS) return
+    reported = text
     out.progress(text)
   }
 }
@@ -131,7 +131,7 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
   )
 
 /** Says what a job waits for, unless it begins soon. */
-async function tellWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
+async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
   for (;;) {
     await delay(LOOK_MS, undefined, { signal: begun })
     const { job, waitsFor } = await jobs.show(id)
@@ -297,7 +297,7 @@ export const jobCancel: CommandRun = async invocation => {
 
 /** @returns null if it has not ended */
 function endOf({ job }: KnownJob): { readonly state: string; readonly why: string } | null {
-  if (!isOver(job)) return null
+  if (!hasJobEnded(job)) return null
   const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
   return { state: stateOf(job), why: failed === undefined ? '' : howItEnded(failed) }
 }

@@ -22,7 +22,7 @@ const PAGE_BYTES = 512 * 1024
 const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
 
 /** All keys of one moment. */
-export async function* keysOf(store: StoreClient, more: Partial<Range> = {}): AsyncGenerator<KeyValue> {
+export async function* allKeys(store: StoreClient, more: Partial<Range> = {}): AsyncGenerator<KeyValue> {
   const end = prefixEnd('')
   let revision = 0n
   for (let key = ''; ; ) {
@@ -45,7 +45,7 @@ export async function openBackup(path: string): Promise<Backup> {
     throw new StackError('ERR_NOT_FOUND', `${path} is no copy of a store`, { hint: HINT })
   const copy = await openStore(path)
   const { revision } = await copy.api.status()
-  return { revision, keys: () => keysOf(copy), close: () => copy.close() }
+  return { revision, keys: () => allKeys(copy), close: () => copy.close() }
 }
 
 function openSnapshot(path: string): Backup {

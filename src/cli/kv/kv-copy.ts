@@ -16,7 +16,7 @@ import { openStore } from '../../store/server/open.ts'
 import type { CommandRun } from '../command.ts'
 import type { Output } from '../output.ts'
 import { storeOf } from '../remote/node-store.ts'
-import { type Backup, keysOf, openBackup, type SavedKey } from './kv-backup.ts'
+import { allKeys, type Backup, openBackup, type SavedKey } from './kv-backup.ts'
 
 /** A copy that takes longer shows its progress. */
 const SHOWN_MS = 1_000
@@ -35,7 +35,7 @@ export const kvSave: CommandRun = async invocation => {
     })
   const copy = await openStore(folder)
   try {
-    const keys = await copyKeys(keysOf(storeOf(invocation)), copy, out)
+    const keys = await copyKeys(allKeys(storeOf(invocation)), copy, out)
     out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
   } finally {
     await copy.close()
@@ -67,7 +67,7 @@ const revisionOf = async (store: StoreClient): Promise<bigint> =>
   (await store.look({ key: '\0', keysOnly: true })).revision
 
 async function refuseIfUsed(store: StoreClient): Promise<void> {
-  for await (const { lease } of keysOf(store, { keysOnly: true }))
+  for await (const { lease } of allKeys(store, { keysOnly: true }))
     if (lease === 0n)
       throw new StackError('ERR_ALREADY', 'the store has keys already, and nothing was loaded', {
         hint: 'load the copy into a new store, or give up these keys with --replace',
@@ -116,7 +116,7 @@ async function removeOlder(store: StoreClient, revision: bigint): Promise<void> 
     failure: [],
   })
   const older: KeyValue[] = []
-  for await (const found of keysOf(store, { keysOnly: true }))
+  for await (const found of allKeys(store, { keysOnly: true }))
     if (found.lease === 0n && found.modRevision <= revision) older.push(found)
   for (let at = 0; at < older.length; at += TXN_KEYS)
     await change(

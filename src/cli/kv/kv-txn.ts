@@ -11,7 +11,7 @@ import {
 } from '../../store/protocol/store-types.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { nameOf, storeOf, textOf } from '../remote/node-store.ts'
+import { keyText, storeOf, valueText } from '../remote/node-store.ts'
 
 const COMPARISONS: Readonly<Record<string, Comparison>> = {
   '=': Comparison.EQUAL,
@@ -77,7 +77,9 @@ function shown(result: OperationResult): object {
   switch (result.kind) {
     case OperationKind.RANGE: {
       const [found] = result.range.values
-      return found === undefined ? { found: false } : { key: nameOf(found.key), value: textOf(found.value) }
+      return found === undefined
+        ? { found: false }
+        : { key: keyText(found.key), value: valueText(found.value) }
     }
     case OperationKind.REMOVE:
       return { removed: result.remove.removed > 0n }

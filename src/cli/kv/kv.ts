@@ -4,7 +4,7 @@ import { VALUE_BYTES } from '../../store/protocol/store-types.ts'
 import type { CommandRun } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
-import { inLine, nameOf, storeOf, textOf } from '../remote/node-store.ts'
+import { inLine, keyText, storeOf, valueText } from '../remote/node-store.ts'
 
 export const kvGet: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -12,7 +12,7 @@ export const kvGet: CommandRun = async invocation => {
   const found = await storeOf(invocation).get(key)
   if (found === null) throw missing(key)
   const { value, modRevision } = found
-  out.report({ key, value: textOf(value), revision: `${modRevision}` })
+  out.report({ key, value: valueText(value), revision: `${modRevision}` })
   if (!out.json) await out.bytes(Buffer.concat([value, Buffer.from('\n')]))
 }
 
@@ -36,8 +36,8 @@ export const kvList: CommandRun = async invocation => {
   const { args, out } = invocation
   const { values } = await storeOf(invocation).list(args.optional('PREFIX') ?? '')
   const entries = values.map(({ key, value, modRevision }) => ({
-    key: nameOf(key),
-    value: textOf(value),
+    key: keyText(key),
+    value: valueText(value),
     revision: `${modRevision}`,
   }))
   out.report({ entries }, () => entries.map(({ key, value }) => entryLine(key, value)).join('\n'))
@@ -51,8 +51,8 @@ export const kvWatch: CommandRun = async invocation => {
   const since = BigInt(args.number('since') ?? 0)
   for await (const { revision, changes } of storeOf(invocation).watch(args.optional('PREFIX') ?? '', since)) {
     for (const { now } of changes) {
-      const key = nameOf(now.key)
-      const value = now.changes > 0n ? textOf(now.value) : null
+      const key = keyText(now.key)
+      const value = now.changes > 0n ? valueText(now.value) : null
       const text = value === null ? `${inLine(key)} removed` : entryLine(key, value)
       out.record({ revision: `${revision}`, key, value }, `${revision} ${text}`)
     }

@@ -9,9 +9,9 @@ import { clearImpairment, impairLink } from '../../lab/live-impairments.ts'
 import { continueNode, killNode, pauseNode, powerOffNode, startAgain } from '../../lab/node-faults.ts'
 import { runInLab } from '../../lab/privileges.ts'
 import { RunningLab } from '../../lab/running-lab.ts'
-import { resolveLabLink, resolveLabNode, type Target } from '../../lab/targets.ts'
+import { type LabTarget, resolveLabLink, resolveLabNode } from '../../lab/targets.ts'
 import { isInOneProcess } from '../../lab/topology.ts'
-import { tellIfSlow } from '../../lab/waiting.ts'
+import { reportIfSlow } from '../../lab/waiting.ts'
 import { didYouMean } from '../../node/did-you-mean.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -101,7 +101,7 @@ function labOfGroups(args: Arguments): string {
   })
 }
 
-function targetOf(args: Arguments, resolve: (word: string) => Target, what: string): Target {
+function targetOf(args: Arguments, resolve: (word: string) => LabTarget, what: string): LabTarget {
   const [word, ...more] = args.list('TARGET')
   if (word === undefined) throw new UsageError(`a ${what} is missing`)
   if (more.length > 0) throw new UsageError(`one ${what} at a time`)
@@ -124,7 +124,7 @@ export const labFault: CommandRun = async invocation => {
       : action in ON_LINKS
         ? targetOf(args, resolveLabLink, 'link')
         : targetOf(args, resolveLabNode, 'node')
-  const told = (): void => {
+  const reported = (): void => {
     out.note(`${target.lab}: ${action} ${target.name}`.trimEnd())
     out.report({ lab: target.lab, action, target: target.name })
   }
@@ -140,14 +140,14 @@ export const labFault: CommandRun = async invocation => {
   if (isInOneProcess(directory.readTopology())) {
     const targets = act === undefined ? bare.map(group => group.join(',')) : [target.name]
     await askFor(action, targets, directory, args)
-    told()
+    reported()
     return
   }
   const lab = new RunningLab(target.lab, loadShim())
   if (act !== undefined) {
     const what = waitsFor(action, target.name)
-    await tellIfSlow(text => out.note(text), what, Promise.resolve(act(lab, target.name, invocation)))
+    await reportIfSlow(text => out.note(text), what, Promise.resolve(act(lab, target.name, invocation)))
   } else setPartition(lab, action === 'heal' ? null : bare)
-  told()
+  reported()
   return
 }

@@ -14,7 +14,7 @@ import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
 import { inprocStatus, isHealthy, type LabStatus, labStatus } from '../../lab/status.ts'
 import { labNameOf, resolveLabNode } from '../../lab/targets.ts'
 import { isInOneProcess } from '../../lab/topology.ts'
-import { tellIfSlow } from '../../lab/waiting.ts'
+import { reportIfSlow } from '../../lab/waiting.ts'
 import { withUnits } from '../../module/impair/impair-options.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
@@ -69,7 +69,7 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
     const asked = isInOneProcess(topology)
       ? inprocStatus(directory, topology)
       : labStatus(new RunningLab(name, loadShim()))
-    const status = await tellIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
+    const status = await reportIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
     healthy &&= isHealthy(status)
     labs.push({ condition, ...status })
     texts.push(statusText(status, out))
@@ -125,17 +125,17 @@ export const labLogs: CommandRun = async ({ args, out, signal }) => {
       torn = lines.pop()!
       return lines
     }
-    const tell = (line: string): void => out.record({ lab, node: name, line }, line)
+    const print = (line: string): void => out.record({ lab, node: name, line }, line)
     const lines = await readOn()
     const count = args.number('lines')
     for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
-      tell(line)
+      print(line)
     if (!args.flag('follow')) {
-      if (torn !== '') tell(torn)
+      if (torn !== '') print(torn)
       return
     }
     while (!signal.aborted && existsSync(path)) {
-      for (const line of await readOn()) tell(line)
+      for (const line of await readOn()) print(line)
       await changed(path, signal)
     }
   } finally {

@@ -210,6 +210,6 @@ function countText({ by, stores, counted, twice }: CountReport): string {
 }
 
 function beliefText({ sentence, naive, ours }: BeliefReport): string {
-  const verdict = (isWell: boolean | undefined): string => (isWell === true ? 'did its work' : 'broke')
+  const verdict = (isOk: boolean | undefined): string => (isOk === true ? 'did its work' : 'broke')
   return `${sentence}? The naive program ${verdict(naive?.isWell)}, ours ${verdict(ours?.isWell)}.`
 }

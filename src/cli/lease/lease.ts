@@ -3,7 +3,7 @@ import { RUNNING_ROOT } from '../../store/lease/running-leases.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { LeaseTold } from '../../store/protocol/store-types.ts'
 import type { CommandRun } from '../command.ts'
-import { chosen, inLine, leaderApi, nameOf } from '../remote/node-store.ts'
+import { chosen, inLine, keyText, leaderApi } from '../remote/node-store.ts'
 
 const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
 
@@ -11,20 +11,20 @@ const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '
 const isListed = ({ keys }: LeaseTold): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
 
 export const leaseList: CommandRun = async invocation => {
-  const told = await (await leaderApi(invocation)).leases()
-  const leases = told.leases.filter(isListed).map(lease => ({
+  const reported = await (await leaderApi(invocation)).leases()
+  const leases = reported.leases.filter(isListed).map(lease => ({
     id: idOf(lease),
     ttlSeconds: lease.ttlMs / 1_000,
     leftSeconds: lease.leftMs / 1_000,
-    keys: lease.keys.map(nameOf),
+    keys: lease.keys.map(keyText),
     keyCount: lease.keyCount,
   }))
-  invocation.out.report({ leases, others: told.others }, () => {
+  invocation.out.report({ leases, others: reported.others }, () => {
     const lines = leases.map(({ id, ttlSeconds, leftSeconds, keys, keyCount }) => {
       const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : ''
       return `${id} ${leftSeconds.toFixed(1)} of ${ttlSeconds} s left: ${keys.map(key => inLine(key, ', ')).join(', ')}${more}`
     })
-    return [...lines, `${told.others} without keys`].join('\n')
+    return [...lines, `${reported.others} without keys`].join('\n')
   })
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { JobState } from '../../service/mapreduce/mapreduce-types.ts'
-import { numberOf } from '../../service/mapreduce/numbers.ts'
+import { foldNumber } from '../../service/mapreduce/numbers.ts'
 import { failureOf } from './mapreduce.ts'
 
 const failed = (reason: string) =>
@@ -8,7 +8,7 @@ const failed = (reason: string) =>
 
 const refusalOf = (fold: 'sum' | 'max', value: unknown): string => {
   try {
-    numberOf(fold, value as string)
+    foldNumber(fold, value as string)
   } catch (error) {
     return (error as Error).message
   }

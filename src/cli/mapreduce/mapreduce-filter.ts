@@ -1,15 +1,15 @@
 /** `putnext mapreduce-filter`: functions of a module between standard input and output. */
 import { readSync, writeSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
-import type { Sink, Source } from '../../service/mapreduce/bytes-source.ts'
+import type { BytesSource, Sink } from '../../service/mapreduce/bytes-source.ts'
 import { stepWith } from '../../service/mapreduce/given-job.ts'
 import { linesOf } from '../../service/mapreduce/lines.ts'
 import { loadSteps } from '../../service/mapreduce/load-steps.ts'
 import { type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { Merge } from '../../service/mapreduce/merge.ts'
-import { Output } from '../../service/mapreduce/output.ts'
+import { TaskOutput } from '../../service/mapreduce/output.ts'
 import { chunksOf } from '../../service/mapreduce/program-steps.ts'
-import { placeOf, RecordFailure } from '../../service/mapreduce/record-failure.ts'
+import { RecordFailure, recordPosition } from '../../service/mapreduce/record-failure.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -32,14 +32,14 @@ function patiently(act: () => number): number {
 }
 
 /** Standard input, which is read once, in order. */
-const INPUT: Source = {
+const INPUT: BytesSource = {
   size: Number.POSITIVE_INFINITY,
   read: into => patiently(() => readSync(STDIN, into, 0, into.length, null)),
   close: () => {},
 }
 
 /** The same for reduce, which needs an LF after each line, also after the last one. */
-function withPlainLines(input: Source): Source {
+function withPlainLines(input: BytesSource): BytesSource {
   const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
   let rest: Buffer = Buffer.alloc(0)
   const read = (into: Uint8Array): number => {
@@ -62,12 +62,12 @@ export const mapreduceFilter: CommandRun = async ({ args, host }) => {
   if (!['map', 'combine', 'reduce'].includes(kind))
     throw new UsageError(`${kind} is not map, combine or reduce`)
   const step = stepWith(args.required('WHAT'))
-  const output = new Output(OUTPUT)
+  const output = new TaskOutput(OUTPUT)
   try {
     await filterBy(kind, step, output, host.env)
   } catch (error) {
     if (!(error instanceof RecordFailure)) throw error
-    throw new StackError('ERR_HOST', `${kind} fails${placeOf(error)}: ${error.message}`)
+    throw new StackError('ERR_HOST', `${kind} fails${recordPosition(error)}: ${error.message}`)
   }
   output.flush()
 }
@@ -75,7 +75,7 @@ export const mapreduceFilter: CommandRun = async ({ args, host }) => {
 async function filterBy(
   kind: string,
   step: Step,
-  output: Output,
+  output: TaskOutput,
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<void> {
   if (kind === 'map') {

@@ -62,9 +62,9 @@ export async function runOnSlurm(
     if (!existsSync(spec.output)) throw new StackError('ERR_HOST', 'a task failed at Slurm')
   } catch (error) {
     cancel()
-    const told = logsOf(folder)
+    const reported = logsOf(folder)
     rmSync(folder, { recursive: true, force: true })
-    throw told === '' ? error : new StackError('ERR_HOST', told)
+    throw reported === '' ? error : new StackError('ERR_HOST', reported)
   } finally {
     signal.removeEventListener('abort', cancel)
   }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import { FolderJob } from '../../service/mapreduce/folder-job.ts'
-import { placeOf, RecordFailure } from '../../service/mapreduce/record-failure.ts'
+import { RecordFailure, recordPosition } from '../../service/mapreduce/record-failure.ts'
 import type { CommandRun } from '../command.ts'
 
 export const mapreduceTask: CommandRun = async ({ args, out }) => {
@@ -17,7 +17,7 @@ export const mapreduceTask: CommandRun = async ({ args, out }) => {
       return await (kind === 'map' ? job.map(task, attempt, isLast) : job.reduce(task, attempt, isLast))
     } catch (error) {
       const { message } = error as Error
-      const where = error instanceof RecordFailure ? placeOf(error) : ''
+      const where = error instanceof RecordFailure ? recordPosition(error) : ''
       const problem = `${kind} ${task} fails${where}: ${message}`
       if (tries >= job.spec.tries) throw new StackError('ERR_HOST', problem)
       out.warn(problem)

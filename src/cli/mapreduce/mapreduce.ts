@@ -87,15 +87,15 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
   const cancel = (): void => void remove()
   signal.addEventListener('abort', cancel, { once: true })
   if (signal.aborted) cancel()
-  let told: readonly string[] = []
+  let reported: readonly string[] = []
   try {
     for await (const state of statesOf(given, { out, signal })) {
       if (!isOver(state)) out.progress(progressText(state))
       const { problems } = state.progress
       // The problem that failed the job is reported as its error instead.
       for (const problem of problems)
-        if (!told.includes(problem) && problem !== state.problem) out.warn(problem)
-      told = problems
+        if (!reported.includes(problem) && problem !== state.problem) out.warn(problem)
+      reported = problems
       if (!isOver(state)) continue
       return state
     }

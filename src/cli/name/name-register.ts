@@ -3,13 +3,13 @@
 import { addressesOfHost } from '../../base/hosts.ts'
 import { spawnPiped, whenClosed } from '../../host/pipes.ts'
 import { sendSignal } from '../../host/processes.ts'
-import { isAlive } from '../../host/socket-file.ts'
+import { isListening } from '../../host/socket-file.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { whenGone } from '../remote/node-gone.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { namesOf, namesStore } from './name-store.ts'
+import { namesStore, openNames } from './name-store.ts'
 
 const EVERY_MS = 5_000
 /** A check that takes longer has failed. */
@@ -31,7 +31,7 @@ export const nameRegister: CommandRun = async invocation => {
   // Fails at once if there is no store; a registration would wait for it.
   await (await namesStore(invocation)).api.status()
   let health: 'well' | 'ill' = (await check()) ? 'well' : 'ill'
-  const names = await namesOf(invocation, { onEvent: (_, __, event) => out.note(event) })
+  const names = await openNames(invocation, { onEvent: (_, __, event) => out.note(event) })
   const over = new AbortController()
   const gone = whenGone(client, over.signal)
   try {
@@ -49,7 +49,7 @@ export const nameRegister: CommandRun = async invocation => {
       if (end.aborted) break
       const now = (await check()) ? 'well' : 'ill'
       // A node that is just starting again says nothing of the service.
-      if (now === health || end.aborted || !(await isAlive(client.path))) continue
+      if (now === health || end.aborted || !(await isListening(client.path))) continue
       health = now
       await made.update({ health })
       out.record({ service, name, health }, `${service}/${name} is ${health}`)

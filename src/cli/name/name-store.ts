@@ -32,7 +32,7 @@ export async function namesStore(invocation: Invocation, signal = invocation.sig
   return new StoreClient(Object.assign(api, { isAway }))
 }
 
-export async function namesOf(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {
+export async function openNames(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {
   const machine = new HostMachine()
   // A separate signal, because the registration must still be withdrawn after Ctrl-C.
   const store = await namesStore(invocation, new AbortController().signal)

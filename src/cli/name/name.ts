@@ -6,7 +6,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { whenGone } from '../remote/node-gone.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { findSoon } from '../remote/young-node.ts'
-import { interrupted, namesOf, namesStore } from './name-store.ts'
+import { interrupted, namesStore, openNames } from './name-store.ts'
 
 async function bookOf(invocation: Invocation): Promise<Book> {
   const book = new Book()
@@ -18,7 +18,7 @@ async function bookOf(invocation: Invocation): Promise<Book> {
   return book
 }
 
-const told = (instance: Instance): object => ({ ...instance, number: `${instance.number}` })
+const asDocument = (instance: Instance): object => ({ ...instance, number: `${instance.number}` })
 
 function lineOf(instance: Instance): string {
   const { service, name, addresses, port, protocol, health, weight, priority, text } = instance
@@ -33,7 +33,7 @@ function lineOf(instance: Instance): string {
 export const nameList: CommandRun = async invocation => {
   const { services } = await bookOf(invocation)
   const all = [...services.keys()].sort().flatMap(service => services.get(service)!)
-  invocation.out.report(all.map(told), all.map(lineOf).join('\n') || 'no services')
+  invocation.out.report(all.map(asDocument), all.map(lineOf).join('\n') || 'no services')
 }
 
 export const nameFind: CommandRun = async invocation => {
@@ -47,7 +47,7 @@ export const nameFind: CommandRun = async invocation => {
       hint: `"putnext name list ${invocation.args.required('NODE')}" lists all`,
     })
   })
-  invocation.out.report(instances.map(told), instances.map(lineOf).join('\n'))
+  invocation.out.report(instances.map(asDocument), instances.map(lineOf).join('\n'))
 }
 
 export const nameWatch: CommandRun = async invocation => {
@@ -56,9 +56,9 @@ export const nameWatch: CommandRun = async invocation => {
   checkLabel(service, 'a service')
   // The first question fails at once if there is no store; a watch would wait for it.
   await bookOf(invocation)
-  const names = await namesOf(invocation, { onEvent: (_, __, text) => out.note(text) })
+  const names = await openNames(invocation, { onEvent: (_, __, text) => out.note(text) })
   names.watch(service, instances =>
-    out.record(instances.map(told), instances.map(lineOf).join('\n') || `no ${service}`),
+    out.record(instances.map(asDocument), instances.map(lineOf).join('\n') || `no ${service}`),
   )
   const gone = whenGone(nodeClient(invocation), signal)
   await interrupted(AbortSignal.any([signal, gone]))

@@ -56,9 +56,9 @@ async function captureNode(invocation: Invocation, file: string): Promise<Captur
     response.destroy()
     throw new StackError('ERR_HOST', `the capture broke off: ${(cause as Error).message}`, { cause })
   }
-  const told = response.trailers[CAPTURE_TOTALS_TRAILER]
-  if (told === undefined) throw new StackError('ERR_HOST', 'the capture broke off: the node has ended')
-  return JSON.parse(told) as CaptureTotals
+  const reported = response.trailers[CAPTURE_TOTALS_TRAILER]
+  if (reported === undefined) throw new StackError('ERR_HOST', 'the capture broke off: the node has ended')
+  return JSON.parse(reported) as CaptureTotals
 }
 
 /** Opened before anything is captured. @throws StackError as {@link writeError} says */

@@ -40,9 +40,9 @@ export const copies: CommandRun = async invocation => {
     if (line > 0) await delay(args.number('interval') ?? INTERVAL_MS, undefined, { signal }).catch(() => {})
     if (signal.aborted) return
     const now: Sample = { ...(await client.copies()), at: performance.now() }
-    const told = between(before, now)
+    const reported = between(before, now)
     if (line % PAGE_LINES === 0) out.line(out.style('dim', headText()))
-    out.record(told, lineText(told))
+    out.record(reported, lineText(reported))
     before = now
   }
 }

@@ -49,7 +49,7 @@ export const nodeRun: CommandRun = async invocation => {
   // A worker's loops run for long: V8 makes better code of them when it has seen more.
   if (config.services.mapreduce === null) compileSooner()
   const events = new EventLog()
-  events.listen(event => tell(invocation, event))
+  events.listen(event => printEvent(invocation, event))
   const control = controlPath(config, args.string('control'), host.env)
   if (control !== null) await assertFree(control)
   if (config.ipc !== undefined) await assertFree(config.ipc.path)
@@ -180,7 +180,7 @@ function sayReady({ args, out, host }: Invocation, node: Node, control: string |
   }
 }
 
-function tell({ out, host }: Invocation, event: NodeEvent): void {
+function printEvent({ out, host }: Invocation, event: NodeEvent): void {
   if (out.json) {
     if (!out.quiet || event.level === 'error') host.stderr.write(`${JSON.stringify(event)}\n`)
     return

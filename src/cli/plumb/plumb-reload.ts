@@ -80,11 +80,11 @@ class Faults {
     this.last = events === null ? 0 : (events.at(-1)?.number ?? this.last)
     return (events ?? [])
       .filter(({ name }) => name === 'stream.module-fault')
-      .flatMap(({ text }) => this.told(text))
+      .flatMap(({ text }) => this.relevantLines(text))
   }
 
   /** The first line says what happened; of the others, the first in the file says where. */
-  private told(text: string): string[] {
+  private relevantLines(text: string): string[] {
     const [what, ...stack] = text.split('\n')
     const name = `/${basename(this.file)}?changed=`
     const at = stack.find(line => line.includes(name))

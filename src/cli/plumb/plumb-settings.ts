@@ -29,7 +29,7 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
     const rows = NAMES.map(name => [
       name,
       amountText(values[name]!, TCP_SETTING_RANGES[name]),
-      rangeText(TCP_SETTING_RANGES[name]),
+      settingRangeText(TCP_SETTING_RANGES[name]),
       out.style('dim', TCP_SETTING_RANGES[name].text),
     ])
     const lines = tableText(rows).split('\n')
@@ -44,5 +44,5 @@ export function amountText(value: number, { unit }: SettingRange): string {
   return `${value / size} ${name}`.trim()
 }
 
-export const rangeText = (range: SettingRange): string =>
+export const settingRangeText = (range: SettingRange): string =>
   `${amountText(range.min, range)} to ${amountText(range.max, range)}`

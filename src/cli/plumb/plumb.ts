@@ -54,10 +54,10 @@ export const plumb: CommandRun = async invocation => {
 /** Current values of the driver settings that were changed. The tree does not show them, since there are many. */
 function driverLine(stream: StreamView, request: PlumbingRequest): string | null {
   if (request.op !== 'configure') return null
-  const told = stream.instances.find(
+  const reported = stream.instances.find(
     ({ kind, label }) => kind === 'driver' && label === request.module,
   )?.settings
-  const now = (told as { settings?: Record<string, unknown> } | null | undefined)?.settings ?? {}
+  const now = (reported as { settings?: Record<string, unknown> } | null | undefined)?.settings ?? {}
   const changed = Object.keys((request.options ?? {}) as object).filter(name => name in now)
   if (changed.length === 0) return null
   return `${stream.name}: now ${changed.map(name => `${name}=${String(now[name])}`).join(' ')}`
@@ -222,13 +222,13 @@ async function show(
     modules: view.modules,
   }
   out.report(document, () => {
-    const told = new Set<string>()
+    const reported = new Set<string>()
     const lines = shown.flatMap(stream => {
       const link = links.get(stream.name)
       const about = link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
       const isPlain = all && wanted === undefined && !out.verbose && about === null && stream.error === null
       return isPlain && stream.instances.length === 2
-        ? wrapLine(plainLine(out, stream, told), '  ', out.columns)
+        ? wrapLine(plainLine(out, stream, reported), '  ', out.columns)
         : streamLines(out, stream, about)
     })
     if (wanted === TCP_STREAM && shown.length > 0)
@@ -238,14 +238,14 @@ async function show(
 }
 
 /**
- * One line for a stream that has only a head and a driver. @param told - driver texts already printed, which are not
+ * One line for a stream that has only a head and a driver. @param reported - driver texts already printed, which are not
  * repeated
  */
-function plainLine(out: Output, stream: StreamView, told: Set<string>): string {
+function plainLine(out: Output, stream: StreamView, reported: Set<string>): string {
   const driver = stream.instances[1]!
   const text = instanceText(out, driver)
-  const fresh = text === '' || told.has(`${driver.label} ${text}`) ? '' : `  ${text}`
-  told.add(`${driver.label} ${text}`)
+  const fresh = text === '' || reported.has(`${driver.label} ${text}`) ? '' : `  ${text}`
+  reported.add(`${driver.label} ${text}`)
   return `${out.style('bold', stream.name)}: ${stream.under ?? stream.instances[0]!.label}, ${driver.label}${fresh}`
 }
 
@@ -275,9 +275,9 @@ function instanceText(out: Output, instance: InstanceView): string {
     write.bytes > 0 ? `${write.bytes} B wait down` : '',
   ]
   // A driver's settings, such as all those of TCP, are long.
-  const isTold = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
-  const told = isTold ? out.style('dim', settingsText(out, settings)) : ''
-  return [counted.join(', '), ...waits, told].filter(text => text !== '').join('  ')
+  const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
+  const reported = isReported ? out.style('dim', settingsText(out, settings)) : ''
+  return [counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
 }
 
 /** Settings as JSON, cut where a line would get out of hand; --verbose and --json have all of it. */

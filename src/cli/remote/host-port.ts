@@ -13,7 +13,7 @@ const PORT_MAX = 65_535
 const PORTS_MAX = 1_024
 
 /** @throws UsageError */
-export function portOf(text: string | undefined): number {
+export function parsePort(text: string | undefined): number {
   const number = /^[0-9]+$/.test(text ?? '') ? Number(text) : 0
   if (number >= 1 && number <= PORT_MAX) return number
   throw new UsageError(`"${text ?? ''}" is no port`)
@@ -22,8 +22,8 @@ export function portOf(text: string | undefined): number {
 /** `80`, or `20-25`. @throws UsageError */
 export function portsOf(text: string | undefined): number[] {
   const [from, to, more] = (text ?? '').split('-')
-  if (to === undefined) return [portOf(from)]
-  const [first, last] = [portOf(from), portOf(to)]
+  if (to === undefined) return [parsePort(from)]
+  const [first, last] = [parsePort(from), parsePort(to)]
   if (more !== undefined || last < first)
     throw new UsageError(`"${text}" is no range of ports`, 'write 20-25')
   if (last - first >= PORTS_MAX) throw new UsageError(`"${text}": at most ${PORTS_MAX} ports at once`)
@@ -47,7 +47,7 @@ export async function addressFrom(
   if (own !== undefined) return own
   // A node of an earlier version has none that it asks itself.
   const asks = dns !== undefined && dns.servers.length > 0
-  const found = asks ? foundBy(client, name, family, dns.servers) : addressOf(name, family)
+  const found = asks ? foundBy(client, name, family, dns.servers) : resolveAddress(name, family)
   return await found.catch((error: StackError) => {
     const near = error.code === 'ERR_NOT_FOUND' ? nearest(name, Object.keys(hosts ?? {})) : null
     if (near === null && asks) throw error
@@ -84,7 +84,7 @@ async function foundBy(
  * The address of a host, as this host's own resolver has it.
  * @throws StackError `ERR_NOT_FOUND`
  */
-export async function addressOf(name: string, family: 0 | 4 | 6 = 0): Promise<string> {
+export async function resolveAddress(name: string, family: 0 | 4 | 6 = 0): Promise<string> {
   const bare = unbracketed(name)
   if (isIP(bare) !== 0) return bare
   try {

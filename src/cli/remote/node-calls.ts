@@ -45,7 +45,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
       }
       let line: RpcCallLine | null = null
       try {
-        for await (const told of control.rpc(request, signal)) line = told
+        for await (const reported of control.rpc(request, signal)) line = reported
       } catch (error) {
         throw service.address === undefined ? withoutService(error, service) : error
       }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
-import { isAlive } from '../../host/socket-file.ts'
+import { isListening } from '../../host/socket-file.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 
 const LOOK_MS = 500
@@ -17,7 +17,7 @@ export function whenGone({ path }: ControlClient, enough: AbortSignal, goneMs = 
   const gone = new AbortController()
   let seenAt = performance.now()
   const look = async (): Promise<void> => {
-    if (await isAlive(path)) seenAt = performance.now()
+    if (await isListening(path)) seenAt = performance.now()
     else if (!existsSync(dirname(path)) || performance.now() - seenAt >= goneMs)
       gone.abort(new StackError('ERR_NOT_FOUND', `the node at ${path} has ended`))
   }

@@ -171,16 +171,16 @@ export class NodeStoreCaller implements RpcCaller {
   private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
     const { home } = this
     const isAlone = this.places.length === 1
-    const told = await this.at(
+    const reported = await this.at(
       home,
       AbortSignal.timeout(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS),
     )
       .call(storeV1Procedures.leader, undefined)
       .catch(() => null)
-    if (told === null && !isAlone) this.isFound = false
-    if (told === null && (home === place || !isAlone))
+    if (reported === null && !isAlone) this.isFound = false
+    if (reported === null && (home === place || !isAlone))
       leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))
-    else if (told !== null && home !== place && told.address !== place.address)
+    else if (reported !== null && home !== place && reported.address !== place.address)
       leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
   }
 }

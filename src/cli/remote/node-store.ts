@@ -1,7 +1,7 @@
 /** The store that a command names: that of a node, asked through the node's own stack, or one at an address. */
 import { StackError } from '../../base/errors.ts'
 import { StoreClient } from '../../store/client/client.ts'
-import { statusOf } from '../../store/client/status.ts'
+import { storeStatus } from '../../store/client/status.ts'
 import { keyBytes } from '../../store/protocol/bytes.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { StoreV1Client } from '../../store/protocol/store-client.ts'
@@ -16,11 +16,11 @@ const ADDRESS_HINT =
 
 /** Its calls as they are. @param signal - gives calls up; that of the command by default */
 export function storeApi(invocation: Invocation, signal = invocation.signal): StoreV1Client {
-  return new StoreV1Client(callerOf(invocation, signal))
+  return new StoreV1Client(storeCallerOf(invocation, signal))
 }
 
 /** @param node - of the command's arguments; the one called NODE by default */
-export function callerOf(
+export function storeCallerOf(
   invocation: Invocation,
   signal = invocation.signal,
   node = invocation.args.required('NODE'),
@@ -38,7 +38,7 @@ export function callerOf(
 /** For what a member that does not lead cannot answer: its calls go to the one that does. */
 export async function leaderApi(invocation: Invocation): Promise<StoreV1Client> {
   const api = storeApi(invocation)
-  await statusOf(api)
+  await storeStatus(api)
   return api
 }
 
@@ -47,7 +47,7 @@ export const storeOf = (invocation: Invocation): StoreClient => new StoreClient(
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** A key or value as text; `base64:...` if it is no UTF-8, or could be taken for that. */
-export function textOf(value: Uint8Array): string {
+export function valueText(value: Uint8Array): string {
   try {
     const text = utf8.decode(value)
     if (!text.startsWith('base64:')) return text
@@ -56,7 +56,7 @@ export function textOf(value: Uint8Array): string {
   }
   return `base64:${Buffer.from(value).toString('base64')}`
 }
-export const nameOf = (key: string): string => textOf(keyBytes(key))
+export const keyText = (key: string): string => valueText(keyBytes(key))
 
 /**
  * Characters that end a line, move a terminal's cursor or are invisible. Two joiners are exempt: they are parts of

@@ -4,7 +4,7 @@ import { knownNodes } from '../../node/state-dir.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
-import { addressOf, portOf } from './host-port.ts'
+import { parsePort, resolveAddress } from './host-port.ts'
 import { CALL_MS, type NodeService, UnansweredCall } from './node-calls.ts'
 
 export interface StoreAddress {
@@ -28,7 +28,7 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
     const [, bracketed, plain, given] = /^(?:\[(.+)\]|([^:]+))(?::([^:]*))?$/.exec(one.trim()) ?? []
     const address = bracketed ?? plain ?? one.trim()
     if (address === '') throw new UsageError(`an address is missing in "${text}"`)
-    return { address, port: given === undefined ? port : portOf(given) }
+    return { address, port: given === undefined ? port : parsePort(given) }
   })
 }
 
@@ -41,7 +41,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal): RpcCal
         import('../../kernel/host.ts'),
         import('../../rpc/client.ts'),
         import('../../rpc/outcome.ts'),
-        addressOf(service.address!),
+        resolveAddress(service.address!),
       ])
       const timeoutMs = service.timeoutMs?.(procedure.name) ?? CALL_MS
       const options = { address, port, timeoutMs, transport: 'tcp', lazy: true, persistent: false } as const

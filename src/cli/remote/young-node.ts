@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 const YOUNG_MS = 4_000
 const LOOK_MS = 50
 
-export interface Patience {
+export interface StartupWait {
   /** Uptime of the node that was asked. */
   readonly uptimeSeconds: number
   readonly signal: AbortSignal
@@ -16,7 +16,7 @@ export interface Patience {
 
 /** Looks again while something is not there, and may be soon. @throws what `look` throws */
 export async function findSoon<T>(
-  { uptimeSeconds, signal, leastMs = 0 }: Patience,
+  { uptimeSeconds, signal, leastMs = 0 }: StartupWait,
   look: () => Promise<T>,
 ): Promise<T> {
   const end = performance.now() + Math.max(YOUNG_MS - uptimeSeconds * 1_000, leastMs)

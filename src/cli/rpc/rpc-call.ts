@@ -4,13 +4,27 @@ import type { RpcCallLine } from '../../node/rpc-calls.ts'
 import { analyze } from '../../rpc/idl/analyze.ts'
 import { DynamicCodecs } from '../../rpc/idl/dynamic-codec.ts'
 import { argumentFromJson, valueFromJson, valueToJson } from '../../rpc/idl/json-values.ts'
-import type { Interface, Program, ResolvedProcedure, ResolvedVersion, WireType } from '../../rpc/idl/model.ts'
+import type {
+  IdlInterface,
+  IdlProgram,
+  ResolvedProcedure,
+  ResolvedVersion,
+  WireType,
+} from '../../rpc/idl/model.ts'
 import { formatProblem } from '../../rpc/idl/source.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_BAD_CONFIG, EXIT_DONE, EXIT_FAILED, ExitError, UsageError } from '../exit-codes.ts'
 import { readInterfaceText } from '../rpcgen/rpcgen.ts'
-import { callBase, callMaker, callOnce, failure, numberOf, programOf, versionOf } from './rpc-target.ts'
+import {
+  callBase,
+  callMaker,
+  callOnce,
+  failureDocument,
+  parseNumber,
+  parseVersion,
+  programOf,
+} from './rpc-target.ts'
 import { fromBase64, toBase64 } from './rpc-xdr.ts'
 
 /** The procedure to call, with or without an interface file. */
@@ -41,8 +55,8 @@ export const rpcCall: CommandRun = async invocation => {
   if (line.kind === 'failed') {
     const { outcome, status, versions } = line
     out.report({ procedure: target.name, outcome, status, versions })
-    out.error(failure(line))
-    out.failed(failure(line))
+    out.error(failureDocument(line))
+    out.failed(failureDocument(line))
     return EXIT_FAILED
   }
   const result = target.decode(line.result)
@@ -89,11 +103,11 @@ function rawTarget({ args }: Invocation): Target {
   const [program, version] = programAndVersion(args.required('PROG[:VERS]'))
   if (version === undefined)
     throw new UsageError('which version?', 'PROG:VERS, or --interface F.x, which knows its versions')
-  const procedure = numberOf(args.required('PROC'))
+  const procedure = parseNumber(args.required('PROC'))
   if (procedure === null) throw new UsageError('PROC is a number', 'or give --interface F.x, which has names')
   return {
     program: programOf(program),
-    version: versionOf(version),
+    version: parseVersion(version),
     procedure,
     name: `procedure ${procedure} of program ${program} version ${version}`,
     encode: json =>
@@ -132,7 +146,7 @@ function fileTarget({ args }: Invocation, file: string): Target {
   }
 }
 
-function readInterface(files: readonly string[]): Interface {
+function readInterface(files: readonly string[]): IdlInterface {
   const { interface: found, problems } = analyze(files.map(readInterfaceText))
   if (found !== null) return found
   const errors = problems.filter(({ severity }) => severity === 'error')
@@ -141,17 +155,17 @@ function readInterface(files: readonly string[]): Interface {
   })
 }
 
-function findProgram({ programs }: Interface, text: string): Program {
-  const number = numberOf(text)
+function findProgram({ programs }: IdlInterface, text: string): IdlProgram {
+  const number = parseNumber(text)
   const found = programs.find(one => one.name === text || one.number === number)
   if (found !== undefined) return found
   const known = programs.map(one => `${one.name} (${one.number})`).join(', ')
   throw new UsageError(`the file has no program "${text}"`, known === '' ? 'it has none' : `it has ${known}`)
 }
 
-function findVersion({ name, versions }: Program, text: string | undefined): ResolvedVersion {
+function findVersion({ name, versions }: IdlProgram, text: string | undefined): ResolvedVersion {
   const byNumber = versions.toSorted((a, b) => b.number - a.number)
-  const number = text === undefined ? byNumber[0]?.number : numberOf(text)
+  const number = text === undefined ? byNumber[0]?.number : parseNumber(text)
   const found = byNumber.find(one => one.number === number || one.name === text)
   if (found !== undefined) return found
   const known = versions.map(one => one.number).join(', ')
@@ -159,7 +173,7 @@ function findVersion({ name, versions }: Program, text: string | undefined): Res
 }
 
 function findProcedure({ procedures, name }: ResolvedVersion, text: string): ResolvedProcedure {
-  const number = numberOf(text)
+  const number = parseNumber(text)
   const ends = procedures.filter(one => one.name.toLowerCase().endsWith(`_${text.toLowerCase()}`))
   const exact = procedures.find(one => one.name === text || one.number === number)
   const found = exact ?? (ends.length === 1 ? ends[0] : undefined)

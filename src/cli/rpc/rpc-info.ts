@@ -11,7 +11,7 @@ import { programName, RPCBIND_PORT, RPCBIND_PROGRAM } from '../../rpc/rpcbind/we
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
-import { type CallBase, callBase, callMaker, callOnce, failure } from './rpc-target.ts'
+import { type CallBase, callBase, callMaker, callOnce, failureDocument } from './rpc-target.ts'
 import { fromBase64 } from './rpc-xdr.ts'
 
 interface Entry {
@@ -35,8 +35,8 @@ export const rpcInfo: CommandRun = async invocation => {
     const line = await dump(make, base, version)
     if (line.kind === 'failed') {
       if (OLD.has(line.status ?? '') && version > 2) continue
-      out.error(failure(line))
-      out.failed(failure(line))
+      out.error(failureDocument(line))
+      out.failed(failureDocument(line))
       return EXIT_FAILED
     }
     const entries = version === 2 ? portEntries(line.result) : entriesOf(version, line.result)

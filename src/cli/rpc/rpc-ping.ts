@@ -4,7 +4,7 @@ import type { CallMaker, RpcCallLine } from '../../node/rpc-calls.ts'
 import { programName } from '../../rpc/rpcbind/well-known.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
-import { type CallBase, callBase, callMaker, callOnce, programOf, versionOf } from './rpc-target.ts'
+import { type CallBase, callBase, callMaker, callOnce, parseVersion, programOf } from './rpc-target.ts'
 
 const COUNT = 4
 const INTERVAL_MS = 1_000
@@ -16,7 +16,7 @@ export const rpcPing: CommandRun = async invocation => {
   const make = callMaker(invocation)
   const program = programOf(args.required('PROG'))
   const asked = args.optional('VERS')
-  const given = asked === undefined ? null : versionOf(asked)
+  const given = asked === undefined ? null : parseVersion(asked)
   const base = await callBase(invocation)
   const version = given ?? (await newest(make, base, program))
   const results: RpcCallLine[] = []

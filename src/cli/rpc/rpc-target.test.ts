@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { RpcCallLine, RpcCallsRequest } from '../../node/rpc-calls.ts'
 import type { CommandHost } from '../command-host.ts'
 import { Output } from '../output.ts'
-import { tellingWaits } from './rpc-target.ts'
+import { reportingWaits } from './rpc-target.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -34,7 +34,7 @@ function calls(request: RpcCallsRequest) {
   const out = new Output(host, { json: false, quiet: false, verbose: false, noColor: true })
   let answer: (line: RpcCallLine) => void = () => {}
   let end: () => void = () => {}
-  const make = tellingWaits((_request, tell) => {
+  const make = reportingWaits((_request, tell) => {
     answer = tell
     return new Promise<void>(resolve => {
       end = resolve

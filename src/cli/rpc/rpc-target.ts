@@ -8,7 +8,7 @@ import { programNumber } from '../../rpc/rpcbind/well-known.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { addressFrom, addressOf } from '../remote/host-port.ts'
+import { addressFrom, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const WAIT_MS = 10_000
@@ -17,7 +17,7 @@ type Failed = Extract<RpcCallLine, { kind: 'failed' }>
 
 /** @throws UsageError unless the command line names one stack */
 export function callMaker(invocation: Invocation): CallMaker {
-  return tellingWaits(stackMaker(invocation), invocation.out)
+  return reportingWaits(stackMaker(invocation), invocation.out)
 }
 
 function stackMaker({ args, host, signal }: Invocation): CallMaker {
@@ -30,14 +30,14 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
   }
   if (name !== undefined) {
     const client = new ControlClient(resolveNode(name, host.env))
-    return helpful(`--node ${name}`, async (request, tell) => {
-      for await (const line of client.rpc(request, signal)) tell(line)
+    return helpful(`--node ${name}`, async (request, report) => {
+      for await (const line of client.rpc(request, signal)) report(line)
     })
   }
-  return helpful('--kernel', async (request, tell) => {
+  return helpful('--kernel', async (request, report) => {
     const kernel = kernelHost({})
     try {
-      await rpcCalls(kernel, request, signal, tell)
+      await rpcCalls(kernel, request, signal, report)
     } finally {
       await kernel.close()
     }
@@ -45,14 +45,14 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
 }
 
 /** Says what is waited for before each answer; the pause between two calls is no wait. */
-export function tellingWaits(make: CallMaker, out: Output): CallMaker {
-  return async (request, tell) => {
+export function reportingWaits(make: CallMaker, out: Output): CallMaker {
+  return async (request, report) => {
     const text = waitText(request)
     let answered = out.waiting(text)
     try {
       await make(request, line => {
         answered()
-        tell(line)
+        report(line)
         answered = out.waiting(text, request.intervalMs)
       })
     } finally {
@@ -75,9 +75,11 @@ function helpful(stack: string, make: CallMaker): CallMaker {
     hint?.includes('atMostOnce')
       ? 'it may have run: ask the server for the state before calling again, or wait for longer: --wait'
       : hint?.replace(/"(putnext rpc info [^"]+)"/, `"$1 ${stack}"`)
-  return async (request, tell) => {
+  return async (request, report) => {
     try {
-      await make(request, line => tell(line.kind === 'failed' ? { ...line, hint: adapted(line.hint) } : line))
+      await make(request, line =>
+        report(line.kind === 'failed' ? { ...line, hint: adapted(line.hint) } : line),
+      )
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       const hint = adapted(error.hint)
@@ -100,7 +102,9 @@ export async function callBase(invocation: Invocation): Promise<CallBase> {
   const port = args.number('port')
   const uid = args.number('uid')
   return {
-    address: await (node === undefined ? addressOf(host) : addressFrom(nodeClient(invocation, node), host)),
+    address: await (node === undefined
+      ? resolveAddress(host)
+      : addressFrom(nodeClient(invocation, node), host)),
     transport: args.string('transport') === 'udp' ? 'udp' : 'tcp',
     timeoutMs: args.number('wait') ?? WAIT_MS,
     ...(port === undefined ? {} : { port }),
@@ -120,12 +124,16 @@ export async function callOnce(
 }
 
 /** A failed call, as shown to users and in the JSON document. */
-export function failure({ code, message, hint }: Failed): { code: string; message: string; hint?: string } {
+export function failureDocument({ code, message, hint }: Failed): {
+  code: string
+  message: string
+  hint?: string
+} {
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }
 
 /** `100003`, `0x20000001`. @returns null for anything else */
-export function numberOf(text: string): number | null {
+export function parseNumber(text: string): number | null {
   if (!/^(?:0x[0-9a-f]{1,8}|[0-9]{1,10})$/i.test(text)) return null
   const number = Number(text)
   return number <= 0xffff_ffff ? number : null
@@ -133,14 +141,14 @@ export function numberOf(text: string): number | null {
 
 /** @throws UsageError */
 export function programOf(text: string): number {
-  const number = numberOf(text) ?? programNumber(text)
+  const number = parseNumber(text) ?? programNumber(text)
   if (number !== null) return number
   throw new UsageError(`"${text}" is no program`, 'a number, or a well-known name as nfs or rpcbind')
 }
 
 /** @throws UsageError */
-export function versionOf(text: string): number {
-  const number = numberOf(text)
+export function parseVersion(text: string): number {
+  const number = parseNumber(text)
   if (number !== null) return number
   throw new UsageError(`"${text}" is no version`)
 }

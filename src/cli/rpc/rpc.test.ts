@@ -11,7 +11,7 @@ import { RpcStatusError } from '../../rpc/status-error.ts'
 import { type RpcService, rpcHandler } from '../../rpc/stub-types.ts'
 import { xdrHyper, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
-import { numberOf } from './rpc-target.ts'
+import { parseNumber } from './rpc-target.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 const RPCBIND_X = join(import.meta.dirname, '../../rpc/rpcbind/rpcbind.x')
@@ -239,11 +239,11 @@ describe('cli/rpc call', () => {
   })
 
   it('numbers of programs', () => {
-    expect([numberOf('100003'), numberOf('0x20000001'), numberOf('4294967296'), numberOf('nfs')]).toEqual([
-      100_003,
-      0x2000_0001,
-      null,
-      null,
-    ])
+    expect([
+      parseNumber('100003'),
+      parseNumber('0x20000001'),
+      parseNumber('4294967296'),
+      parseNumber('nfs'),
+    ]).toEqual([100_003, 0x2000_0001, null, null])
   })
 })

@@ -31,9 +31,9 @@ export const rpcgen: CommandRun = async ({ args, out, host }) => {
   for (const problem of problems) {
     if (problem.severity === 'warning') out.note(formatProblem(problem))
   }
-  const told = { file, problems: problems.map(plain), errors: errorCount }
+  const reported = { file, problems: problems.map(plain), errors: errorCount }
   if (found === null) {
-    out.report({ ...told, files: [] })
+    out.report({ ...reported, files: [] })
     host.stderr.write(`${errorText(problems, errorCount)}\n`)
     return EXIT_CHECK_FAILED
   }
@@ -41,7 +41,7 @@ export const rpcgen: CommandRun = async ({ args, out, host }) => {
     const { types, programs } = found
     const own = types.filter(({ isPredeclared }) => !isPredeclared).length
     out.report(
-      { ...told, files: [] },
+      { ...reported, files: [] },
       `${file}: ${counted(own, 'type')}, ${counted(programs.length, 'program')}, no errors`,
     )
     return EXIT_DONE
@@ -50,7 +50,7 @@ export const rpcgen: CommandRun = async ({ args, out, host }) => {
   const files = generate(found, { file: basename(file), imports, wireshark: args.flag('wireshark') })
   write(directory, files)
   const paths = [...files.keys()].map(name => join(directory, name))
-  out.report({ ...told, files: paths }, paths.join('\n'))
+  out.report({ ...reported, files: paths }, paths.join('\n'))
   return EXIT_DONE
 }
 

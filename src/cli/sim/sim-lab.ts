@@ -34,7 +34,7 @@ const document = ({ seed, problems, faults, history, seconds, trace }: CampaignR
 const operationsIn = (history: CampaignResult['history']): number =>
   history.filter(({ type }) => type === 'invoke').length
 
-function tell(out: Output, result: CampaignResult): void {
+function printResult(out: Output, result: CampaignResult): void {
   const { seed, problems, faults, history, seconds, trace } = result
   const verdict = problems.length === 0 ? out.style('green', 'ok') : out.style('red', 'FAILED')
   const did = `${counted(faults.length, 'fault')}, ${counted(operationsIn(history), 'operation')}, ${seconds.toFixed(1)} s`
@@ -69,7 +69,7 @@ export async function runLab(
     // The first that failed, else the last.
     if (failed === 0) kept = result
     if (hasFailed) failed++
-    tell(out, result)
+    printResult(out, result)
     if (hasFailed) {
       out.note(`  again: ${command('replay', campaign, seed)}`)
       out.note(`  the fewest faults that still fail: ${command('shrink', campaign, seed)}`)
@@ -115,7 +115,7 @@ export const simReplay: CommandRun = async invocation => {
   if (path !== undefined) await assertWritable(path)
   const result = await runCampaign(topology, seed, { seconds, faults, say: text => out.note(text) })
   if (path !== undefined) await writePage(path, formatHistory(result.history))
-  tell(out, result)
+  printResult(out, result)
   if (result.problems.length === 0) return EXIT_DONE
   out.failed({ code: 'ERR_CHECK_FAILED', message: `seed ${seed} failed` })
   return EXIT_CHECK_FAILED

@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
-import { runProgram } from '../program.ts'
+import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 
@@ -59,7 +59,7 @@ describe('cli/tcp-script', () => {
     const stdin = new PassThrough()
     const stdout = new PassThrough()
     const host = { stdin, stdout, stderr: new PassThrough(), env: {} }
-    const ended = runProgram(PROGRAM, ['tcp', 'script'], host, new AbortController().signal)
+    const ended = runCli(PROGRAM, ['tcp', 'script'], host, new AbortController().signal)
     const next = (): Promise<string> =>
       new Promise(resolve => stdout.once('data', chunk => resolve(String(chunk))))
     const first = next()

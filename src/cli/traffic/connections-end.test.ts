@@ -13,7 +13,7 @@ import { Wires } from '../../node/wires.ts'
 import { createServer, type Server, type Socket } from '../../socket/net.ts'
 import { Arena } from '../../streams/index.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
-import { runProgram } from '../program.ts'
+import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 
@@ -72,7 +72,7 @@ describe('cli/nc: the end of a connection', () => {
       env: {},
     }
     const words = ['nc', port.path, '10.0.0.1', '80', '-w', '200ms']
-    expect(await runProgram(PROGRAM, words, host, new AbortController().signal)).toBe(0)
+    expect(await runCli(PROGRAM, words, host, new AbortController().signal)).toBe(0)
     await until(() => seen.length === 2 && seen.every(events => events.includes('close')), 'both have ended')
     expect(seen).toEqual([
       ['end', 'close'],
@@ -88,7 +88,7 @@ describe('cli/nc: the end of a connection', () => {
     const interrupt = new AbortController()
     const stdin = new PassThrough()
     const host = { stdin, stdout: new PassThrough().resume(), stderr: new PassThrough().resume(), env: {} }
-    const ended = runProgram(PROGRAM, ['nc', port.path, '10.0.0.1', '80'], host, interrupt.signal)
+    const ended = runCli(PROGRAM, ['nc', port.path, '10.0.0.1', '80'], host, interrupt.signal)
     stdin.write('hello')
     await until(() => received === 'hello', 'it arrives')
     interrupt.abort(new DOMException('interrupted', 'AbortError'))

@@ -116,10 +116,10 @@ export function endText(line: EndLine): string {
   }
   for (const stream of streams) {
     const { number, sending, sent, sentSeconds, received, receivedSeconds, retransmits, datagrams } = stream
-    const told = datagrams === null ? '' : datagramText(datagrams)
+    const reported = datagrams === null ? '' : datagramText(datagrams)
     const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
     add(idOf(number), sending, 'sent', { bytes: sent, seconds: sentSeconds, fared: again })
-    add(idOf(number), sending, 'received', { bytes: received, seconds: receivedSeconds, fared: told })
+    add(idOf(number), sending, 'received', { bytes: received, seconds: receivedSeconds, fared: reported })
   }
   for (const sending of [true, false]) {
     if (streams.filter(stream => stream.sending === sending).length < 2) continue

@@ -34,17 +34,17 @@ export const iperf: CommandRun = async invocation => {
   const raw = args.flag('iperf3-json')
   const test = new ShownTest(invocation, raw)
   // The results of the other side come some time after the last interval.
-  let heard = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
+  let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
   try {
     for await (const line of nodeClient(invocation).iperf(options, signal)) {
-      heard()
+      stopWaiting()
       test.take(line)
-      if (name !== undefined) heard = out.waiting(`waiting for ${name}`)
+      if (name !== undefined) stopWaiting = out.waiting(`waiting for ${name}`)
     }
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    heard()
+    stopWaiting()
   }
   const documents = test.documents()
   const document = name === undefined ? documents : (documents[0] ?? {})

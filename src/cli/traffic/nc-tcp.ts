@@ -6,7 +6,7 @@ import type { BridgedStream } from '../../node/bridged-stream.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { addressFrom, portOf, portsOf } from '../remote/host-port.ts'
+import { addressFrom, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SCAN_TIMEOUT_MS = 5_000
@@ -17,7 +17,7 @@ export const ncTcp: CommandRun = async invocation => {
   if (args.flag('listen')) {
     if (words.length !== 1) throw new UsageError('with -l give only a PORT')
     if (args.flag('scan')) throw new UsageError('-z and -l exclude each other')
-    return listen(invocation, portOf(words[0]))
+    return listen(invocation, parsePort(words[0]))
   }
   if (args.flag('keep')) throw new UsageError('-k goes with -l')
   if (words.length !== 2) throw new UsageError('give HOST and PORT, and nothing else')
@@ -53,12 +53,12 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
   const keep = args.flag('keep')
   const options = { port, ...(args.flag('ipv6') ? { address: '::' } : {}), ...(keep ? {} : { count: 1 }) }
   const connections: unknown[] = []
-  let heard = (): void => {}
+  let stopWaiting = (): void => {}
   try {
     for await (const line of client.listenStreams(options, signal)) {
-      heard()
+      stopWaiting()
       if (line.kind === 'listening') {
-        heard = out.waiting(`waiting for a connection to port ${line.port}; Ctrl-C ends it`)
+        stopWaiting = out.waiting(`waiting for a connection to port ${line.port}; Ctrl-C ends it`)
         out.detail(`listening on port ${line.port}`)
         continue
       }
@@ -71,7 +71,7 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    heard()
+    stopWaiting()
   }
   out.report({ port, connections })
   return EXIT_DONE
@@ -162,7 +162,7 @@ async function scan(invocation: Invocation, to: string, ports: readonly number[]
     const began = performance.now()
     const state = await out.waitFor(
       `waiting for ${to} port ${port}`,
-      knock(client, { to, toPort: port, timeoutMs }, signal),
+      probePort(client, { to, toPort: port, timeoutMs }, signal),
     )
     found.push({ port, state, milliseconds: Math.round((performance.now() - began) * 1_000) / 1_000 })
     const text = `${to} port ${port}: ${state}`
@@ -182,7 +182,7 @@ async function scan(invocation: Invocation, to: string, ports: readonly number[]
   return open.length > 0 ? EXIT_DONE : EXIT_FAILED
 }
 
-async function knock(
+async function probePort(
   client: ControlClient,
   query: Record<string, string | number>,
   signal: AbortSignal,

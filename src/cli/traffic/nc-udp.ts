@@ -1,10 +1,10 @@
 /** `putnext nc -u`: datagrams between stdin, stdout and a node's own stack. */
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
-import { FrameReader, frame } from '../../node/datagram-frames.ts'
+import { DatagramReader, frameDatagram } from '../../node/datagram-frames.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { addressFrom, portOf } from '../remote/host-port.ts'
+import { addressFrom, parsePort } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SILENCE_MS = 1_000
@@ -18,19 +18,19 @@ export const ncUdp: CommandRun = async invocation => {
   out.detail(`port ${port}`)
   signal.addEventListener('abort', () => socket.destroy(), { once: true })
   const counts = { sent: 0, received: 0 }
-  const heard = out.waiting(
+  const stopWaiting = out.waiting(
     args.flag('listen') ? `waiting for datagrams to port ${port}` : 'waiting for an answer',
   )
   const silence = new Silence(args.number('wait') ?? SILENCE_MS, () => socket.destroy())
   socket.on('error', () => {})
   const received = receive(invocation, socket, counts, () => {
-    heard()
+    stopWaiting()
     silence.broken()
   })
   // The end of stdin may never come; the end of the socket ends it all.
   void send(invocation, socket, counts).then(() => silence.begin(args.flag('listen')))
   await received
-  heard()
+  stopWaiting()
   silence.end()
   out.report({ port, ...counts })
   return EXIT_DONE
@@ -66,12 +66,12 @@ async function queryOf(invocation: Invocation): Promise<Record<string, string | 
   const words = args.list('WHERE')
   if (args.flag('listen')) {
     if (words.length !== 1) throw new UsageError('with -l give only a PORT')
-    return { port: portOf(words[0]), ...(args.flag('ipv6') ? { address: '::' } : {}) }
+    return { port: parsePort(words[0]), ...(args.flag('ipv6') ? { address: '::' } : {}) }
   }
   if (words.length !== 2) throw new UsageError('give HOST and PORT, and nothing else')
   const own = args.number('port')
   const to = await addressFrom(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
-  return { to, toPort: portOf(words[1]), ...(own === undefined ? {} : { port: own }) }
+  return { to, toPort: parsePort(words[1]), ...(own === undefined ? {} : { port: own }) }
 }
 
 interface Counts {
@@ -85,7 +85,7 @@ async function send({ host, signal }: Invocation, socket: Duplex, counts: Counts
       if (socket.destroyed || signal.aborted) return
       counts.sent++
       const data = chunk.subarray(at, at + DATAGRAM_BYTES_MAX)
-      if (!socket.write(frame(data))) await once(socket, 'drain').catch(() => {})
+      if (!socket.write(frameDatagram(data))) await once(socket, 'drain').catch(() => {})
     }
   }
 }
@@ -96,7 +96,7 @@ async function receive(
   counts: Counts,
   onDatagram: () => void,
 ): Promise<void> {
-  const reader = new FrameReader()
+  const reader = new DatagramReader()
   try {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
       for (const data of reader.take(chunk)) {

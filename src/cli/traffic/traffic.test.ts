@@ -11,7 +11,7 @@ import { amountOf } from './iperf.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import '../node/node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
-import { runProgram } from '../program.ts'
+import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 const TEXT = 'A file of the node.\n'
@@ -107,7 +107,7 @@ describe('cli/nc on TCP', () => {
     }
     const began = performance.now()
     const words = 'nc n1 10.0.0.1 9 -w 200ms'.split(' ')
-    expect(await runProgram(PROGRAM, words, host, new AbortController().signal)).toBe(0)
+    expect(await runCli(PROGRAM, words, host, new AbortController().signal)).toBe(0)
     expect(performance.now() - began).toBeGreaterThan(150)
   })
 

@@ -3,7 +3,7 @@ import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { OpenStage, type OpenTxn } from '../../store/protocol/store-types.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { chosen, inLine, leaderApi, nameOf } from '../remote/node-store.ts'
+import { chosen, inLine, keyText, leaderApi } from '../remote/node-store.ts'
 
 const STAGES: Readonly<Record<OpenStage, string>> = {
   [OpenStage.IN_DOUBT]: 'in doubt',
@@ -24,7 +24,7 @@ export const txnList: CommandRun = async invocation => {
     ...(txn.stage === OpenStage.IN_DOUBT ? {} : { decision: txn.isCommitted ? 'commit' : 'abort' }),
     ageSeconds: txn.ageMs / 1_000,
     ...(txn.stage === OpenStage.TELLING ? {} : { coordinator: placeOf(txn) }),
-    keys: txn.keys.map(nameOf),
+    keys: txn.keys.map(keyText),
     keyCount: txn.keyCount,
     evidence: txn.evidence,
   }))

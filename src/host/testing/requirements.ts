@@ -7,9 +7,9 @@ import { type Shim, tryShim } from '../shim.ts'
 /** The shim, or null; tests that a {@link missing} reason skips may take it for granted. */
 export const shim: Shim | null = tryShim()
 
-export type Requirement = 'shim' | 'packet' | 'namespaces' | 'tun' | 'ip'
+export type HostRequirement = 'shim' | 'packet' | 'namespaces' | 'tun' | 'ip'
 
-const CHECKS: Readonly<Record<Requirement, () => string>> = {
+const CHECKS: Readonly<Record<HostRequirement, () => string>> = {
   shim: () => (shim === null ? 'no native shim' : ''),
   packet: () =>
     (shim as Partial<Shim> | null)?.packetOpen === undefined ? 'old shim: scripts/build-shim' : '',
@@ -25,7 +25,7 @@ const CHECKS: Readonly<Record<Requirement, () => string>> = {
 }
 
 /** @returns what is missing, or '' if all is there */
-export function missing(...wanted: readonly Requirement[]): string {
+export function missing(...wanted: readonly HostRequirement[]): string {
   if (process.platform !== 'linux') return 'not Linux'
   return wanted
     .map(one => CHECKS[one]())

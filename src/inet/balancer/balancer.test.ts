@@ -18,7 +18,7 @@ import { chainOf } from '../../streams/testing/messages.ts'
 import { setForwarding } from '../ip/control.ts'
 import { ACK, FIN, RST, SYN } from '../wire/tcp.ts'
 import { Balancer } from './balancer.ts'
-import type { Member } from './virtual-service.ts'
+import type { ServiceBackend } from './virtual-service.ts'
 
 const CLIENT4 = '10.0.0.1'
 const CLIENT6 = 'fd00:0:0:1::1'
@@ -39,7 +39,7 @@ beforeEach(() => {
 })
 afterEach(() => fixture.finish())
 
-const member = (address: string, more: Partial<Member> = {}): Member => ({
+const member = (address: string, more: Partial<ServiceBackend> = {}): ServiceBackend => ({
   ...{ address, port: 0, weight: 1, share: 1, isDead: false, isDoubted: false },
   ...more,
 })

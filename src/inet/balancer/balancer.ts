@@ -19,7 +19,7 @@ import {
 import { isLinkScoped } from '../ip/destinations.ts'
 import { atFront } from '../ip/front.ts'
 import type { FrontEnd } from '../ip/front-end.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { PacketAddresses } from '../ip/packet-addresses.ts'
 import { holdAddress, releaseAddress } from '../ip/virtual-address.ts'
@@ -33,7 +33,7 @@ import { HOP_LIMIT, Openings, TTL } from './openings.ts'
 import { Passage } from './passage.ts'
 import { Resets } from './resets.ts'
 import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
-import { type ServiceOptions, VirtualService } from './virtual-service.ts'
+import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
 
 /** Flows that are kept, by default; a translated connection has two. */
 export const FLOWS_DEFAULT = 131_072
@@ -71,7 +71,7 @@ export class Balancer implements FrontEnd {
     this.backends = new Backends(ip.routes.gateways)
     this.passage = new Passage(ip, this.flows, this.backends, this.own)
     this.openings = new Openings(ip, this.flows, this.backends, backend => {
-      for (const service of this.services) service.tellSilent(backend)
+      for (const service of this.services) service.reportSilent(backend)
     })
     this.resets = new Resets(ip, this.flows, this.backends, this.own)
   }
@@ -127,7 +127,7 @@ export class Balancer implements FrontEnd {
   }
 
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NO_BUFFERS` */
-  add(options: ServiceOptions): VirtualService {
+  add(options: VirtualServiceOptions): VirtualService {
     const protocol = options.protocol === 'tcp' ? PROTOCOL_TCP : PROTOCOL_UDP
     const service = new VirtualService(options, protocol, this.backends, this.flows, isLoss => {
       this.openings.lookNow()
@@ -202,7 +202,7 @@ export class Balancer implements FrontEnd {
   }
 
   take(
-    from: Interface,
+    from: IpInterface,
     mp: Mblk,
     family: number,
     protocol: number,
@@ -366,7 +366,7 @@ export class Balancer implements FrontEnd {
    * sent them.
    */
   takeError(
-    _from: Interface,
+    _from: IpInterface,
     mp: Mblk,
     family: number,
     headerBytes: number,

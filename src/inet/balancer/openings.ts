@@ -11,7 +11,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { PROTOCOL_TCP } from '../ip/checksum-offload.ts'
 import { input4 } from '../ip/input4.ts'
 import { input6 } from '../ip/input6.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { Backends } from './backends.ts'
 import { BACKEND, type Flows, OPENING, PARTNER, PORTS, SINCE, STATE } from './flows.ts'
@@ -50,7 +50,7 @@ export class Openings {
   private readonly ip: Ip
   private readonly flows: Flows
   private readonly backends: Backends
-  private readonly tell: (backend: number) => void
+  private readonly onUnanswered: (backend: number) => void
   private readonly words = new Int32Array(HELD_MAX * SLOT_WORDS)
   private readonly bytes = new Uint8Array(HELD_MAX * SLOT_BYTES)
   /** How many backends have refused each. */
@@ -62,12 +62,12 @@ export class Openings {
   private end = 0
   private readonly timer = new Timer(() => this.look())
 
-  /** @param tell - called for backends that do not answer */
-  constructor(ip: Ip, flows: Flows, backends: Backends, tell: (backend: number) => void) {
+  /** @param onUnanswered - called for backends that do not answer */
+  constructor(ip: Ip, flows: Flows, backends: Backends, onUnanswered: (backend: number) => void) {
     this.ip = ip
     this.flows = flows
     this.backends = backends
-    this.tell = tell
+    this.onUnanswered = onUnanswered
   }
 
   private get now(): number {
@@ -75,7 +75,7 @@ export class Openings {
   }
 
   /** @param mp - borrowed: a segment that begins a connection; @param flow - where its flow begins */
-  hold(from: Interface, mp: Mblk, size: number, flow: number): void {
+  hold(from: IpInterface, mp: Mblk, size: number, flow: number): void {
     if (size > SLOT_BYTES || mp.wptr - mp.rptr < size) return
     if (this.end - this.first === HELD_MAX) this.first++
     const slot = this.end++ & (HELD_MAX - 1)
@@ -126,11 +126,11 @@ export class Openings {
     else if (backends.dead[backend] === 1 || backends.doubted[backend] === 1) this.sendAgain(slot)
     else if (words[at + NEWS] === REFUSED) {
       flows.openedAt[backend] = now
-      this.tell(backend)
+      this.onUnanswered(backend)
       this.sendAgain(slot)
     } else if (words[at + NEWS] === 0 && ((now - since) | 0) >= SILENT_MS) {
       words[at + NEWS] = REPORTED
-      if (((flows.openedAt[backend]! - since) | 0) < 0) this.tell(backend)
+      if (((flows.openedAt[backend]! - since) | 0) < 0) this.onUnanswered(backend)
     }
   }
 

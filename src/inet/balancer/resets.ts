@@ -95,7 +95,7 @@ export class Resets {
       left--
       if (isLost && state === OPEN) this.own.broken++
       if (isLost) flows.close(at)
-      this.tell(at, !isKnown || this.round === ROUNDS - 1 ? SYN | ACK : RST)
+      this.sendReset(at, !isKnown || this.round === ROUNDS - 1 ? SYN | ACK : RST)
     }
     if (this.next < words.length) return this.arm(PAUSE_MS)
     this.next = 0
@@ -104,7 +104,7 @@ export class Resets {
   }
 
   /** Sends the client of a flow a segment without data, as if from its backend. */
-  private tell(flow: number, control: number): void {
+  private sendReset(flow: number, control: number): void {
     const { ip } = this
     const { words } = this.flows
     const [to, from] = [flow + REMOTE, flow + LOCAL]

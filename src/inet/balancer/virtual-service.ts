@@ -8,7 +8,7 @@ import { MaglevTable, MEMBERS_MAX, slotOf, TABLE_SIZE, type TableMember } from '
 /** Ports of one service. */
 export const PORTS_MAX = 64
 
-export interface ServiceOptions {
+export interface VirtualServiceOptions {
   /** The virtual address. */
   readonly address: string
   readonly ports: readonly number[]
@@ -20,7 +20,7 @@ export interface ServiceOptions {
 }
 
 /** A backend, as the packets' side has to know it. */
-export interface Member {
+export interface ServiceBackend {
   readonly address: string
   /** 0 for the port that the client asked for. */
   readonly port: number
@@ -47,7 +47,7 @@ export interface MemberView {
 }
 
 /** A name that is the same on every balancer. */
-const nameOf = ({ address, port }: Pick<Member, 'address' | 'port'>): string => `${address} ${port}`
+const nameOf = ({ address, port }: Pick<ServiceBackend, 'address' | 'port'>): string => `${address} ${port}`
 
 export class VirtualService {
   readonly address: IpAddress
@@ -63,7 +63,7 @@ export class VirtualService {
   private readonly numbers = new Map<string, number>()
   /** The other way round. */
   private readonly names: string[] = []
-  private members: readonly Member[] = []
+  private members: readonly ServiceBackend[] = []
   private readonly onChange: (isLoss: boolean) => void
   /** Told of a backend that does not answer new connections. */
   onSilent: (address: string, port: number) => void = () => {}
@@ -73,7 +73,7 @@ export class VirtualService {
    * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`
    */
   constructor(
-    options: ServiceOptions,
+    options: VirtualServiceOptions,
     protocol: number,
     backends: Backends,
     flows: Flows,
@@ -82,7 +82,7 @@ export class VirtualService {
     this.onChange = onChange
     const { address, ports, translates, idleMs = 0 } = options
     this.idleMs = idleMs
-    this.address = readAddress(address)
+    this.address = readServiceAddress(address)
     this.words = this.address.words
     if (ports.length === 0 || ports.length > PORTS_MAX)
       throw new StackError('ERR_BAD_ARGUMENT', `a balanced service has 1 to ${PORTS_MAX} ports`)
@@ -103,7 +103,7 @@ export class VirtualService {
    * Sets the backends. Connections stay where they are, except those of backends that are gone.
    * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NO_BUFFERS`; nothing has changed then
    */
-  set(members: readonly Member[]): void {
+  set(members: readonly ServiceBackend[]): void {
     if (members.length > MEMBERS_MAX)
       throw new StackError('ERR_NO_BUFFERS', `a balanced service has at most ${MEMBERS_MAX} backends`)
     const { backends, numbers } = this
@@ -140,13 +140,13 @@ export class VirtualService {
   }
 
   /** A backend, perhaps of this service, does not answer. */
-  tellSilent(backend: number): void {
+  reportSilent(backend: number): void {
     const member = this.members.find(each => this.numbers.get(nameOf(each)) === backend)
     if (member !== undefined) this.onSilent(member.address, member.port)
   }
 
   private readMember(text: string): IpAddress {
-    const address = readAddress(text)
+    const address = readServiceAddress(text)
     if (address.family === this.address.family) return address
     const own = formatAddress(this.address)
     throw new StackError('ERR_BAD_ADDRESS', `${text} cannot serve ${own}: one is IPv4, the other IPv6`)
@@ -201,7 +201,7 @@ export class VirtualService {
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS` */
-export function readAddress(text: string): IpAddress {
+export function readServiceAddress(text: string): IpAddress {
   const address = parseAddress(text)
   if (address !== null) return address
   throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is no address`)

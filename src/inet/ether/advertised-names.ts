@@ -8,8 +8,8 @@ const SECOND = 1_000_000
 export class AdvertisedNames {
   private readonly until = new Map<string, number>()
 
-  hear(told: readonly TimedName[], now: number): void {
-    for (const { name, seconds } of told) {
+  update(advertised: readonly TimedName[], now: number): void {
+    for (const { name, seconds } of advertised) {
       if (seconds === 0) this.until.delete(name)
       else this.until.set(name, now + seconds * SECOND)
     }

@@ -64,5 +64,5 @@ function learn(
   const { neighbours, now } = ether
   const entry = answered ? neighbours.find(0, 0, MAPPED_WORD, sender) : -1
   if (entry >= 0) neighbours.advertised(entry, high, low, true, true, now)
-  else neighbours.heard(0, 0, MAPPED_WORD, sender, high, low, toUs && !answered, now)
+  else neighbours.noteReachable(0, 0, MAPPED_WORD, sender, high, low, toUs && !answered, now)
 }

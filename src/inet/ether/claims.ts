@@ -8,7 +8,7 @@ import type { Random } from '../../base/prng.ts'
 export type ClaimPhase = 'probing' | 'announcing' | 'held'
 
 /** An address of ours on the link. */
-export interface Claim {
+export interface AddressClaim {
   readonly address: IpAddress
   phase: ClaimPhase
   /** Probes or announcements sent in this phase. */
@@ -60,7 +60,7 @@ const PROBES6 = 1
 const RETRANS_TIMER = SECOND
 
 export class Claims {
-  private list: Claim[] = []
+  private list: AddressClaim[] = []
   private readonly host: ClaimHost
   private readonly random: Random
 
@@ -69,7 +69,7 @@ export class Claims {
     this.random = random
   }
 
-  get all(): readonly Claim[] {
+  get all(): readonly AddressClaim[] {
     return this.list
   }
 
@@ -90,7 +90,7 @@ export class Claims {
   }
 
   /** @returns null if the address is not ours on this link */
-  find(w0: number, w1: number, w2: number, w3: number): Claim | null {
+  find(w0: number, w1: number, w2: number, w3: number): AddressClaim | null {
     const { list } = this
     for (let i = 0; i < list.length; i++) {
       const { words } = list[i]!.address
@@ -103,7 +103,7 @@ export class Claims {
    * Another host uses an address of ours, or wants to.
    * @param macHigh - that host's hardware address
    */
-  contested(claim: Claim, macHigh: number, macLow: number, now: number): void {
+  contested(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
     if (claim.phase === 'probing') return this.host.lost(claim.address, macHigh, macLow)
     // RFC 5227 §2.4 c: an address that was configured is kept, and two hosts that want it must not flood the link.
     if (!isDefenceDue(claim, now)) return
@@ -112,7 +112,7 @@ export class Claims {
   }
 
   /** RFC 4862 §5.4.3: another host has probed an address of ours, and we answered that it is in use. */
-  refused(claim: Claim, macHigh: number, macLow: number, now: number): void {
+  refused(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
     if (isDefenceDue(claim, now)) this.host.defended(claim.address, macHigh, macLow)
   }
 
@@ -129,7 +129,7 @@ export class Claims {
     return earliest
   }
 
-  private act(claim: Claim, now: number): void {
+  private act(claim: AddressClaim, now: number): void {
     if (claim.eager !== null) return this.hurry(claim, now)
     const isV4 = claim.address.family === 4
     if (claim.phase === 'probing' && claim.sent === (isV4 ? PROBES4 : PROBES6)) {
@@ -149,7 +149,7 @@ export class Claims {
   }
 
   /** The early probe and announcement. The usual probing follows, so a host that has the address is still detected. */
-  private hurry(claim: Claim, now: number): void {
+  private hurry(claim: AddressClaim, now: number): void {
     const asks = claim.eager === 'asks'
     claim.eager = asks ? 'tells' : null
     claim.due = now + (asks ? EAGER_WAIT : this.random.below(PROBE_WAIT))
@@ -165,7 +165,7 @@ export class Claims {
 }
 
 /** Notes the time if so. */
-function isDefenceDue(claim: Claim, now: number): boolean {
+function isDefenceDue(claim: AddressClaim, now: number): boolean {
   if (claim.defended >= 0 && now - claim.defended < DEFEND_INTERVAL) return false
   claim.defended = now
   return true

@@ -3,7 +3,7 @@
  * RFC 4861 §6.3.6), and they are probed until they answer again (RFC 4191 §3.5).
  */
 import { type AddressWords, formatAddress, fromWords, isMapped } from '../../base/address.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { Neighbours } from './neighbours.ts'
 
@@ -12,7 +12,7 @@ const PROBE_INTERVAL_US = 60_000_000
 
 interface GatewayLink {
   readonly ip: Ip
-  readonly link: Interface | null
+  readonly link: IpInterface | null
   readonly neighbours: Neighbours
   schedule(at: number): void
 }
@@ -48,7 +48,7 @@ export class DeadGateways {
   }
 
   /** A neighbour has sent something. Only an answer proves that it receives our packets too, so it is probed. */
-  heard(address: AddressWords, now: number): void {
+  noteReachable(address: AddressWords, now: number): void {
     const gateway = this.dead.find(each => isSame(each.address, address))
     if (gateway === undefined) return
     gateway.probeAt = now

@@ -13,7 +13,7 @@ import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
 import { nextHopOf } from '../ip/destinations.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import { ROUTES_MAX } from '../ip/routes.ts'
 import {
   DHCP_CLIENT_PORT,
@@ -56,7 +56,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
   private readonly ether: Ether
   private readonly client: DhcpClient
   private readonly hostName: string
-  private link: Interface | null = null
+  private link: IpInterface | null = null
   /** The address that the link has from here, as text; null if there is none. */
   private address: string | null = null
 
@@ -66,7 +66,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     this.hostName = hostName
   }
 
-  start(link: Interface): void {
+  start(link: IpInterface): void {
     this.link = link
     this.client.start(this.ether.ip.now())
   }
@@ -199,7 +199,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
   }
 
   /** Shorter prefixes first: if not all fit, the default route is among those that do. */
-  private addRoutes(link: Interface, routes: readonly DhcpRoute[]): void {
+  private addRoutes(link: IpInterface, routes: readonly DhcpRoute[]): void {
     const { ip } = this.ether
     const room = Math.min(LEASE_ROUTES_MAX, ROUTES_MAX - ip.routes.all.length)
     const taken = routes.toSorted((a, b) => a.length - b.length).slice(0, room)

@@ -23,7 +23,7 @@ import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
 import { sourcesOf } from '../ip/groups.ts'
-import type { AddressKeeper, Interface } from '../ip/interfaces.ts'
+import type { AddressKeeper, IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { selectSource } from '../ip/source-selection.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../wire/ethernet.ts'
@@ -50,7 +50,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   private readonly deadGateways = new DeadGateways(this)
   private readonly reroute: Reroute
   /** Null until the stream is below IP. */
-  link: Interface | null = null
+  link: IpInterface | null = null
   /** The link-local address that was made here; null if the configuration has one. */
   private linkLocal: string | null = null
   /** Null unless the link accepts router advertisements. */
@@ -93,7 +93,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   }
 
   /** The stream is below IP, as this interface. */
-  attach(link: Interface): void {
+  attach(link: IpInterface): void {
     if (this.link === link) return
     this.link = link
     link.keeper = this
@@ -108,7 +108,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   }
 
   /** RFC 4291 §2.1: every IPv6 link has such an address, and neighbour discovery needs it. */
-  private addLinkLocal(link: Interface): void {
+  private addLinkLocal(link: IpInterface): void {
     const text = linkLocalOf(this.mac)
     try {
       addAddress(this.ip, link.name, `${text}/64`)
@@ -210,8 +210,8 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.deadGateways.answered(this.neighbours.address(entry))
   }
 
-  heard(address: AddressWords): void {
-    this.deadGateways.heard(address, this.now)
+  noteReachable(address: AddressWords): void {
+    this.deadGateways.noteReachable(address, this.now)
   }
 
   unresolved(entry: number): void {

@@ -65,7 +65,7 @@ export class GroupReports {
     }
     entry.sources = sources
     entry.changes = ROBUSTNESS
-    this.tell(entry, now)
+    this.sendReport(entry, now)
   }
 
   /** Forgets everything, without sending any report. */
@@ -79,7 +79,7 @@ export class GroupReports {
     return this.entries.find(entry => entry.group.every((word, i) => word === group[i]))
   }
 
-  private tell(entry: Entry, now: number): void {
+  private sendReport(entry: Entry, now: number): void {
     const version = this.versionAt(now)
     const hasLeft = entry.sources?.length === 0
     // RFC 2236 §3: a group is left once.
@@ -118,7 +118,8 @@ export class GroupReports {
 
   /** Sends what is due. @returns when to call again, or -1 */
   expire(now: number): number {
-    for (const entry of this.entries) if (entry.changeAt >= 0 && entry.changeAt <= now) this.tell(entry, now)
+    for (const entry of this.entries)
+      if (entry.changeAt >= 0 && entry.changeAt <= now) this.sendReport(entry, now)
     const isAll = this.answerAt >= 0 && this.answerAt <= now
     const isDue = ({ answerAt, sources }: Entry): boolean =>
       sources?.length !== 0 && (isAll || (answerAt >= 0 && answerAt <= now))

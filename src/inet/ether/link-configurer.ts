@@ -1,6 +1,6 @@
 import type { AddressWords } from '../../base/address.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Advertisement } from '../wire/router.ts'
 
 /** The DNS configuration that a link has learned. */
@@ -13,7 +13,7 @@ export interface NameServers {
 /** Configures a link with addresses and routes learned from other nodes on it. */
 export interface LinkConfigurer {
   /** The link is below IP. */
-  start(link: Interface): void
+  start(link: IpInterface): void
   /** Takes back what the link was given. */
   stop(): void
   /** IP has forgotten the link already. */
@@ -34,7 +34,7 @@ export interface AddressGiver extends LinkConfigurer {
 
 /** A configurer that listens to router advertisements. */
 export interface RouterListener extends LinkConfigurer {
-  advertised(router: AddressWords, told: Advertisement): void
+  advertised(router: AddressWords, advertisement: Advertisement): void
   /**
    * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
    */

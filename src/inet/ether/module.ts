@@ -68,14 +68,14 @@ function readPut(q: Queue<Ether>, mp: Mblk): void {
     q.state.counters['frames-in']++
     return frameInput(q.state, q, mp)
   }
-  if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_INFO) return tellInfo(q, mp)
+  if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_INFO) return sendInfo(q, mp)
   putnext(q, mp)
 }
 
 /**
  * Above this module the link carries packets. Below it must carry frames, or no receiver would understand what is sent.
  */
-function tellInfo(q: Queue<Ether>, mp: Mblk): void {
+function sendInfo(q: Queue<Ether>, mp: Mblk): void {
   const info = readLinkInfo(mp)
   if (info?.up === true && (info.capabilities & LINK_FRAMES) === 0) {
     freemsg(mp)

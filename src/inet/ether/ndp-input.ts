@@ -66,15 +66,15 @@ export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): voi
 function routerAdvertised(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const router = sourceOf(mp)
-  const told = readAdvertisement(bytes, rptr + IPV6_HEADER_SIZE, end)
-  if (told === null || router[0] !== LINK_LOCAL_WORD) {
+  const advertisement = readAdvertisement(bytes, rptr + IPV6_HEADER_SIZE, end)
+  if (advertisement === null || router[0] !== LINK_LOCAL_WORD) {
     ether.counters['ndp-malformed']++
     return
   }
   ether.counters['ndp-router-advertisements-in']++
   if (ether.slaac === null) return
-  ether.neighbours.heard(...router, high, low, true, ether.now)
-  ether.slaac.advertised(router, told)
+  ether.neighbours.noteReachable(...router, high, low, true, ether.now)
+  ether.slaac.advertised(router, advertisement)
 }
 
 /** RFC 4861 §6.1, §7.1. @param least - bytes of the message @returns where it ends, -1 if it is not to be believed */
@@ -121,7 +121,7 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
     return ether.claims.refused(claim, high, low, ether.now)
   }
   const mac = macAt === 0 ? { high, low } : { high: u16(bytes, macAt), low: i32(bytes, macAt + 2) }
-  if (macAt > 0) ether.neighbours.heard(...source, mac.high, mac.low, true, ether.now)
+  if (macAt > 0) ether.neighbours.noteReachable(...source, mac.high, mac.low, true, ether.now)
   // RFC 4429 §3.3: an address that is still being probed must not override another host's entry.
   const override = claim.phase !== 'probing'
   sendAdvertisement(ether, claim.address.words, { address: source, mac }, isRouter, override)

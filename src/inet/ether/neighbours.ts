@@ -49,7 +49,7 @@ export interface NeighbourHost {
   /** The neighbour has answered, so it is reachable. */
   answered(entry: number): void
   /** A neighbour has sent its hardware address unasked. */
-  heard(address: AddressWords): void
+  noteReachable(address: AddressWords): void
   /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
   /** The entry had to go for another one, and what waits for it too. */
@@ -177,7 +177,7 @@ export class Neighbours {
    * our packets.
    * @param add - remember it even if it has no entry yet
    */
-  heard(
+  noteReachable(
     w0: number,
     w1: number,
     w2: number,
@@ -187,7 +187,7 @@ export class Neighbours {
     add: boolean,
     now: number,
   ): void {
-    this.host.heard([w0, w1, w2, w3])
+    this.host.noteReachable([w0, w1, w2, w3])
     let entry = this.find(w0, w1, w2, w3)
     if (entry < 0 && !add) return
     if (entry < 0) entry = this.make(w0, w1, w2, w3, now)

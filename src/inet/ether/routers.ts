@@ -76,8 +76,8 @@ export class Routers {
   }
 
   /** @param router - the sender, a link-local address */
-  advertised(router: AddressWords, told: Advertisement, now: number): void {
-    const { lifetimeSeconds: seconds, preference, prefixes, routes } = told
+  advertised(router: AddressWords, advertisement: Advertisement, now: number): void {
+    const { lifetimeSeconds: seconds, preference, prefixes, routes } = advertisement
     this.askAt = -1
     // RFC 4191 §3.1: an option for ::/0 replaces what the header says.
     if (!routes.some(({ length }) => length === 0))

@@ -3,8 +3,8 @@ import { type AddressWords, formatV6Words, type Prefix, sameAddress } from '../.
 import { StackError } from '../../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
-import type { Interface } from '../ip/interfaces.ts'
-import type { Route } from '../ip/routes.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
+import type { IpRoute } from '../ip/routes.ts'
 import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
 import type { AdvertisedPrefix, AdvertisedRoute, Advertisement } from '../wire/router.ts'
 import { AdvertisedNames } from './advertised-names.ts'
@@ -26,7 +26,7 @@ const PREFIX_SLOTS = 1_000
 export class Slaac implements RouterHost, RouterListener {
   private readonly routers: Routers
   private readonly ether: Ether
-  private link: Interface | null = null
+  private link: IpInterface | null = null
   private readonly servers = new AdvertisedNames()
   private readonly search = new AdvertisedNames()
   /** The routers that advertise the prefix of each of these addresses. */
@@ -47,7 +47,7 @@ export class Slaac implements RouterHost, RouterListener {
     return this.routers.expire(now)
   }
 
-  start(link: Interface): void {
+  start(link: IpInterface): void {
     this.link = link
     this.routers.start(this.ether.ip.now())
   }
@@ -83,17 +83,21 @@ export class Slaac implements RouterHost, RouterListener {
     return { servers: zoned, search: this.search.at(now) }
   }
 
-  advertised(router: AddressWords, told: Advertisement): void {
+  advertised(router: AddressWords, advertisement: Advertisement): void {
     const { link } = this
     if (link === null) return
     const { ip, now } = this.ether
     // RFC 4861 §6.3.4: what the link itself cannot carry is ignored.
-    if (told.mtu >= IPV6_MTU_MIN && told.mtu < link.mtu && link.learn(told.mtu, link.capabilities, link.up))
+    if (
+      advertisement.mtu >= IPV6_MTU_MIN &&
+      advertisement.mtu < link.mtu &&
+      link.learn(advertisement.mtu, link.capabilities, link.up)
+    )
       ip.destinations.invalidate()
-    this.routers.advertised(router, told, now)
-    for (const prefix of told.prefixes) this.noteAdvertiser(router, prefix)
-    this.servers.hear(told.servers, now)
-    this.search.hear(told.search, now)
+    this.routers.advertised(router, advertisement, now)
+    for (const prefix of advertisement.prefixes) this.noteAdvertiser(router, prefix)
+    this.servers.update(advertisement.servers, now)
+    this.search.update(advertisement.search, now)
   }
 
   private noteAdvertiser(router: AddressWords, { words }: AdvertisedPrefix): void {
@@ -176,7 +180,7 @@ export class Slaac implements RouterHost, RouterListener {
       this.advertisers[slot] = []
       ip.runtime.event('info', 'ether.address', `${link.name}: ${text}`)
     } catch (error) {
-      this.tell(error)
+      this.reportError(error)
     }
   }
 
@@ -206,7 +210,7 @@ export class Slaac implements RouterHost, RouterListener {
       this.metrics.set(slot, metric)
       ip.destinations.invalidate()
     } catch (error) {
-      this.tell(error)
+      this.reportError(error)
     }
   }
 
@@ -219,12 +223,12 @@ export class Slaac implements RouterHost, RouterListener {
   }
 
   /** Advertised IPv4 routes came from DHCP. */
-  private owns(route: Route): boolean {
+  private owns(route: IpRoute): boolean {
     return route.interface === this.link && route.origin === 'advertised' && route.prefix.address.family === 6
   }
 
   /** A table is full, or the same was configured by hand. */
-  private tell(error: unknown): void {
+  private reportError(error: unknown): void {
     if (!(error instanceof StackError)) throw error
     this.ether.ip.runtime.event('warn', 'ether.not-configured', `${this.link?.name}: ${error.message}`)
   }

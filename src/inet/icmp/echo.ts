@@ -16,7 +16,7 @@ import {
   nextHopOf,
   SENT,
 } from '../ip/destinations.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { PATH_MTU_MIN4 } from '../ip/path-mtu.ts'
 import { transmit } from '../ip/transmit.ts'
@@ -47,7 +47,7 @@ import {
  */
 export function answerEcho(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   headerBytes: number,
@@ -109,7 +109,7 @@ function nextId(table: Int32Array, at: number): number {
   return id
 }
 
-function answer6(ip: Ip, from: Interface, mp: Mblk, headerBytes: number, size: number): void {
+function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size: number): void {
   const { bytes } = mp.dblk
   const { rptr } = mp
   const trafficClass = ipv6TrafficClass(bytes, rptr)

@@ -4,7 +4,7 @@ import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import type { IpCounter } from '../ip/counters.ts'
 import { drop, indicate } from '../ip/deliver.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import {
   ICMP_HEADER_SIZE,
@@ -41,7 +41,7 @@ import { errorInput } from './receive-error.ts'
  */
 export function icmpInput(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   headerBytes: number,
@@ -71,7 +71,7 @@ export function icmpInput(
 
 function echoReply(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   headerBytes: number,

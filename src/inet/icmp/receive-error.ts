@@ -28,7 +28,7 @@ import type { IpCounter } from '../ip/counters.ts'
 import { drop } from '../ip/deliver.ts'
 import { DEST_KIND } from '../ip/destinations.ts'
 import { atFront } from '../ip/front.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { lowerPathMtu } from '../ip/lower-path-mtu.ts'
 import { plateauBelow } from '../ip/path-mtu.ts'
@@ -81,7 +81,7 @@ const quote = new Quote()
 /** @param mp - consumed: as in `icmpInput`, checksum right, neither echo nor a type that is ignored */
 export function errorInput(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   headerBytes: number,
@@ -119,11 +119,11 @@ export function errorInput(
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
   freemsg(front)
-  tell(ip, from, error, mtu)
+  reportToTransport(ip, from, error, mtu)
 }
 
 /** Whether the quoted packet is one that we sent, on a path where the reporter could have seen it. */
-function isFromUs(ip: Ip, from: Interface): boolean {
+function isFromUs(ip: Ip, from: IpInterface): boolean {
   const { destinations } = ip
   const { table } = destinations
   const local =
@@ -224,7 +224,7 @@ function mtuFault(ip: Ip, claimed: number): IpCounter | null {
 }
 
 /** Tells the transport whose packet it was. */
-function tell(ip: Ip, from: Interface, error: number, mtu: number): void {
+function reportToTransport(ip: Ip, from: IpInterface, error: number, mtu: number): void {
   const upper = ip.bound[quote.protocol]!
   if (upper === null) {
     ip.counters['icmp-quote-no-transport']++

@@ -19,7 +19,7 @@ import {
 } from '../ip/addresses.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/destinations.ts'
 import { HeaderWalk, skipHeaders } from '../ip/extension-headers.ts'
-import type { Interface } from '../ip/interfaces.ts'
+import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { transmit } from '../ip/transmit.ts'
 import {
@@ -70,7 +70,7 @@ class ErrorPath {
   from1 = 0
   from2 = 0
   from3 = 0
-  out: Interface | null = null
+  out: IpInterface | null = null
   mtu = 0
   nextHop = 0
 }

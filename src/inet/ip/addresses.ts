@@ -25,7 +25,7 @@ import {
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 
 /** Addresses of one stack. */
 export const ADDRESSES_MAX = 1_024
@@ -57,7 +57,7 @@ export const KIND_ZONE_UNKNOWN = 8
 export type AddressRole = 'own' | 'virtual' | 'silent'
 
 export interface OwnAddress {
-  readonly interface: Interface
+  readonly interface: IpInterface
   readonly prefix: Prefix
   readonly role: AddressRole
 }
@@ -83,7 +83,7 @@ export class AddressTable {
   /**
    * @throws StackError `ERR_BAD_ADDRESS` for one that no host can have, `ERR_ADDR_IN_USE` if it is there already
    */
-  add(owner: Interface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
+  add(owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
     const { address } = prefix
     const text = formatPrefix(prefix)
     const fault = addressFault(prefix, owner.loopback)
@@ -103,19 +103,19 @@ export class AddressTable {
   }
 
   /** @returns null if that interface has no such address */
-  remove(owner: Interface, address: IpAddress): OwnAddress | null {
+  remove(owner: IpInterface, address: IpAddress): OwnAddress | null {
     const own = this.list.find(each => each.interface === owner && sameAddress(each.prefix.address, address))
     if (own === undefined) return null
     this.list = this.list.filter(each => each !== own)
     return own
   }
 
-  removeAll(owner: Interface): void {
+  removeAll(owner: IpInterface): void {
     this.list = this.list.filter(each => each.interface !== owner)
   }
 
   /** The interface that has an address given as text; null if none does, or if it is no address. */
-  interfaceOf(text: string): Interface | null {
+  interfaceOf(text: string): IpInterface | null {
     const address = parseAddress(text)
     const own = this.list.find(each => address !== null && sameAddress(each.prefix.address, address))
     return own?.interface ?? null
@@ -165,7 +165,7 @@ export class AddressTable {
   }
 
   /** The interface that has an IPv6 address; of a link-local one without its zone, the first that does. */
-  ownerOf(w0: number, w1: number, w2: number, w3: number): Interface | null {
+  ownerOf(w0: number, w1: number, w2: number, w3: number): IpInterface | null {
     for (const own of this.list) {
       const { family, words } = own.prefix.address
       if (family !== 6 || words[3] !== w3 || words[2] !== w2 || words[0] !== w0) continue

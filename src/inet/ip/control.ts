@@ -26,7 +26,7 @@ import { sendIcmpError } from '../icmp/send-error.ts'
 import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
 import { type AddressRole, KIND_LOCAL, KIND_LOOPBACK } from './addresses.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE } from './destinations.ts'
-import { capabilityNames, checkInterfaceOptions, INTERFACES_MAX, Interface } from './interfaces.ts'
+import { capabilityNames, checkInterfaceOptions, INTERFACES_MAX, IpInterface } from './interfaces.ts'
 import { Ip, type IpOptions } from './ip.ts'
 import { describeRoute, METRIC_MAX } from './routes.ts'
 import { emitPiece } from './transmit.ts'
@@ -40,7 +40,7 @@ export function createIp(runtime: Runtime, options: IpOptions = {}): Ip {
 }
 
 /** @throws StackError `ERR_NOT_FOUND` */
-export function findInterface(ip: Ip, name: string): Interface {
+export function findInterface(ip: Ip, name: string): IpInterface {
   const found = ip.interfaces.find(each => each?.name === name)
   if (found) return found
   const known = ip.interfaces.flatMap(each => (each === null ? [] : [each.name]))
@@ -50,7 +50,7 @@ export function findInterface(ip: Ip, name: string): Interface {
 }
 
 /** A stream was linked below. @throws StackError; nothing has changed then */
-export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): Interface {
+export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): IpInterface {
   const checked = checkInterfaceOptions(options)
   if (ip.interfaces.some(each => each?.zone === zoneNumber(checked.name)))
     throw new StackError('ERR_ADDR_IN_USE', `ip: there is an interface named ${checked.name}`)
@@ -59,7 +59,7 @@ export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): Interf
   const free = ip.interfaces.indexOf(null, 1)
   const index = free < 0 ? ip.interfaces.length : free
   if (index > INTERFACES_MAX) throw new StackError('ERR_NO_BUFFERS', 'ip: too many interfaces')
-  const added = new Interface(index, checked, out)
+  const added = new IpInterface(index, checked, out)
   ip.interfaces[index] = added
   if (added.loopback) ip.loopback = added
   try {
@@ -73,7 +73,7 @@ export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): Interf
 }
 
 /** The stream below is about to go: its addresses and routes go with it. */
-export function detachInterface(ip: Ip, gone: Interface): void {
+export function detachInterface(ip: Ip, gone: IpInterface): void {
   gone.up = false
   gone.keeper?.detached()
   unlinkZone(gone.zone)
@@ -86,13 +86,13 @@ export function detachInterface(ip: Ip, gone: Interface): void {
 }
 
 /** The link said that it failed or is gone: it stays linked, unusable, until it is unlinked. */
-export function linkChanged(ip: Ip, link: Interface, what: string): void {
+export function linkChanged(ip: Ip, link: IpInterface, what: string): void {
   link.up = false
   ip.destinations.invalidate()
   ip.runtime.event('warn', 'ip.link', `${link.name} ${what}`)
 }
 
-function assignAddress(ip: Ip, owner: Interface, prefix: Prefix, role: AddressRole = 'own'): void {
+function assignAddress(ip: Ip, owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): void {
   ip.addresses.add(owner, prefix, role)
   if (role !== 'silent') owner.keeper?.addressAdded(prefix.address, role === 'virtual')
   const route = {
@@ -201,7 +201,7 @@ function readGateway(prefix: Prefix, text: string): IpAddress {
   return gateway
 }
 
-function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null): Interface {
+function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null): IpInterface {
   if (options.interface !== undefined) return findInterface(ip, options.interface)
   if (gateway === null)
     throw new StackError('ERR_BAD_ARGUMENT', 'route: an interface or a gateway has to be given')
@@ -217,7 +217,7 @@ function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null
 }
 
 /** The link that a link-local address names. @throws StackError `ERR_BAD_ADDRESS` */
-function zoneInterface(ip: Ip, address: IpAddress): Interface {
+function zoneInterface(ip: Ip, address: IpAddress): IpInterface {
   const found = ip.interfaces.find(each => each?.zone === address.words[1])
   if (found) return found
   const known = ip.interfaces.flatMap(each => (each === null ? [] : [each.name]))
@@ -300,7 +300,7 @@ export function describeIp(ip: Ip): Record<string, unknown> {
   }
 }
 
-function describeInterface(ip: Ip, link: Interface): Record<string, unknown> {
+function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
   return {
     name: link.name,
     index: link.index,

@@ -29,7 +29,7 @@ import {
 import { ipv4TimeToLive, ipv4TypeOfService } from '../wire/ipv4.ts'
 import { ipv6HopLimit, ipv6TrafficClass } from '../wire/ipv6.ts'
 import type { IpCounter } from './counters.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import type { PacketAddresses } from './packet-addresses.ts'
 
@@ -48,7 +48,7 @@ export function drop(ip: Ip, mp: Mblk, reason: IpCounter): void {
 export function indicate(
   ip: Ip,
   upper: AnyQueue,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   protocol: number,

@@ -20,7 +20,7 @@ import {
   KIND_ZONE_UNKNOWN,
 } from './addresses.ts'
 import type { GroupTable } from './groups.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { PathMtuCache } from './path-mtu.ts'
 import type { RouteTable } from './routes.ts'
 import { selectSource } from './source-selection.ts'
@@ -54,9 +54,9 @@ export interface RoutingTables {
   readonly groups: GroupTable
   readonly pathMtu: PathMtuCache
   /** By number; null where there is none. */
-  readonly interfaces: readonly (Interface | null)[]
+  readonly interfaces: readonly (IpInterface | null)[]
   /** Where packets to ourselves go, once it is linked. */
-  readonly loopback: Interface | null
+  readonly loopback: IpInterface | null
   readonly random: Random
   nowSeconds(): number
 }
@@ -209,13 +209,13 @@ export class Destinations {
     return kind === KIND_MULTICAST && groups.has(scope, w0, w1, w2, w3) ? KIND_MEMBER : kind
   }
 
-  private linkOf(zone: number): Interface | null {
+  private linkOf(zone: number): IpInterface | null {
     for (const each of this.tables.interfaces) if (each !== null && each.zone === zone) return each
     return null
   }
 
   /** The interface that leads to the address wanted, or null. */
-  private way(kind: number, family: Family, scope: number): Interface | null {
+  private way(kind: number, family: Family, scope: number): IpInterface | null {
     const { tables, wanted } = this
     this.hop = kind === KIND_BROADCAST ? NEXT_HOP_ALL : 0
     const only = scope === 0 ? null : (tables.interfaces[scope] ?? null)
@@ -243,8 +243,8 @@ export class Destinations {
   }
 
   /** The interface for 255.255.255.255 if none is given: there must be just one link. */
-  private onlyInterface(): Interface | null {
-    let found: Interface | null = null
+  private onlyInterface(): IpInterface | null {
+    let found: IpInterface | null = null
     for (const each of this.tables.interfaces) {
       if (each === null || !each.up || each.loopback) continue
       if (found !== null) return null
@@ -254,13 +254,13 @@ export class Destinations {
   }
 
   /** Where groups are that no route leads to. */
-  private firstInterface(): Interface | null {
+  private firstInterface(): IpInterface | null {
     const { interfaces, loopback } = this.tables
     for (const each of interfaces) if (each?.up && !each.loopback) return each
     return loopback
   }
 
-  private fillPath(at: number, family: Family, out: Interface): void {
+  private fillPath(at: number, family: Family, out: IpInterface): void {
     const { table, tables, wanted } = this
     const w1 = table[at + ADDRESS + 1]!
     const known = tables.pathMtu.find(wanted[0], w1, wanted[2], wanted[3], tables.nowSeconds())

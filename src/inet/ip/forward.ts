@@ -29,7 +29,7 @@ import { drop } from './deliver.ts'
 import { DEST_INTERFACE, isLinkScoped, nextHopOf } from './destinations.ts'
 import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
 import { atFront } from './front.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { largestPacket, transmit } from './transmit.ts'
 
@@ -39,7 +39,7 @@ import { largestPacket, transmit } from './transmit.ts'
  */
 export function forward(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   family: number,
   headerBytes: number,
@@ -72,7 +72,7 @@ export function mayPass(
   family: number,
   headerBytes: number,
   size: number,
-  out: Interface | null,
+  out: IpInterface | null,
   wasCut: boolean,
 ): boolean {
   const hops = family === 4 ? ipv4TimeToLive(mp.bytes, mp.rptr) : ipv6HopLimit(mp.bytes, mp.rptr)
@@ -85,7 +85,14 @@ export function mayPass(
 }
 
 /** Forwards a packet that {@link mayPass} has accepted. @param mp - consumed; its IP header is unshared */
-export function pass(ip: Ip, mp: Mblk, family: number, size: number, out: Interface, nextHop: number): void {
+export function pass(
+  ip: Ip,
+  mp: Mblk,
+  family: number,
+  size: number,
+  out: IpInterface,
+  nextHop: number,
+): void {
   const { bytes } = mp.dblk
   if (family === 4) decrementTimeToLive(bytes, mp.rptr)
   else setIpv6HopLimit(bytes, mp.rptr, ipv6HopLimit(bytes, mp.rptr) - 1)

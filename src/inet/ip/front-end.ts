@@ -4,7 +4,7 @@
  */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Quote } from '../icmp/quote.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 
 export interface FrontEnd {
   /**
@@ -22,7 +22,7 @@ export interface FrontEnd {
    * @returns null if it was taken; else the datagram, which is for this stack
    */
   take(
-    from: Interface,
+    from: IpInterface,
     mp: Mblk,
     family: number,
     protocol: number,
@@ -31,7 +31,7 @@ export interface FrontEnd {
   ): Mblk | null
   /** An ICMP error, its checksum right, about a packet that `quote` names. Returns as {@link take}. */
   takeError(
-    from: Interface,
+    from: IpInterface,
     mp: Mblk,
     family: number,
     headerBytes: number,

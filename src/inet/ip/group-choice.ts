@@ -5,24 +5,24 @@ import { readZone } from '../../base/zone.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import { DEST_INTERFACE } from './destinations.ts'
 import { type JoinedGroup, sourcesOf } from './groups.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 
 export function groupsOf(ip: Ip): GroupChoice {
-  const tell = (joined: JoinedGroup | undefined): void => {
+  const notify = (joined: JoinedGroup | undefined): void => {
     if (joined === undefined) return
     ip.destinations.invalidate()
     ip.interfaces[joined.link]?.keeper?.groupChanged(joined.words, sourcesOf(joined))
   }
   return {
     linkFor: (group, at) => linkFor(ip, group, at).index,
-    join: member => tell(ip.groups.add(member)),
-    changed: member => tell(ip.groups.find(member)),
-    leave: member => tell(ip.groups.remove(member)),
+    join: member => notify(ip.groups.add(member)),
+    changed: member => notify(ip.groups.find(member)),
+    leave: member => notify(ip.groups.remove(member)),
   }
 }
 
-function linkFor(ip: Ip, group: IpAddress, at = ''): Interface {
+function linkFor(ip: Ip, group: IpAddress, at = ''): IpInterface {
   const percent = at.indexOf('%')
   const isAny = percent < 0 && (at === '' || at === '0.0.0.0' || at === '::')
   const { destinations } = ip

@@ -7,12 +7,12 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { UD_GROUP_NO_LOOP, UD_GROUP_STAYS } from '../../transport/unitdata.ts'
 import { KIND_MEMBER } from './addresses.ts'
 import { DEST_KIND } from './destinations.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { transmit } from './transmit.ts'
 
 /** @param mp - consumed: the packet that `ip.request` describes; @param size - its bytes */
-export function transmitToGroup(ip: Ip, out: Interface, mp: Mblk, size: number): void {
+export function transmitToGroup(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
   const { destinations, loopback, request } = ip
   const { family, flags, mtu, remote0, remote1, remote2, remote3 } = request
   // A datagram sent on the loopback comes back by itself.
@@ -25,7 +25,14 @@ export function transmitToGroup(ip: Ip, out: Interface, mp: Mblk, size: number):
 }
 
 /** @param mp - borrowed */
-function loopBack(ip: Ip, loopback: Interface, out: Interface, mp: Mblk, family: number, size: number): void {
+function loopBack(
+  ip: Ip,
+  loopback: IpInterface,
+  out: IpInterface,
+  mp: Mblk,
+  family: number,
+  size: number,
+): void {
   const copy = dupmsg(mp)
   if (copy === null) {
     ip.counters['no-buffers']++
@@ -36,6 +43,6 @@ function loopBack(ip: Ip, loopback: Interface, out: Interface, mp: Mblk, family:
 }
 
 /** The link by which a packet counts as received: what {@link transmitToGroup} brings back came by the one that it left by. */
-export function cameBy(ip: Ip, from: Interface, mp: Mblk): Interface {
+export function cameBy(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
   return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : from
 }

@@ -34,12 +34,12 @@ import { DEST_KIND } from './destinations.ts'
 import { forward } from './forward.ts'
 import { atFront, TRANSPORT_BYTES } from './front.ts'
 import { cameBy } from './group-output.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { checkOptions4 } from './options.ts'
 
 /** @param mp - consumed: a packet that begins with version 4 */
-export function input4(ip: Ip, from: Interface, mp: Mblk): void {
+export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
   const whole = mp.cont === null ? mp : contiguousHeaders(ip, mp, size)
   if (whole === null) return
@@ -92,7 +92,7 @@ export function input4(ip: Ip, from: Interface, mp: Mblk): void {
 }
 
 /** Our own addresses are good as a source where our own packets come back. */
-export function isOwnTraffic(from: Interface, sourceKind: number): boolean {
+export function isOwnTraffic(from: IpInterface, sourceKind: number): boolean {
   return from.loopback && (sourceKind === KIND_LOCAL || sourceKind === KIND_LOOPBACK)
 }
 
@@ -108,7 +108,7 @@ function contiguousHeaders(ip: Ip, mp: Mblk, size: number): Mblk | null {
 
 function toUs(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   headerBytes: number,
   total: number,
@@ -132,7 +132,7 @@ const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
 /** A whole datagram for us. */
 function local4(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   headerBytes: number,
   size: number,

@@ -37,12 +37,12 @@ import { forward } from './forward.ts'
 import { atFront, TRANSPORT_BYTES } from './front.ts'
 import { cameBy } from './group-output.ts'
 import { isOwnTraffic } from './input4.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import type { PacketAddresses } from './packet-addresses.ts'
 
 /** @param mp - consumed: a packet that begins with version 6 */
-export function input6(ip: Ip, from: Interface, mp: Mblk): void {
+export function input6(ip: Ip, from: IpInterface, mp: Mblk): void {
   const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
   const whole = mp.cont === null ? mp : atFront(ip, mp, Math.min(size, IPV6_HEADER_SIZE + TRANSPORT_BYTES))
   if (whole === null) return
@@ -98,7 +98,7 @@ function readAddresses(ip: Ip, mp: Mblk): PacketAddresses {
 }
 
 /** Gives link-local addresses the zone of their link. @returns false if one has bits where every host has none (RFC 4291 §2.5.6) */
-function setZones(packet: PacketAddresses, from: Interface): boolean {
+function setZones(packet: PacketAddresses, from: IpInterface): boolean {
   const { source0, source1, destination0, destination1 } = packet
   packet.source1 = from.zonedWord(source0, source1)
   packet.destination1 = from.zonedWord(destination0, destination1)
@@ -121,7 +121,7 @@ function isExtension(next: number): boolean {
   return next === NH_HOP_BY_HOP || next === NH_ROUTING || next === NH_DESTINATION || next === NH_FRAGMENT
 }
 
-function toUs(ip: Ip, from: Interface, mp: Mblk, total: number, notUnicast: boolean): void {
+function toUs(ip: Ip, from: IpInterface, mp: Mblk, total: number, notUnicast: boolean): void {
   const next = ipv6NextHeader(mp.bytes, mp.rptr)
   if (!isExtension(next)) local6(ip, from, mp, next, IPV6_HEADER_SIZE, 6, total, notUnicast)
   else toUsExtended(ip, from, mp, total, notUnicast, false)
@@ -130,7 +130,7 @@ function toUs(ip: Ip, from: Interface, mp: Mblk, total: number, notUnicast: bool
 /** As {@link toUs}, with extension headers. @param reassembled - a fragment header within is refused */
 function toUsExtended(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   total: number,
   notUnicast: boolean,
@@ -162,7 +162,7 @@ function toUsExtended(
 /** A whole datagram for us. @param offset - where the transport begins */
 function local6(
   ip: Ip,
-  from: Interface,
+  from: IpInterface,
   mp: Mblk,
   protocol: number,
   offset: number,

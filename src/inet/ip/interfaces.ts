@@ -54,7 +54,7 @@ export interface AddressKeeper {
   detached(): void
 }
 
-export class Interface {
+export class IpInterface {
   /** Its number in control blocks, from 1 on. */
   readonly index: number
   readonly name: string

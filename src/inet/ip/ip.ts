@@ -18,7 +18,7 @@ import { Destinations, type RoutingTables } from './destinations.ts'
 import { HeaderWalk } from './extension-headers.ts'
 import type { FrontEnd } from './front-end.ts'
 import { GroupTable } from './groups.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import { OutputRequest } from './output-request.ts'
 import { PacketAddresses } from './packet-addresses.ts'
 import { PathMtuCache } from './path-mtu.ts'
@@ -48,8 +48,8 @@ export class Ip implements RoutingTables {
   readonly pathMtu: PathMtuCache
   readonly destinations: Destinations
   /** By number, from 1 on. */
-  readonly interfaces: (Interface | null)[] = [null]
-  loopback: Interface | null = null
+  readonly interfaces: (IpInterface | null)[] = [null]
+  loopback: IpInterface | null = null
   /** Read queues of the streams that take a protocol, by its number. */
   readonly bound: (AnyQueue | null)[] = new Array<AnyQueue | null>(256).fill(null)
   /** Read queues of all streams above. */
@@ -65,7 +65,7 @@ export class Ip implements RoutingTables {
   readonly request = new OutputRequest()
   readonly packet = new PacketAddresses()
   /** Where {@link emitPiece} sends fragments and segments. */
-  pieceOut: Interface | null = null
+  pieceOut: IpInterface | null = null
   readonly emitPiece: (mp: Mblk, size?: number) => void
   /** Due when a datagram has waited too long for its fragments. */
   reassemblyTimer: Timer | null = null

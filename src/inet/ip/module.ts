@@ -25,7 +25,7 @@ import { attachInterface, describeIp, detachInterface, linkChanged } from './con
 import { drop } from './deliver.ts'
 import { input4 } from './input4.ts'
 import { input6 } from './input6.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { output } from './output.ts'
 import { reject } from './reject.ts'
@@ -129,13 +129,14 @@ function writeService(ip: Ip, q: Queue<Upper>): void {
 
 // ---- links below
 
-function makeLower(ip: Ip): LowerInfo<Interface> {
+function makeLower(ip: Ip): LowerInfo<IpInterface> {
   return {
     hiwat: 64 * 1024,
     lowat: 16 * 1024,
     read: { put: (q, mp) => lowerReadPut(ip, q, mp) },
     write: { put: putnext, service: () => enableUppers(ip) },
-    link: (_upper: AnyQueue, q: Queue<Interface>, options?: unknown) => attachInterface(ip, q.other, options),
+    link: (_upper: AnyQueue, q: Queue<IpInterface>, options?: unknown) =>
+      attachInterface(ip, q.other, options),
     unlink: q => detachInterface(ip, q.state),
     changed: q => askLink(ip, q),
   }
@@ -152,7 +153,7 @@ function enableUppers(ip: Ip): void {
   for (const upper of ip.uppers) if (upper.other.first !== null) qenable(upper.other)
 }
 
-function lowerReadPut(ip: Ip, q: Queue<Interface>, mp: Mblk): void {
+function lowerReadPut(ip: Ip, q: Queue<IpInterface>, mp: Mblk): void {
   switch (mp.type) {
     case M_DATA:
       return packetInput(ip, q.state, mp)
@@ -173,14 +174,14 @@ function lowerReadPut(ip: Ip, q: Queue<Interface>, mp: Mblk): void {
   }
 }
 
-function linkFailed(ip: Ip, q: Queue<Interface>, error: StackError): void {
+function linkFailed(ip: Ip, q: Queue<IpInterface>, error: StackError): void {
   linkChanged(ip, q.state, `failed: ${error.message}`)
   enableUppers(ip)
   // A module that failed was taken off; the link below it may be as good as before.
   if (error.code === 'ERR_MODULE_FAULT') askLink(ip, q)
 }
 
-function learnLink(ip: Ip, from: Interface, mp: Mblk): void {
+function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   if (info === null) return
   const wasUp = from.up
@@ -197,7 +198,7 @@ function learnLink(ip: Ip, from: Interface, mp: Mblk): void {
 }
 
 /** @param mp - consumed: one packet, perhaps a super-packet, as a chain of any shape */
-export function packetInput(ip: Ip, from: Interface, mp: Mblk): void {
+export function packetInput(ip: Ip, from: IpInterface, mp: Mblk): void {
   ip.counters['packets-in']++
   from.packetsIn++
   const first = mp.rptr < mp.wptr ? mp : dropEmptyHead(mp)

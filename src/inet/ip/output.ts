@@ -71,7 +71,7 @@ import {
   SENT,
 } from './destinations.ts'
 import { transmitToGroup } from './group-output.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import type { OutputRequest } from './output-request.ts'
 import { PATH_MTU_MIN4 } from './path-mtu.ts'
@@ -184,7 +184,7 @@ function checkSuperPacket(request: OutputRequest, data: Mblk, headerBytes: numbe
 }
 
 /** Chooses or checks the source, and numbers the packet. @returns false if the source is not ours */
-function takePath(ip: Ip, at: number, out: Interface): boolean {
+function takePath(ip: Ip, at: number, out: IpInterface): boolean {
   const { request, destinations } = ip
   const { table } = destinations
   table[at + DEST_HOP]! |= SENT
@@ -218,7 +218,7 @@ function takePath(ip: Ip, at: number, out: Interface): boolean {
 }
 
 /** Prepends the header and sends. @param mp - consumed: the control block alone; @param data - consumed */
-function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: Interface): void {
+function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: IpInterface): void {
   const { request } = ip
   const isV4 = request.family === 4
   const needed = (data.offload & OFFLOAD_CSUM_NEEDED) !== 0
@@ -259,7 +259,7 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   putPseudoSum(packet, sum)
 }
 
-function emitHeader6(request: OutputRequest, packet: UniqueMblk, out: Interface): void {
+function emitHeader6(request: OutputRequest, packet: UniqueMblk, out: IpInterface): void {
   const { bytes } = packet.dblk
   const at = packet.rptr
   const { payloadBytes, protocol } = request

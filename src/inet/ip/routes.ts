@@ -13,7 +13,7 @@ import {
 import { StackError } from '../../base/errors.ts'
 import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
 import { Gateways } from './gateways.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 
 /** Routes of one stack. */
 export const ROUTES_MAX = 1_024
@@ -21,10 +21,10 @@ export const ROUTES_MAX = 1_024
 export const HOPS_MAX = 1_024
 export const METRIC_MAX = 1_000_000
 
-export interface Route {
+export interface IpRoute {
   /** Host bits are clear. */
   readonly prefix: Prefix
-  readonly interface: Interface
+  readonly interface: IpInterface
   /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
   readonly gateway: IpAddress | null
   readonly metric: number
@@ -33,7 +33,7 @@ export interface Route {
 }
 
 /** A route of the table. */
-export interface PlacedRoute extends Route {
+export interface PlacedRoute extends IpRoute {
   /** Number of its gateway in {@link RouteTable.gateways}; 0 if the destination is on the link. */
   readonly nextHop: number
   /** 0 while its gateway counts as alive. Otherwise a number that is larger for later failures. */
@@ -54,7 +54,7 @@ export class RouteTable {
   }
 
   /** @throws StackError `ERR_ALREADY` if there is one to the same prefix by the same interface and gateway with that metric */
-  add(route: Route): void {
+  add(route: IpRoute): void {
     const prefix = network(route.prefix)
     if (this.list.some(each => isSame(each, { ...route, prefix }))) {
       const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
@@ -69,7 +69,7 @@ export class RouteTable {
   }
 
   /** Removes all that `matches` names. @returns how many */
-  remove(matches: (route: Route) => boolean): number {
+  remove(matches: (route: IpRoute) => boolean): number {
     const removed = this.list.filter(matches)
     this.list = this.list.filter(route => !removed.includes(route))
     for (const { nextHop } of removed) this.gateways.release(nextHop)
@@ -89,21 +89,21 @@ export class RouteTable {
   }
 
   /** A gateway does not answer. @returns false if that changes nothing, since no route could replace its own */
-  markDead(link: Interface, nextHop: number): boolean {
+  markDead(link: IpInterface, nextHop: number): boolean {
     const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.through(link, nextHop) : []
     for (const route of routes) route.failure = ++this.failures
     return routes.length > 0
   }
 
-  markAlive(link: Interface, nextHop: number): void {
+  markAlive(link: IpInterface, nextHop: number): void {
     for (const route of this.through(link, nextHop)) route.failure = 0
   }
 
-  isDead(link: Interface, nextHop: number): boolean {
+  isDead(link: IpInterface, nextHop: number): boolean {
     return this.through(link, nextHop).some(({ failure }) => failure !== 0)
   }
 
-  private through(link: Interface, nextHop: number): PlacedRoute[] {
+  private through(link: IpInterface, nextHop: number): PlacedRoute[] {
     return this.list.filter(route => route.interface === link && route.nextHop === nextHop)
   }
 
@@ -111,7 +111,7 @@ export class RouteTable {
    * The best route whose interface is up. If all gateways are dead, they take turns (RFC 4861 §6.3.6).
    * @param only - consider routes by this interface alone; null for any
    */
-  find(family: Family, words: IpAddress['words'], only: Interface | null): PlacedRoute | null {
+  find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
     let dead: PlacedRoute | null = null
     for (const route of this.list) {
       const { prefix, interface: out } = route
@@ -149,11 +149,11 @@ function covers(prefix: Prefix, words: IpAddress['words']): boolean {
 }
 
 /** Longer prefixes first, then lower metrics. */
-function rank(a: Route, b: Route): number {
+function rank(a: IpRoute, b: IpRoute): number {
   return b.prefix.length - a.prefix.length || a.metric - b.metric
 }
 
-function isSame(a: Route, b: Route): boolean {
+function isSame(a: IpRoute, b: IpRoute): boolean {
   return (
     a.interface === b.interface &&
     a.metric === b.metric &&

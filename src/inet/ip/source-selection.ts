@@ -14,7 +14,7 @@ import {
   isMulticastV6,
 } from '../../base/address.ts'
 import type { OwnAddress } from './addresses.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 
 const SCOPE_HOST = 1
 const SCOPE_LINK = 2
@@ -66,7 +66,7 @@ export function selectSource(
   candidates: readonly OwnAddress[],
   family: Family,
   destination: AddressWords,
-  out: Interface,
+  out: IpInterface,
   nextHop = 0,
 ): OwnAddress | null {
   let best: OwnAddress | null = null
@@ -91,7 +91,7 @@ function isBetter(
   b: OwnAddress,
   family: Family,
   destination: AddressWords,
-  out: Interface,
+  out: IpInterface,
   nextHop: number,
 ): boolean {
   const of = a.prefix.address.words

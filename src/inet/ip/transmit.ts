@@ -15,7 +15,7 @@ import { canputnext } from '../../streams/queue.ts'
 import { ipv4Id } from '../wire/ipv4.ts'
 import { finishChecksum, segmentHeaderBytes, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from './checksum-offload.ts'
 import { fragment } from './fragment.ts'
-import type { Interface } from './interfaces.ts'
+import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { segment } from './segmentation.ts'
 
@@ -45,7 +45,14 @@ export function largestPacket(mp: Mblk, headerBytes: number, size: number): numb
  * @param size - its bytes
  * @param mtu - the path's, or the link's
  */
-export function transmit(ip: Ip, out: Interface, mp: Mblk, family: number, size: number, mtu: number): void {
+export function transmit(
+  ip: Ip,
+  out: IpInterface,
+  mp: Mblk,
+  family: number,
+  size: number,
+  mtu: number,
+): void {
   if (!canputnext(out.out)) {
     ip.counters['link-full']++
     freemsg(mp)
@@ -55,13 +62,20 @@ export function transmit(ip: Ip, out: Interface, mp: Mblk, family: number, size:
   else transmitWithWork(ip, out, mp, family, size, mtu)
 }
 
-function sendOut(ip: Ip, out: Interface, mp: Mblk): void {
+function sendOut(ip: Ip, out: IpInterface, mp: Mblk): void {
   ip.counters['packets-out']++
   out.packetsOut++
   putnext(out.out, mp)
 }
 
-function transmitWithWork(ip: Ip, out: Interface, mp: Mblk, family: number, size: number, mtu: number): void {
+function transmitWithWork(
+  ip: Ip,
+  out: IpInterface,
+  mp: Mblk,
+  family: number,
+  size: number,
+  mtu: number,
+): void {
   // A device's verification on input means nothing on output.
   mp.offload &= OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO
   const gso = mp.offload & OFFLOAD_GSO
@@ -94,7 +108,7 @@ function isOneSegment(mp: Mblk, size: number): boolean {
 }
 
 /** Finishes the checksum here if the link does not. @returns null when no block is left */
-function finishFor(ip: Ip, out: Interface, mp: Mblk, size: number, always: boolean): Mblk | null {
+function finishFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boolean): Mblk | null {
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return mp
   const byLink = mp.csumOffset === UDP_CSUM_OFFSET || mp.csumOffset === TCP_CSUM_OFFSET
   if (!always && byLink && (out.capabilities & LINK_CSUM) !== 0) return mp
@@ -104,7 +118,7 @@ function finishFor(ip: Ip, out: Interface, mp: Mblk, size: number, always: boole
   return finished
 }
 
-function transmitSegments(ip: Ip, out: Interface, mp: Mblk, family: number, size: number): void {
+function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, family: number, size: number): void {
   ip.counters['segmented-in-software']++
   ip.pieceOut = out
   if (segment(mp, family, size, ip.emitPiece) === 0) ip.counters['no-buffers']++

@@ -39,7 +39,7 @@ export const PORTS_MAX = 256
 /** Frames that a switch sends to all ports in a second; more of them mean that they go round in a loop. */
 export const FLOODS_PER_SECOND = 10_000
 const SECOND = 1_000_000
-const TELL_AGAIN = 60 * SECOND
+const REPORT_AGAIN = 60 * SECOND
 /** IEEE 802.1D §7.12.6: 01:80:c2:00:00:00 to 0f are for the next switch alone. */
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
@@ -67,7 +67,7 @@ export class Switch {
   readonly ports: (Port | null)[] = [null]
   /** Floods in the second that began at `times[0]`; `times[1]` is when too many were last reported. */
   private floods = 0
-  private readonly times = new Float64Array([0, -TELL_AGAIN])
+  private readonly times = new Float64Array([0, -REPORT_AGAIN])
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -83,7 +83,7 @@ export class Switch {
       this.floods = 0
     }
     if (++this.floods <= FLOODS_PER_SECOND) return true
-    if (now - times[1]! >= TELL_AGAIN) {
+    if (now - times[1]! >= REPORT_AGAIN) {
       times[1] = now
       runtime.event(
         'warn',

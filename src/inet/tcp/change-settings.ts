@@ -5,13 +5,13 @@ import { CLOSED, isSynchronized } from '../../transport/states.ts'
 import { armKeepAlive, updateSendMss } from './open/start.ts'
 import { withinPatience } from './recover/user-timeout.ts'
 import { uncorkOnce } from './send/cork.ts'
-import type { Transport } from './stream/transport.ts'
+import type { TcpTransport } from './stream/transport.ts'
 import { clearTimer, setTimer } from './tables/deadlines.ts'
 import { T_KEEP, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
 
 /** Changes settings of a live connection. @throws StackError `ERR_BAD_ARGUMENT`; nothing has changed then */
-export function changeSettings(transport: Transport, tcb: Tcb, given: unknown): void {
+export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown): void {
   const before = tcb.settings
   const settings = transport.share(readConnectionSettings(given, before))
   tcb.settings = settings

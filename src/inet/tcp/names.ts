@@ -1,19 +1,19 @@
 /** The ends of connections and listeners by their names. */
-import { nameOf, type SocketName } from '../../transport/names.ts'
+import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { ACCEPT_ANY, ACCEPT_NONE, type Listener } from './open/listener.ts'
 import type { Tcb } from './tcb.ts'
 
 export function localName(tcb: Tcb): SocketName {
-  return nameOf(tcb.family, tcb.local0, tcb.local1, tcb.local2, tcb.local3, tcb.localPort)
+  return socketNameOf(tcb.family, tcb.local0, tcb.local1, tcb.local2, tcb.local3, tcb.localPort)
 }
 
 export function remoteName(tcb: Tcb): SocketName {
-  return nameOf(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3, tcb.remotePort)
+  return socketNameOf(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3, tcb.remotePort)
 }
 
 /** Any address of IPv6 where both families are taken. */
 export function listenerName(l: Listener): SocketName {
   const exact = l.accept4 !== ACCEPT_ANY && l.accept6 !== ACCEPT_ANY
   const family = exact ? (l.accept4 === ACCEPT_NONE ? 6 : 4) : l.accept6 === ACCEPT_ANY ? 6 : 4
-  return nameOf(family, l.local0, l.local1, l.local2, l.local3, l.port)
+  return socketNameOf(family, l.local0, l.local1, l.local2, l.local3, l.port)
 }

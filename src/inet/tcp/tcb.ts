@@ -8,7 +8,7 @@
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { CLOSED } from '../../transport/states.ts'
-import type { Reassembly } from './receive/reassembly.ts'
+import type { TcpReassembly } from './receive/reassembly.ts'
 import type { Flight } from './send/flight.ts'
 
 /** `flags` of a {@link Tcb}. The negotiated options: */
@@ -23,7 +23,7 @@ export const F_FIN_SENT = 1 << 5
 /** The peer's FIN is in order: `rcvNxt` is past it. */
 export const F_FIN_RECEIVED = 1 << 6
 /** The user was notified that the peer's data ended. */
-export const F_EOF_TOLD = 1 << 7
+export const F_EOF_REPORTED = 1 << 7
 /** An acknowledgment has to leave at the next flush, alone if need be. */
 export const F_ACK_NOW = 1 << 8
 /** One may wait for the timer `delackAt`. */
@@ -62,8 +62,8 @@ export const F_ZERO_WINDOW = 1 << 25
 /** The path silently dropped packets of the size that IP knows: larger ones are tried one at a time (RFC 8899 §4.3). */
 export const F_BLACK_HOLE = 1 << 26
 /** The program knows that data is sent again and again (`trouble.ts`), or of an ICMP error, since the peer last acknowledged something. */
-export const F_TROUBLE_TOLD = 1 << 27
-export const F_ERROR_TOLD = 1 << 28
+export const F_TROUBLE_REPORTED = 1 << 27
+export const F_ERROR_REPORTED = 1 << 28
 /** Less than a window was acknowledged so far: `firstAck` bounds what an old ACK may say. */
 export const F_YOUNG = 1 << 29
 
@@ -276,7 +276,7 @@ export class Intake {
   bytes = 0
   /** Memory of what went up to the program's stream and is not known to be read. */
   above = 0
-  reassembly: Reassembly | null = null
+  reassembly: TcpReassembly | null = null
   /** A FIN that came before what is in front of it: the sequence number that it takes. */
   hasFin = false
   finSeq = 0

@@ -12,12 +12,12 @@ import {
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
 import type { Udp } from './state.ts'
 
 /** The address that stands for all of an endpoint's. */
-const anyAddress = (e: Endpoint): IpAddress => (e.family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6)
+const anyAddress = (e: UdpState): IpAddress => (e.family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6)
 
 /**
  * Gives an unbound endpoint its address and port.
@@ -26,7 +26,7 @@ const anyAddress = (e: Endpoint): IpAddress => (e.family === 4 ? UNSPECIFIED_V4 
  * @throws StackError `ERR_BAD_ARGUMENT` if it is bound already, `ERR_BAD_ADDRESS`, `ERR_ADDR_NOT_AVAILABLE`,
  * `ERR_ADDR_IN_USE`, `ERR_NO_BUFFERS` at the limit of endpoints; it is unbound then as before
  */
-export function bind(udp: Udp, e: Endpoint, address: IpAddress | null, port: number): void {
+export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: number): void {
   if (e.port !== 0) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
   const local = address ?? anyAddress(e)
   if (local.family === 6 && e.family === 4)
@@ -57,13 +57,13 @@ export function bind(udp: Udp, e: Endpoint, address: IpAddress | null, port: num
   udp.demux.add(e)
 }
 
-function clearLocal(e: Endpoint): void {
+function clearLocal(e: UdpState): void {
   e.port = 0
   e.setLocal(anyAddress(e))
 }
 
 /** Binds to a free port, as the first request on an unbound endpoint does. @returns false if no port is free */
-export function bindEphemeral(udp: Udp, e: Endpoint): boolean {
+export function bindEphemeral(udp: Udp, e: UdpState): boolean {
   try {
     bind(udp, e, null, 0)
     return true
@@ -79,7 +79,7 @@ export function bindEphemeral(udp: Udp, e: Endpoint): boolean {
  * @param given - 0.0.0.0 and :: are this host
  * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NETWORK_UNREACHABLE`, and the errors of {@link bind}
  */
-export function connect(udp: Udp, e: Endpoint, given: IpAddress, port: number): void {
+export function connect(udp: Udp, e: UdpState, given: IpAddress, port: number): void {
   const remote = destinationOf(given, e.localByConnect ? null : e.localAddress)
   const v4 = remote.family === 4
   if (!v4 && e.family === 4)
@@ -101,7 +101,7 @@ export function connect(udp: Udp, e: Endpoint, given: IpAddress, port: number): 
 }
 
 /** @throws StackError `ERR_NOT_CONNECTED` */
-export function disconnect(udp: Udp, e: Endpoint): void {
+export function disconnect(udp: Udp, e: UdpState): void {
   if (!e.connected) throw new StackError('ERR_NOT_CONNECTED', 'disconnect: the endpoint is not connected')
   udp.demux.remove(e)
   e.clearRemote()

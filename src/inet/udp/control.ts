@@ -6,7 +6,7 @@
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V6 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { addressOf, type Fields, fields, flag, integer } from '../../transport/arguments.ts'
+import { addressArgument, type Fields, fields, flag, integer } from '../../transport/arguments.ts'
 import type { EndpointNames } from '../../transport/datagram-end.ts'
 import {
   type EndpointSettings,
@@ -15,14 +15,14 @@ import {
   SETTINGS,
 } from '../../transport/udp-options.ts'
 import { bind, connect, disconnect } from './bind.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import { join, leave, linkOrNone } from './groups.ts'
 import type { Udp } from './state.ts'
 
 const GROUP_FIELDS = ['group', 'interface', 'source']
 
 /** Answers one request. @throws StackError what is wrong with it */
-export function request(udp: Udp, e: Endpoint, command: string, argument: unknown): unknown {
+export function request(udp: Udp, e: UdpState, command: string, argument: unknown): unknown {
   switch (command) {
     case 'udp.bind':
       return bindAsAsked(udp, e, fields(command, argument, ['address', 'port']))
@@ -54,30 +54,35 @@ export function request(udp: Udp, e: Endpoint, command: string, argument: unknow
 }
 
 /** Settings and bindings of a new endpoint. */
-export function applyOptions(udp: Udp, e: Endpoint, options: Fields): void {
+export function applyOptions(udp: Udp, e: UdpState, options: Fields): void {
   set(udp, e, options)
   if (options['bind'] !== undefined) bindAsAsked(udp, e, fields('bind', options['bind'], ['address', 'port']))
   if (options['connect'] !== undefined)
     connectAsAsked(udp, e, fields('connect', options['connect'], ['address', 'port']))
 }
 
-function bindAsAsked(udp: Udp, e: Endpoint, argument: Fields): EndpointNames {
+function bindAsAsked(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
   const { address } = argument
   const port = argument['port'] === undefined ? 0 : integer('bind', 'port', argument['port'], 0, 65_535)
-  bind(udp, e, address === undefined || address === '' ? null : zoned(udp, addressOf('bind', address)), port)
+  bind(
+    udp,
+    e,
+    address === undefined || address === '' ? null : zoned(udp, addressArgument('bind', address)),
+    port,
+  )
   return e.names
 }
 
-function connectAsAsked(udp: Udp, e: Endpoint, argument: Fields): EndpointNames {
+function connectAsAsked(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
   const port = integer('connect', 'port', argument['port'], 1, 65_535)
-  connect(udp, e, zoned(udp, addressOf('connect', argument['address'])), port)
+  connect(udp, e, zoned(udp, addressArgument('connect', argument['address'])), port)
   return e.names
 }
 
 const zoned = ({ sources }: Udp, address: IpAddress): IpAddress => sources?.withZone?.(address) ?? address
 
 /** All or nothing: everything is checked before anything changes. */
-function set(udp: Udp, e: Endpoint, argument: Fields): void {
+function set(udp: Udp, e: UdpState, argument: Fields): void {
   const given = (name: string): boolean => argument[name] !== undefined
   const ttl = given('ttl') ? integer('set', 'ttl', argument['ttl'], 0, 255) : e.ttl
   const trafficClass = given('trafficClass')
@@ -105,7 +110,7 @@ function set(udp: Udp, e: Endpoint, argument: Fields): void {
 }
 
 /** @throws StackError `ERR_ADDR_NOT_AVAILABLE` if no link is meant */
-function setGroupLink({ groups }: Udp, e: Endpoint, at: unknown): void {
+function setGroupLink({ groups }: Udp, e: UdpState, at: unknown): void {
   if (typeof at !== 'string')
     throw new StackError('ERR_BAD_ARGUMENT', 'set: multicastInterface has to be text')
   const address = parseAddress(at)
@@ -122,7 +127,7 @@ function setGroupLink({ groups }: Udp, e: Endpoint, at: unknown): void {
   e.multicastInterface = isAny ? '' : at
 }
 
-function settingsOf(e: Endpoint): EndpointSettings {
+function settingsOf(e: UdpState): EndpointSettings {
   const { ttl, trafficClass, broadcast, dontFragment, superDatagrams, receiveBytes } = e
   const { multicastTtl, multicastLoopback, multicastInterface } = e
   return {

@@ -11,7 +11,7 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
 import { allocUnitdata, UNITDATA_IND, UNITDATA_WORDS } from '../../transport/unitdata.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
 /** Waiting messages up to which a program counts as keeping up: it gets its datagrams however low the arena is. */
@@ -22,7 +22,7 @@ export const CONDENSE_MESSAGES = 256
 const CONDENSE_RATIO = 4
 
 /** @param mp - consumed: the control block, completed, with the data */
-export function deliver(udp: Udp, e: Endpoint, mp: Mblk): void {
+export function deliver(udp: Udp, e: UdpState, mp: Mblk): void {
   const { q } = e
   if (!canputnext(q)) {
     e.counters['receive-full']++
@@ -38,7 +38,7 @@ export function deliver(udp: Udp, e: Endpoint, mp: Mblk): void {
 }
 
 /** Delivers a message of its own that shares the data. @param mp - borrowed */
-export function deliverCopy(udp: Udp, e: Endpoint, mp: Mblk): void {
+export function deliverCopy(udp: Udp, e: UdpState, mp: Mblk): void {
   const copy = copyUnitdata(mp)
   if (copy === null) {
     udp.counters['no-buffers']++
@@ -66,7 +66,7 @@ export function copyUnitdata(mp: Mblk): Mblk | null {
 }
 
 /** For a program that is behind. @param mp - freed if the answer is false */
-function mayWait(udp: Udp, e: Endpoint, mp: Mblk, waiting: number): boolean {
+function mayWait(udp: Udp, e: UdpState, mp: Mblk, waiting: number): boolean {
   const { arena } = mp.dblk
   if (arena.isLow) {
     e.counters['arena-pressure']++

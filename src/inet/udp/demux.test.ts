@@ -6,7 +6,7 @@ import { Prng } from '../../base/prng.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT, UNITDATA_WORDS } from '../../transport/unitdata.ts'
 import { Demux } from './demux.ts'
-import { Endpoint } from './endpoint.ts'
+import { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
 
 interface Options {
@@ -16,8 +16,8 @@ interface Options {
   readonly peer?: readonly [IpAddress, number]
 }
 
-function endpoint(local: IpAddress | string, port: number, options: Options = {}): Endpoint {
-  const e = new Endpoint(
+function endpoint(local: IpAddress | string, port: number, options: Options = {}): UdpState {
+  const e = new UdpState(
     null as unknown as AnyQueue,
     options.family ?? 6,
     options.reuse ?? false,
@@ -39,7 +39,7 @@ function words(from: IpAddress, fromPort: number, to: IpAddress, port: number): 
   return block
 }
 
-const find = (demux: Demux, from: string, fromPort: number, to: string, port: number): Endpoint | null =>
+const find = (demux: Demux, from: string, fromPort: number, to: string, port: number): UdpState | null =>
   demux.find(words(address(from), fromPort, address(to), port), 0)
 
 describe('inet/udp/demux', () => {
@@ -127,7 +127,7 @@ describe('inet/udp/demux', () => {
         fc.array(packet, { maxLength: 20 }),
         (steps, packets) => {
           const demux = new Demux(7)
-          const list: Endpoint[] = []
+          const list: UdpState[] = []
           for (const each of steps) {
             if (each.remove && list.length > 0) demux.remove(list.shift()!)
             const peer = each.peer === null ? {} : { peer: [each.peer[0], each.peer[1]] as const }
@@ -165,14 +165,14 @@ describe('inet/udp/demux', () => {
 })
 
 /** What the demultiplexer is to find, by the book: best score, the last one added first. */
-function search(list: readonly Endpoint[], block: Int32Array): Endpoint | null {
+function search(list: readonly UdpState[], block: Int32Array): UdpState | null {
   const v4 = block[FAMILY] === 4
-  const score = (e: Endpoint): number => {
+  const score = (e: UdpState): number => {
     if (e.port !== block[LOCAL_PORT] || !e.takes(block, 0, v4)) return 0
     if (e.connected) return e.isFromPeer(block, 0, v4) ? 100 : 0
     return (e.isLocal(block, 0) ? 4 : 0) + (v4 && e.family === 4 ? 2 : 1)
   }
-  let best: Endpoint | null = null
+  let best: UdpState | null = null
   for (const e of [...list].reverse()) {
     if (score(e) > 0 && (best === null || score(e) > score(best))) best = e
   }

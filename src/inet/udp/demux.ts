@@ -4,7 +4,7 @@
  * as Linux has it. A look-up allocates nothing.
  */
 import { FAMILY, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Endpoint } from './endpoint.ts'
+import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
 import { isWanted } from './group-match.ts'
 
 /** Endpoints of one stack. */
@@ -15,9 +15,9 @@ const BUCKETS_MIN = 64
 /** The endpoints of one port. */
 class PortEntry {
   /** Unconnected endpoints, the most recently bound first. */
-  open: Endpoint | null = null
+  open: UdpState | null = null
   /** Connected endpoints. */
-  connected: Endpoint | null = null
+  connected: UdpState | null = null
 }
 
 type Page = (PortEntry | null)[]
@@ -26,11 +26,11 @@ const NO_PAGE: Page = new Array<PortEntry | null>(PAGE_PORTS).fill(null)
 export class Demux {
   /** By the upper and then the lower half of the port: a stack with few ports stays small. */
   private readonly pages: Page[] = new Array<Page>(PAGE_PORTS).fill(NO_PAGE)
-  private buckets: (Endpoint | null)[] = new Array<Endpoint | null>(BUCKETS_MIN).fill(null)
+  private buckets: (UdpState | null)[] = new Array<UdpState | null>(BUCKETS_MIN).fill(null)
   private connectedCount = 0
   private readonly seed: number
   /** Every endpoint that has a port. */
-  readonly bound = new Set<Endpoint>()
+  readonly bound = new Set<UdpState>()
 
   /** @param seed - random, so that an attacker cannot aim at one bucket */
   constructor(seed: number) {
@@ -41,13 +41,13 @@ export class Demux {
    * The endpoint for what a control block describes, from `REMOTE` and `REMOTE_PORT` to `LOCAL` and `LOCAL_PORT`.
    * @param at - index of the control block's first word
    */
-  find(words: Int32Array, at: number): Endpoint | null {
+  find(words: Int32Array, at: number): UdpState | null {
     if (this.connectedCount !== 0) {
       const peer = this.findConnected(words, at)
       if (peer !== null) return peer
     }
     const v4 = words[at + FAMILY] === 4
-    let best: Endpoint | null = null
+    let best: UdpState | null = null
     let bestScore = 0
     for (let e = this.firstOpen(words[at + LOCAL_PORT]!); e !== null; e = e.nextOnPort) {
       const score = scoreOf(e, words, at, v4)
@@ -59,7 +59,7 @@ export class Demux {
   }
 
   /** The connected endpoint whose tuple matches exactly. */
-  findConnected(words: Int32Array, at: number): Endpoint | null {
+  findConnected(words: Int32Array, at: number): UdpState | null {
     const v4 = words[at + FAMILY] === 4
     const bucket = this.hash(
       words[at + REMOTE]!,
@@ -77,14 +77,14 @@ export class Demux {
    * The next open endpoint that takes a datagram for many (broadcast, multicast).
    * @param after - the one before, or null for the first
    */
-  nextOfMany(words: Int32Array, at: number, after: Endpoint | null): Endpoint | null {
+  nextOfMany(words: Int32Array, at: number, after: UdpState | null): UdpState | null {
     const v4 = words[at + FAMILY] === 4
     let e = after === null ? this.firstOpen(words[at + LOCAL_PORT]!) : after.nextOnPort
     while (e !== null && !(e.takes(words, at, v4) && isWanted(e, words, at, v4))) e = e.nextOnPort
     return e
   }
 
-  private firstOpen(port: number): Endpoint | null {
+  private firstOpen(port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     return entry === null ? null : entry.open
   }
@@ -98,12 +98,12 @@ export class Demux {
     return (h ^ (h >>> 16)) & (this.buckets.length - 1)
   }
 
-  private hashOf(e: Endpoint): number {
+  private hashOf(e: UdpState): number {
     return this.hash(e.remote0, e.remote1, e.remote3, e.remotePort, e.port)
   }
 
   /** Whether `e`, bound to `port`, would conflict with another endpoint. */
-  conflicts(e: Endpoint, port: number): boolean {
+  conflicts(e: UdpState, port: number): boolean {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return false
     for (let other = entry.open; other !== null; other = other.nextOnPort) {
@@ -116,7 +116,7 @@ export class Demux {
   }
 
   /** Enters an endpoint whose port, local and remote are set. */
-  add(e: Endpoint): void {
+  add(e: UdpState): void {
     const high = e.port >>> 8
     if (this.pages[high] === NO_PAGE) this.pages[high] = new Array<PortEntry | null>(PAGE_PORTS).fill(null)
     const page = this.pages[high]!
@@ -134,7 +134,7 @@ export class Demux {
   }
 
   /** Takes an endpoint out, before anything by which it is found changes. */
-  remove(e: Endpoint): void {
+  remove(e: UdpState): void {
     if (!this.bound.delete(e)) return
     const page = this.pages[e.port >>> 8]!
     const entry = page[e.port & 0xff]!
@@ -149,15 +149,15 @@ export class Demux {
     if (entry.open === null && entry.connected === null) page[e.port & 0xff] = null
   }
 
-  private enter(e: Endpoint): void {
+  private enter(e: UdpState): void {
     const bucket = this.hashOf(e)
     e.nextConnected = this.buckets[bucket]!
     this.buckets[bucket] = e
   }
 
-  private leave(e: Endpoint): void {
+  private leave(e: UdpState): void {
     const bucket = this.hashOf(e)
-    let before: Endpoint | null = null
+    let before: UdpState | null = null
     for (let each = this.buckets[bucket]!; each !== e; each = each!.nextConnected!) before = each
     if (before === null) this.buckets[bucket] = e.nextConnected
     else before.nextConnected = e.nextConnected
@@ -166,10 +166,10 @@ export class Demux {
 
   private grow(): void {
     const old = this.buckets
-    this.buckets = new Array<Endpoint | null>(2 * old.length).fill(null)
+    this.buckets = new Array<UdpState | null>(2 * old.length).fill(null)
     for (let e of old) {
       while (e !== null) {
-        const next: Endpoint | null = e.nextConnected
+        const next: UdpState | null = e.nextConnected
         this.enter(e)
         e = next
       }
@@ -178,7 +178,7 @@ export class Demux {
 }
 
 /** 0: not for it. */
-function scoreOf(e: Endpoint, words: Int32Array, at: number, v4: boolean): number {
+function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? e.accept4 : e.accept6
   if (accept === ACCEPT_NONE) return 0
   if (accept === ACCEPT_EXACT && !e.isLocal(words, at)) return 0
@@ -186,7 +186,7 @@ function scoreOf(e: Endpoint, words: Int32Array, at: number, v4: boolean): numbe
 }
 
 /** Whether two endpoints cannot have the same port: a family and an address in common, and not both are sharing. */
-function inTheWay(a: Endpoint, b: Endpoint): boolean {
+function inTheWay(a: UdpState, b: UdpState): boolean {
   if (a === b || (a.reuseAddress && b.reuseAddress)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
   if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
@@ -194,12 +194,12 @@ function inTheWay(a: Endpoint, b: Endpoint): boolean {
   return both6 && (a.accept6 === ACCEPT_ANY || b.accept6 === ACCEPT_ANY || sameLocal(a, b))
 }
 
-function sameLocal(a: Endpoint, b: Endpoint): boolean {
+function sameLocal(a: UdpState, b: UdpState): boolean {
   return a.local0 === b.local0 && a.local1 === b.local1 && a.local2 === b.local2 && a.local3 === b.local3
 }
 
 /** The list without one of its members. */
-function without(first: Endpoint | null, e: Endpoint): Endpoint | null {
+function without(first: UdpState | null, e: UdpState): UdpState | null {
   if (first === e) return e.nextOnPort
   for (let each = first; each !== null; each = each.nextOnPort) {
     if (each.nextOnPort !== e) continue

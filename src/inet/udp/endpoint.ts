@@ -6,7 +6,7 @@ import type { AnyQueue } from '../../streams/module.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import type { DatagramEnd, EndpointNames } from '../../transport/datagram-end.ts'
 import type { GroupMember } from '../../transport/groups.ts'
-import { nameOf, type SocketName } from '../../transport/names.ts'
+import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 
 /** How an endpoint takes datagrams of one family: not at all, to any address, to its own address only. */
@@ -28,7 +28,7 @@ const ENDPOINT_COUNTERS = [
 export type EndpointCounters = Counters<(typeof ENDPOINT_COUNTERS)[number]>
 
 /** One endpoint stream's state. */
-export class Endpoint implements DatagramEnd {
+export class UdpState implements DatagramEnd {
   /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
   readonly q: AnyQueue
   /** 6 takes IPv4 too, as v4-mapped addresses, unless `ipv6Only`. */
@@ -76,11 +76,11 @@ export class Endpoint implements DatagramEnd {
   receiveBytes = HEAD_HIWAT
 
   /** The next endpoint on the same port, in the same list of the demultiplexer. */
-  nextOnPort: Endpoint | null = null
-  nextConnected: Endpoint | null = null
+  nextOnPort: UdpState | null = null
+  nextConnected: UdpState | null = null
   /** In line for room below. */
   waiting = false
-  nextWaiting: Endpoint | null = null
+  nextWaiting: UdpState | null = null
 
   readonly counters: EndpointCounters = makeCounters(ENDPOINT_COUNTERS)
 
@@ -178,12 +178,12 @@ export class Endpoint implements DatagramEnd {
   }
 
   get localName(): SocketName {
-    return nameOf(this.family, this.local0, this.local1, this.local2, this.local3, this.port)
+    return socketNameOf(this.family, this.local0, this.local1, this.local2, this.local3, this.port)
   }
 
   get remoteName(): SocketName | null {
     if (!this.connected) return null
-    return nameOf(this.family, this.remote0, this.remote1, this.remote2, this.remote3, this.remotePort)
+    return socketNameOf(this.family, this.remote0, this.remote1, this.remote2, this.remote3, this.remotePort)
   }
 
   get names(): EndpointNames {

@@ -2,7 +2,7 @@
 import { type AddressWords, isMulticastV4, isMulticastV6 } from '../../base/address.ts'
 import { hasZone } from '../../base/zone.ts'
 import { FAMILY, INTERFACE, LOCAL, REMOTE } from '../../transport/unitdata.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 
 const ALL_HOSTS = 0xe0000001 | 0
 
@@ -17,7 +17,7 @@ export function isToGroup(words: Int32Array, at: number): boolean {
  * Whether an endpoint wants a broadcast or multicast datagram. It wants every broadcast, datagrams to a group that
  * every host is in, and datagrams to a group of its own that arrive on the link on which it joined.
  */
-export function isWanted(e: Endpoint, words: Int32Array, at: number, v4: boolean): boolean {
+export function isWanted(e: UdpState, words: Int32Array, at: number, v4: boolean): boolean {
   const w0 = words[at + LOCAL]!
   const w3 = words[at + LOCAL + 3]!
   if (v4 ? !isMulticastV4(w3) || w3 === ALL_HOSTS : isOfEveryHost(w0, words[at + LOCAL + 2]!, w3)) return true

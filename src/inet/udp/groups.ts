@@ -4,9 +4,9 @@
 import { type AddressWords, type IpAddress, isMulticast } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { hasZone } from '../../base/zone.ts'
-import { addressOf, type Fields } from '../../transport/arguments.ts'
+import { addressArgument, type Fields } from '../../transport/arguments.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
 /** Groups of one endpoint, each counted on each link. */
@@ -26,13 +26,13 @@ interface Asked {
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` */
-function read(udp: Udp, e: Endpoint, command: string, argument: Fields): Asked {
-  const given = addressOf(command, argument['group'])
+function read(udp: Udp, e: UdpState, command: string, argument: Fields): Asked {
+  const given = addressArgument(command, argument['group'])
   if (!isMulticast(given))
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is no group`)
   if (given.family === 6 ? e.family === 4 : e.ipv6Only)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is no group for this endpoint`)
-  const source = argument['source'] === undefined ? null : addressOf(command, argument['source'])
+  const source = argument['source'] === undefined ? null : addressArgument(command, argument['source'])
   if (source !== null && source.family !== given.family)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: source and group are of two families`)
   const at = argument['interface']
@@ -51,7 +51,7 @@ const wordsOf = ({ family, words }: IpAddress): AddressWords =>
  * @throws StackError `ERR_DEVICE_GONE` without such a link, `ERR_ADDR_IN_USE` if it is in the group,
  * `ERR_ADDR_NOT_AVAILABLE` if it has the source, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
  */
-export function join(udp: Udp, e: Endpoint, argument: Fields): void {
+export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'join', argument)
   const link = groups.linkFor(group, at)
   const words = wordsOf(group)
@@ -81,7 +81,7 @@ export function join(udp: Udp, e: Endpoint, argument: Fields): void {
  * Takes nothing more to a group, or nothing from one source.
  * @throws StackError `ERR_ADDR_NOT_AVAILABLE` if it is not in the group or has no such source, `ERR_BAD_ADDRESS`
  */
-export function leave(udp: Udp, e: Endpoint, argument: Fields): void {
+export function leave(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'leave', argument)
   const words = wordsOf(group)
   const link = at === undefined && words[1] === group.words[1] ? 0 : linkOrNone(groups, group, at)
@@ -113,7 +113,7 @@ export function linkOrNone(groups: GroupChoice, group: IpAddress, at: string | u
 }
 
 /** The endpoint closes. */
-export function leaveAll(udp: Udp, e: Endpoint): void {
+export function leaveAll(udp: Udp, e: UdpState): void {
   for (const member of e.groups) udp.groups?.leave(member)
   e.groups = []
 }

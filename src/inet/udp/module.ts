@@ -20,7 +20,7 @@ import { readOpen } from '../../transport/udp-options.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../transport/unitdata.ts'
 import { applyOptions, request } from './control.ts'
 import type { UdpCounters } from './counters.ts'
-import { Endpoint, type EndpointCounters } from './endpoint.ts'
+import { type EndpointCounters, UdpState } from './endpoint.ts'
 import { leaveAll } from './groups.ts'
 import { datagramIn, errorIn } from './input.ts'
 import { datagramOut } from './output.ts'
@@ -41,7 +41,7 @@ class Control {
   }
 }
 
-type UdpStream = Endpoint | Control
+type UdpStream = UdpState | Control
 
 /** Options of the link below the control stream. */
 export interface UdpLinkOptions {
@@ -72,7 +72,7 @@ export function udpDriver(): DriverInfo<UdpStream> {
     },
     close(q) {
       const stream = q.state
-      if (stream instanceof Endpoint) closeEndpoint(udp!, stream)
+      if (stream instanceof UdpState) closeEndpoint(udp!, stream)
       else {
         control = null
         hangUpEndpoints(udp!)
@@ -81,11 +81,11 @@ export function udpDriver(): DriverInfo<UdpStream> {
     read: { put: putnext },
     write: {
       put: (q, mp) => {
-        if (q.state instanceof Endpoint) endpointPut(udp!, q, q.state, mp)
+        if (q.state instanceof UdpState) endpointPut(udp!, q, q.state, mp)
         else controlPut(udp!, q, mp)
       },
       service: q => {
-        if (q.state instanceof Endpoint && !q.state.waiting) drain(udp!, q.state)
+        if (q.state instanceof UdpState && !q.state.waiting) drain(udp!, q.state)
       },
     },
     lower: {
@@ -100,9 +100,9 @@ export function udpDriver(): DriverInfo<UdpStream> {
       unlink: () => unlinkIp(udp!),
     },
     counters: (state): UdpCounters | EndpointCounters =>
-      state instanceof Endpoint ? state.counters : udp!.counters,
+      state instanceof UdpState ? state.counters : udp!.counters,
     describe: state =>
-      state instanceof Endpoint
+      state instanceof UdpState
         ? state.describe()
         : { linked: udp!.lower !== null, ports: udp!.ports, endpoints: describeAll(udp!) },
   }
@@ -114,9 +114,9 @@ function describeAll(udp: Udp): object[] {
 
 // ---- endpoints
 
-function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): Endpoint {
+function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState {
   const given = readOpen(options)
-  const e = new Endpoint(q, given.family, given.reuseAddress === true, given.ipv6Only === true)
+  const e = new UdpState(q, given.family, given.reuseAddress === true, given.ipv6Only === true)
   try {
     applyOptions(udp, e, given as never)
   } catch (error) {
@@ -127,14 +127,14 @@ function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): Endpoint
   return e
 }
 
-function closeEndpoint(udp: Udp, e: Endpoint): void {
+function closeEndpoint(udp: Udp, e: UdpState): void {
   leaveAll(udp, e)
   udp.demux.remove(e)
   udp.leaveLine(e)
   udp.endpoints.delete(e)
 }
 
-function endpointPut(udp: Udp, q: Queue<UdpStream>, e: Endpoint, mp: Mblk): void {
+function endpointPut(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void {
   switch (mp.type) {
     case M_PROTO:
     case M_DATA:
@@ -153,13 +153,13 @@ function endpointPut(udp: Udp, q: Queue<UdpStream>, e: Endpoint, mp: Mblk): void
 }
 
 /** Apart, since a closure makes the function that it stands in allocate a context at every call. */
-function answerRequest(udp: Udp, q: Queue<UdpStream>, e: Endpoint, mp: Mblk): void {
+function answerRequest(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void {
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => request(udp, e, command, argument))
 }
 
 /** Sends what waits on an endpoint, up to its turn's share. @returns false if something is left */
-function drain(udp: Udp, e: Endpoint): boolean {
+function drain(udp: Udp, e: UdpState): boolean {
   const q = WR(e.q)
   for (let i = 0; i < TURN_MESSAGES; i++) {
     if (udp.lower !== null && !canputnext(udp.lower)) break

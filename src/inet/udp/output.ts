@@ -51,7 +51,7 @@ import {
 import { CHECKSUM, emitUdp, UDP_HEADER_BYTES } from '../wire/udp.ts'
 import { bindEphemeral } from './bind.ts'
 import type { UdpCounter } from './counters.ts'
-import { ACCEPT_EXACT, ACCEPT_NONE, type Endpoint } from './endpoint.ts'
+import { ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
 import { isToGroup } from './group-match.ts'
 import type { Udp } from './state.ts'
 import { SEGMENTS_OUT_MAX } from './super-datagram.ts'
@@ -60,7 +60,7 @@ import { SEGMENTS_OUT_MAX } from './super-datagram.ts'
  * Sends what a program put: an UNITDATA_REQ with data, or data alone to the peer of a connected endpoint.
  * @param mp - consumed
  */
-export function datagramOut(udp: Udp, e: Endpoint, mp: Mblk): void {
+export function datagramOut(udp: Udp, e: UdpState, mp: Mblk): void {
   let request = mp
   if (mp.type === M_DATA) {
     const block = allocUnitdata(mp.dblk.arena, UNITDATA_REQ)
@@ -87,7 +87,7 @@ function isRequest(mp: Mblk): boolean {
 }
 
 /** Completes the destination and the source. @param mp - freed or sent back if the answer is false */
-function setAddresses(udp: Udp, e: Endpoint, mp: Mblk): boolean {
+function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   if (words[at + FAMILY] === 0) {
@@ -134,7 +134,7 @@ function setAddresses(udp: Udp, e: Endpoint, mp: Mblk): boolean {
 }
 
 /** The unspecified address as a destination is this host: what `destinationOf` says, without an object. */
-function toThisHost(e: Endpoint, words: Int32Array, at: number, family: number): void {
+function toThisHost(e: UdpState, words: Int32Array, at: number, family: number): void {
   if (family === 4) words[at + REMOTE + 3] = e.accept4 === ACCEPT_EXACT ? e.local3 : LOOPBACK_V4.words[3]
   else if (isUnspecifiedV6(words[at + REMOTE]!, words[at + REMOTE + 1]!, words[at + REMOTE + 2]!, 0))
     words[at + REMOTE + 3] = 1
@@ -154,7 +154,7 @@ function familyOf(words: Int32Array, at: number): number {
 }
 
 /** Checks the length, of a super-datagram its parts too. @param mp - freed or sent back if the answer is false */
-function setSegments(udp: Udp, e: Endpoint, mp: Mblk): boolean {
+function setSegments(udp: Udp, e: UdpState, mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   const size = mp.cont === null ? 0 : messageBytes(mp.cont)
@@ -172,7 +172,7 @@ function setSegments(udp: Udp, e: Endpoint, mp: Mblk): boolean {
 }
 
 /** Writes the header and hands the datagram to IP. @param mp - consumed */
-function emit(udp: Udp, e: Endpoint, mp: Mblk): void {
+function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   const { arena } = mp.dblk
   const { words } = arena
   const at = mp.rptr >> 2
@@ -212,7 +212,7 @@ function emit(udp: Udp, e: Endpoint, mp: Mblk): void {
 }
 
 /** Completes a request to a group. @returns the `UD_GROUP*` bits */
-function groupFlags(e: Endpoint, words: Int32Array, at: number): number {
+function groupFlags(e: UdpState, words: Int32Array, at: number): number {
   const isV4 = words[at + FAMILY] === 4
   // A zone in the group's address names the link already.
   if (
@@ -230,7 +230,7 @@ function groupFlags(e: Endpoint, words: Int32Array, at: number): number {
 }
 
 /** Sends a request back as an ERROR_IND. @param mp - consumed: a control block with or without data */
-function refuse(udp: Udp, e: Endpoint, mp: Mblk, reason: UdpCounter, code: number): void {
+function refuse(udp: Udp, e: UdpState, mp: Mblk, reason: UdpCounter, code: number): void {
   udp.counters[reason]++
   e.counters['send-refused']++
   if (mp.cont !== null) {

@@ -7,7 +7,7 @@ import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import { makeUdpCounters, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from './ports.ts'
 
 /** UDP's direct calls to IP, as opposed to messages. */
@@ -27,17 +27,17 @@ export class Udp {
   readonly demux: Demux
   readonly counters: UdpCounters = makeUdpCounters()
   /** Read queues of all endpoint streams, bound or not. */
-  readonly endpoints = new Set<Endpoint>()
+  readonly endpoints = new Set<UdpState>()
   ports: PortRange = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
   sources: SourceChoice | null = null
   groups: GroupChoice | null = null
   /** The endpoint whose request IP has in hand. */
-  sending: Endpoint | null = null
+  sending: UdpState | null = null
   /** Endpoints whose queued requests wait for room below, in order. */
-  private firstWaiting: Endpoint | null = null
-  private lastWaiting: Endpoint | null = null
+  private firstWaiting: UdpState | null = null
+  private lastWaiting: UdpState | null = null
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -45,7 +45,7 @@ export class Udp {
   }
 
   /** Puts an endpoint at the end of the line for room below. */
-  joinLine(e: Endpoint): void {
+  joinLine(e: UdpState): void {
     if (e.waiting) return
     e.waiting = true
     e.nextWaiting = null
@@ -55,7 +55,7 @@ export class Udp {
   }
 
   /** Takes the first endpoint out of the line. */
-  nextInLine(): Endpoint | null {
+  nextInLine(): UdpState | null {
     const e = this.firstWaiting
     if (e === null) return null
     this.firstWaiting = e.nextWaiting
@@ -66,9 +66,9 @@ export class Udp {
   }
 
   /** Takes an endpoint out wherever it stands. */
-  leaveLine(e: Endpoint): void {
+  leaveLine(e: UdpState): void {
     if (!e.waiting) return
-    let before: Endpoint | null = null
+    let before: UdpState | null = null
     for (let each = this.firstWaiting; each !== e; each = each!.nextWaiting) before = each
     if (before === null) this.firstWaiting = e.nextWaiting
     else before.nextWaiting = e.nextWaiting

@@ -7,7 +7,7 @@ import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '..
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
 import { SEGMENT_BYTES } from '../../transport/unitdata.ts'
 import { copyUnitdata, deliver } from './deliver.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
 /** Datagrams in one super-datagram that comes in: what the newest kernels send (`UDP_MAX_SEGMENTS`). */
@@ -34,7 +34,7 @@ export function isSuperDatagram(data: Mblk, payload: number): boolean {
  * @param mp - consumed: control block and data, without the UDP header
  * @param segmentBytes - payload bytes of each datagram
  */
-export function deliverSuper(udp: Udp, e: Endpoint, mp: Mblk, segmentBytes: number): void {
+export function deliverSuper(udp: Udp, e: UdpState, mp: Mblk, segmentBytes: number): void {
   let left = messageBytes(mp.cont!)
   let partBytes = segmentBytes
   if (e.superDatagrams) {

@@ -136,7 +136,7 @@ export class IpcEndpoint implements IpcStream {
     } catch {
       // The endpoint is down: the client was notified, or will be.
     }
-    if (!this.named) this.tellNames()
+    if (!this.named) this.reportNames()
     return true
   }
 
@@ -167,7 +167,7 @@ export class IpcEndpoint implements IpcStream {
         if (this.over) return
         // Refusals of datagrams that were sent before the request go in front of its answer.
         this.pump()
-        this.tellNames()
+        this.reportNames()
         this.agent.sendText(this.id, ANSWER, number, answer)
       },
       error => {
@@ -176,7 +176,7 @@ export class IpcEndpoint implements IpcStream {
     )
   }
 
-  private tellNames(): void {
+  private reportNames(): void {
     const { names } = this.endpoint
     this.named = names.local !== null
     this.agent.sendText(this.id, NAMES, 0, names)

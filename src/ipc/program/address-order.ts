@@ -11,7 +11,7 @@ import {
   prefixContains,
 } from '../../base/address.ts'
 
-export interface Destination {
+export interface AddressCandidate {
   readonly address: IpAddress
   /** The own address that packets to it would have, with the length of its subnet; null without a route. */
   readonly source: Prefix | null
@@ -58,7 +58,7 @@ function commonBits(source: Prefix, address: IpAddress): number {
 }
 
 /** One number for each rule; the higher one wins. */
-function ranksOf({ address, source }: Destination): readonly number[] {
+function ranksOf({ address, source }: AddressCandidate): readonly number[] {
   const { precedence, label } = policyOf(address)
   const scope = scopeOf(address)
   if (source === null) return [0, 0, 0, precedence, -scope, 0]
@@ -73,7 +73,7 @@ function ranksOf({ address, source }: Destination): readonly number[] {
 }
 
 /** Destinations that no rule separates keep their order (rule 10). */
-export function sortDestinations<T extends Destination>(destinations: readonly T[]): T[] {
+export function sortDestinations<T extends AddressCandidate>(destinations: readonly T[]): T[] {
   return destinations.toSorted((a, b) => {
     const others = ranksOf(b)
     return ranksOf(a).reduce((order, rank, rule) => order || others[rule]! - rank, 0)

@@ -2,28 +2,28 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { ERRNO } from '../../host/host-error.ts'
-import type { Asked, News, RelayData } from './messages.ts'
+import type { News, RelayData, RelayRequest } from './messages.ts'
 
 const { answers, answerCount } = workerData as RelayData
 
-export const tell = (news: News): void => parentPort!.postMessage(news)
+export const post = (news: News): void => parentPort!.postMessage(news)
 
 export const codeOf = (error: Error): string =>
   error instanceof StackError ? error.errnoName : ((error as NodeJS.ErrnoException).code ?? 'EIO')
 
-export async function reply({ number, blocks }: Asked, result: Promise<unknown>): Promise<void> {
+export async function reply({ number, blocks }: RelayRequest, result: Promise<unknown>): Promise<void> {
   const answer = await result.then(
     value => ({ status: 0, value }),
     error => ({ status: -(ERRNO[codeOf(error) as keyof typeof ERRNO] ?? ERRNO.EIO), value: null }),
   )
-  if (!blocks) return tell({ kind: 'answer', number, ...answer })
+  if (!blocks) return post({ kind: 'answer', number, ...answer })
   answers.postMessage({ number, ...answer })
   Atomics.add(answerCount, 0, 1)
   Atomics.notify(answerCount, 0)
 }
 
 /** @param code - an errno name */
-export const failure = (code: string): Error => Object.assign(new Error(code), { code })
+export const errnoError = (code: string): Error => Object.assign(new Error(code), { code })
 
 /** The node has gone: as for an interface that is down. */
-export const nodeDown = (): Error => failure('ENETDOWN')
+export const nodeDown = (): Error => errnoError('ENETDOWN')

@@ -6,8 +6,8 @@ import { orThrow } from '../../host/host-error.ts'
 import { loadShim } from '../../host/shim.ts'
 import { Socket } from '../../socket/net-socket.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, failure, tell } from './answers.ts'
-import type { Connect, Name } from './messages.ts'
+import { codeOf, errnoError, post } from './answers.ts'
+import type { Connect, SocketAddress } from './messages.ts'
 import { NearEnd } from './near-end.ts'
 
 /** Sockets have `setTypeOfService` from Node 24 on. A program that calls it runs on the same Node. */
@@ -34,15 +34,15 @@ export class ConnectionRelay {
 
   connect(client: IpcClient | null, order: Connect): void {
     const { id, to } = order
-    if (client === null) return tell({ kind: 'broken', id, code: 'ENETDOWN' })
+    if (client === null) return post({ kind: 'broken', id, code: 'ENETDOWN' })
     this.reach(client, order).then(
       socket => {
         const fd = this.join(id, socket)
-        tell({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
+        post({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
       },
       error => {
         this.all.delete(id)
-        tell({ kind: 'broken', id, code: codeOf(error) })
+        post({ kind: 'broken', id, code: codeOf(error) })
       },
     )
   }
@@ -72,7 +72,7 @@ export class ConnectionRelay {
     const bound = from === null ? {} : { localAddress: from.address, localPort: from.port }
     this.all.set(id, socket)
     return new Promise((resolve, reject) => {
-      socket.on('error', reject).once('close', () => reject(failure('ECANCELED')))
+      socket.on('error', reject).once('close', () => reject(errnoError('ECANCELED')))
       socket.connect({ host: to.address, port: to.port, family, ...bound }, () => resolve(socket))
     })
   }
@@ -82,7 +82,7 @@ export class ConnectionRelay {
     this.all.set(id, socket)
     const fd = this.join(id, socket)
     const remote = remoteOf(socket, { address: '', port: 0 })
-    tell({ kind: 'accepted', listener, id, fd, local: localOf(socket), remote })
+    post({ kind: 'accepted', listener, id, fd, local: localOf(socket), remote })
   }
 
   /** @returns the descriptor of the program's end */
@@ -94,7 +94,7 @@ export class ConnectionRelay {
     socket.on('error', error => {
       if (this.given.has(socket)) return void own.destroy()
       this.failed.set(id, own)
-      tell({ kind: 'broken', id, code: codeOf(error), isConnection: true })
+      post({ kind: 'broken', id, code: codeOf(error), isConnection: true })
     })
     // The program has closed its end, and the peer still sends. As from the kernel, it gets what was written for it.
     own.on('error', () => {
@@ -154,12 +154,12 @@ export class ConnectionRelay {
   }
 }
 
-const localOf = (socket: FarEnd): Name => ({
+const localOf = (socket: FarEnd): SocketAddress => ({
   address: socket.localAddress ?? '',
   port: socket.localPort ?? 0,
 })
 
-const remoteOf = (socket: FarEnd, otherwise: Name): Name => ({
+const remoteOf = (socket: FarEnd, otherwise: SocketAddress): SocketAddress => ({
   address: socket.remoteAddress ?? otherwise.address,
   port: socket.remotePort ?? otherwise.port,
 })

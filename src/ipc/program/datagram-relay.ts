@@ -1,16 +1,16 @@
 /** The relay's part of UDP: the sockets on the node that stand for those of the program. */
 import { DatagramSocket } from '../../socket/dgram.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, failure, nodeDown, tell } from './answers.ts'
+import { codeOf, errnoError, nodeDown, post } from './answers.ts'
 import {
   type DatagramState,
   GROUP_OPTIONS,
-  type Name,
   QUEUED,
   QUEUED_MAX,
   queuedCost,
   type Send,
   type Setting,
+  type SocketAddress,
   UDP_IPV6ONLY,
   UDP_REUSEADDR,
   type UdpOption,
@@ -31,7 +31,7 @@ class ProgramSocket extends DatagramSocket {
     })
   }
 
-  join(to: Name): Promise<void> {
+  join(to: SocketAddress): Promise<void> {
     return new Promise((resolve, reject) => {
       this.connect(to.port, to.address, (error?: Error) => (error ? reject(error) : resolve()))
     })
@@ -45,7 +45,7 @@ class ProgramSocket extends DatagramSocket {
   /** @throws the node's refusal */
   async passChecked(order: Send): Promise<void> {
     const error = await new Promise<Error | null>(resolve => this.pass(order, resolve))
-    if (error !== null) throw failure(codeOf(error))
+    if (error !== null) throw errnoError(codeOf(error))
   }
 
   share(): Promise<unknown> {
@@ -82,7 +82,7 @@ export class DatagramRelay {
     return [...this.all.keys()]
   }
 
-  nameOf(id: number): Name | null {
+  nameOf(id: number): SocketAddress | null {
     return this.all.get(id)?.state.at ?? null
   }
 
@@ -117,13 +117,13 @@ export class DatagramRelay {
   private use(id: number): [Bound, ProgramSocket] {
     const bound = this.all.get(id)
     const socket = this.socketOf(id)
-    if (bound === undefined) throw failure('EBADF')
+    if (bound === undefined) throw errnoError('EBADF')
     if (socket === null) throw nodeDown()
     return [bound, socket]
   }
 
   /** @returns the local name */
-  async join(id: number, peer: Name | null): Promise<Name> {
+  async join(id: number, peer: SocketAddress | null): Promise<SocketAddress> {
     const [bound, socket] = this.use(id)
     if (peer === null) socket.disconnect()
     else await socket.join(peer)
@@ -176,12 +176,12 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
     // The receive buffer is full. As in Linux, one datagram may go over the limit.
     if (Atomics.load(queue, QUEUED) >= Atomics.load(queue, QUEUED_MAX)) return
     Atomics.add(queue, QUEUED, queuedCost(data))
-    tell({ kind: 'datagram', id, data, from: { address, port } })
+    post({ kind: 'datagram', id, data, from: { address, port } })
   })
   socket.on('error', error => {
     // udp(7): only a connected socket gets the errors that ICMP reports.
     if (socket.isOpen && bound.socket === socket && bound.state.peer !== null)
-      tell({ kind: 'broken', id, code: codeOf(error) })
+      post({ kind: 'broken', id, code: codeOf(error) })
   })
   try {
     await new Promise<void>((resolve, reject) =>

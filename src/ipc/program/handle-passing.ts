@@ -5,8 +5,8 @@
  */
 import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
-import type { Name } from './messages.ts'
-import { hiddenField, type NameOut, tellName, type UdpHandle } from './node-handles.ts'
+import type { SocketAddress } from './messages.ts'
+import { fillName, hiddenField, type NameOut, type UdpHandle } from './node-handles.ts'
 import type { Ends, SharedServer, TcpPart } from './tcp.ts'
 import type { SharedSocket, UdpPart } from './udp.ts'
 
@@ -36,7 +36,10 @@ type Message =
   | { readonly cmd: 'NODE_PUTNEXT_ENDS'; readonly ends: Ends }
   | { readonly cmd: 'NODE_PUTNEXT_SERVER'; readonly envelope: Envelope; readonly server: SharedServer }
   | { readonly cmd: 'NODE_PUTNEXT_SOCKET'; readonly envelope: Envelope; readonly socket: SharedSocket }
-  | { readonly cmd: 'NODE_PUTNEXT_UNREAD'; readonly unread: readonly { base64: string; from: Name }[] }
+  | {
+      readonly cmd: 'NODE_PUTNEXT_UNREAD'
+      readonly unread: readonly { base64: string; from: SocketAddress }[]
+    }
   | { readonly cmd: 'NODE_HANDLE' | 'NODE_HANDLE_ACK' }
 
 const QUIETLY = { swallowErrors: true }
@@ -136,8 +139,8 @@ function receiveHandles(peer: Peer, { tcp, udp }: Sockets): void {
 function nameConnection(handle: object, ends: Ends): void {
   received.set(handle, ends)
   Object.assign(handle, {
-    getsockname: (out: NameOut) => tellName(ends.local, out),
-    getpeername: (out: NameOut) => tellName(ends.remote, out),
+    getsockname: (out: NameOut) => fillName(ends.local, out),
+    getpeername: (out: NameOut) => fillName(ends.remote, out),
   })
 }
 

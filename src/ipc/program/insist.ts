@@ -15,12 +15,12 @@ export interface Insistence {
 export async function insist<T>(attempt: () => Promise<T>, options: Insistence): Promise<T | null> {
   const { isWanted, lateMs, onLate } = options
   const late = performance.now() + lateMs
-  for (let isTold = false; isWanted(); await pause(AGAIN_MS)) {
+  for (let isReported = false; isWanted(); await pause(AGAIN_MS)) {
     try {
       return await attempt()
     } catch (error) {
-      if (isTold || performance.now() < late) continue
-      isTold = true
+      if (isReported || performance.now() < late) continue
+      isReported = true
       onLate(error as Error)
     }
   }

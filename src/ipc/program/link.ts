@@ -1,7 +1,7 @@
 /** The program's side of its relay. The relay starts with the first order, so a thread without sockets never attaches to the node. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
-import type { Answer, Answers, Asked, News, Order, Question, RelayData } from './messages.ts'
+import type { Answer, Answers, News, RelayData, RelayOrder, RelayQuestion, RelayRequest } from './messages.ts'
 
 /** Longest wait for an answer, in ms. The first one includes the start of the relay. */
 const ANSWER_MS = 25_000
@@ -47,14 +47,14 @@ export class RelayLink {
       env: { ...process.env, NODE_OPTIONS: '' },
       name: 'putnext',
     })
-    worker.on('message', (news: News) => this.hear(news))
+    worker.on('message', (news: News) => this.receiveNews(news))
     // After the listener is added, which would keep the program running.
     worker.unref()
     this.relay = { worker, answers: port1, answerCount }
     return this.relay
   }
 
-  private hear(news: News): void {
+  private receiveNews(news: News): void {
     if (news.kind === 'connected' || news.kind === 'accepted') this.taken++
     if (news.kind !== 'answer') {
       for (const listener of this.listeners) listener(news)
@@ -74,15 +74,15 @@ export class RelayLink {
     return ++this.lastId
   }
 
-  tell(order: Order | Asked): void {
+  post(order: RelayOrder | RelayRequest): void {
     this.start().worker.postMessage(order)
   }
 
   /** Blocks until the answer is there: Node expects it within a call. */
-  ask<Q extends Question>(question: Q, patienceMs = ANSWER_MS): Answer<Answers[Q['kind']]> {
+  ask<Q extends RelayQuestion>(question: Q, patienceMs = ANSWER_MS): Answer<Answers[Q['kind']]> {
     const { answers, answerCount } = this.start()
     const number = this.newId()
-    this.tell({ kind: 'question', number, question, blocks: true })
+    this.post({ kind: 'question', number, question, blocks: true })
     for (const end = performance.now() + patienceMs; ; ) {
       const count = Atomics.load(answerCount, 0)
       const answer = receiveMessageOnPort(answers)?.message
@@ -96,10 +96,10 @@ export class RelayLink {
     }
   }
 
-  askLater<Q extends Question>(question: Q): Promise<Answer<Answers[Q['kind']]>> {
+  askLater<Q extends RelayQuestion>(question: Q): Promise<Answer<Answers[Q['kind']]>> {
     const number = this.newId()
     this.hold()
-    this.tell({ kind: 'question', number, question, blocks: false })
+    this.post({ kind: 'question', number, question, blocks: false })
     return new Promise(resolve => this.waiting.set(number, resolve))
   }
 

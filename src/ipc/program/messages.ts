@@ -6,12 +6,12 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
  * Messages between a program's thread and its relay. The relay is another thread of the same process, attached to the
  * node. This lets calls that Node expects to be synchronous be answered within the call.
  */
-export interface Name {
+export interface SocketAddress {
   readonly address: string
   readonly port: number
 }
 
-export type Family = 4 | 6
+export type FamilyNumber = 4 | 6
 
 export const GROUP_OPTIONS = [
   ...(['addMembership', 'dropMembership'] as const),
@@ -33,10 +33,10 @@ export interface Setting {
 
 /** All that is needed to make a UDP socket again: in another process, or after the node has restarted. */
 export interface DatagramState {
-  readonly at: Name
-  readonly family: Family
+  readonly at: SocketAddress
+  readonly family: FamilyNumber
   readonly flags: number
-  readonly peer: Name | null
+  readonly peer: SocketAddress | null
   readonly settings: readonly Setting[]
 }
 
@@ -52,7 +52,7 @@ export const queuedCost = (data: Uint8Array): number => data.length + 256
 export interface Listen {
   readonly kind: 'listen'
   readonly id: number
-  readonly at: Name
+  readonly at: SocketAddress
   readonly isOnly6: boolean
   readonly backlog: number
   /** See `PortListenOptions`. */
@@ -63,9 +63,9 @@ export interface Listen {
 export interface Connect {
   readonly kind: 'connect'
   readonly id: number
-  readonly to: Name
-  readonly from: Name | null
-  readonly family: Family
+  readonly to: SocketAddress
+  readonly from: SocketAddress | null
+  readonly family: FamilyNumber
 }
 
 export interface Send {
@@ -73,11 +73,11 @@ export interface Send {
   readonly id: number
   readonly data: Uint8Array
   /** Null for the connected peer. */
-  readonly to: Name | null
+  readonly to: SocketAddress | null
 }
 
 /** From the program's thread, without an answer. Each socket has a number of its own. */
-export type Order =
+export type RelayOrder =
   | Connect
   | Send
   | {
@@ -93,7 +93,7 @@ export type Order =
   | { readonly kind: 'renewNames' }
 
 /** From the program's thread, with an answer. */
-export type Question =
+export type RelayQuestion =
   | Listen
   /** Answered when the node has accepted or refused the datagram. */
   | Send
@@ -101,13 +101,13 @@ export type Question =
   | { readonly kind: 'bind'; readonly id: number; readonly state: DatagramState; readonly queue: Int32Array }
   | { readonly kind: 'set'; readonly id: number; readonly setting: Setting }
   /** Connects a UDP socket; null disconnects it. */
-  | { readonly kind: 'join'; readonly id: number; readonly to: Name | null }
+  | { readonly kind: 'join'; readonly id: number; readonly to: SocketAddress | null }
   /** Lets another process bind to the port of this UDP socket. */
   | { readonly kind: 'share'; readonly id: number }
   /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** For the port of this host's loopback that leads to a name server. */
-  | { readonly kind: 'askServer'; readonly server: Name }
+  | { readonly kind: 'askServer'; readonly server: SocketAddress }
   /** The program ends. `taken` counts the connections that it was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
@@ -121,19 +121,19 @@ export interface Answers {
   readonly bind: number
   readonly set: unknown
   /** The local address, which a connected socket has even if it was bound to none. */
-  readonly join: Name
+  readonly join: SocketAddress
   readonly share: DatagramState
   readonly sort: readonly string[]
   readonly askServer: number
   readonly links: readonly LinkAddresses[]
-  readonly names: Names
+  readonly names: LookupConfig
   readonly end: unknown
 }
 
-export interface Asked {
+export interface RelayRequest {
   readonly kind: 'question'
   readonly number: number
-  readonly question: Question
+  readonly question: RelayQuestion
   /** The program's thread sleeps until the answer is in `RelayData.answers`; otherwise it comes as news. */
   readonly blocks: boolean
 }
@@ -146,12 +146,12 @@ export interface Answer<T> {
 }
 
 /** A node's configuration for name lookups. */
-export interface Names {
+export interface LookupConfig {
   readonly hosts: Hosts
   readonly dns: { readonly servers: readonly string[]; readonly search: readonly string[] }
 }
 
-export const NO_NAMES: Names = { hosts: {}, dns: { servers: [], search: [] } }
+export const NO_NAMES: LookupConfig = { hosts: {}, dns: { servers: [], search: [] } }
 
 /** From the relay. `code` is a name as `ECONNREFUSED`; `fd` is the program's end of a connection. */
 export type News =
@@ -159,22 +159,27 @@ export type News =
       readonly kind: 'connected'
       readonly id: number
       readonly fd: number
-      readonly local: Name
-      readonly remote: Name
+      readonly local: SocketAddress
+      readonly remote: SocketAddress
     }
   | {
       readonly kind: 'accepted'
       readonly listener: number
       readonly id: number
       readonly fd: number
-      readonly local: Name
-      readonly remote: Name
+      readonly local: SocketAddress
+      readonly remote: SocketAddress
     }
   /** An error of a socket. The program answers that of an established connection with `close`. */
   | { readonly kind: 'broken'; readonly id: number; readonly code: string; readonly isConnection?: true }
-  | { readonly kind: 'names'; readonly names: Names }
+  | { readonly kind: 'names'; readonly names: LookupConfig }
   | ({ readonly kind: 'answer'; readonly number: number } & Answer<unknown>)
-  | { readonly kind: 'datagram'; readonly id: number; readonly data: Uint8Array; readonly from: Name }
+  | {
+      readonly kind: 'datagram'
+      readonly id: number
+      readonly data: Uint8Array
+      readonly from: SocketAddress
+    }
 
 export interface RelayData {
   /** Path of the node's port for programs. */

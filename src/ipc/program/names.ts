@@ -7,8 +7,8 @@ import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
-import { type Name, type Names, NO_NAMES } from './messages.ts'
-import { bindingOf, type LookupRequest, type Resolver, type ServerWords } from './node-handles.ts'
+import { type LookupConfig, NO_NAMES, type SocketAddress } from './messages.ts'
+import { bindingOf, type LookupRequest, type ResolverHandle, type ServerWords } from './node-handles.ts'
 
 const DNS_PORT = 53
 /** As the C library has it: so long for each server, and so often. */
@@ -29,18 +29,18 @@ const UNKNOWN = ['ENOTFOUND', 'ENODATA']
 type Found = readonly string[] | string
 
 export function leadNames(link: RelayLink): void {
-  let current: Names | null = null
-  const names = (): Names => (current ??= link.ask({ kind: 'names' }).value ?? NO_NAMES)
+  let current: LookupConfig | null = null
+  const names = (): LookupConfig => (current ??= link.ask({ kind: 'names' }).value ?? NO_NAMES)
   const cares = bindingOf('cares_wrap')
   const { ChannelWrap, QueryReqWrap } = cares
   const own = ChannelWrap.prototype
   const base = { ...methodsOf(own) }
   /** Servers that the program chose itself. */
-  const chosen = new WeakMap<Resolver, readonly ServerWords[]>()
-  const applied = new WeakMap<Resolver, string>()
+  const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
+  const applied = new WeakMap<ResolverHandle, string>()
   const ports = new Map<string, number>()
 
-  const portTo = (server: Name): number => {
+  const portTo = (server: SocketAddress): number => {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known
@@ -48,10 +48,10 @@ export function leadNames(link: RelayLink): void {
     if (port !== null) ports.set(key, port)
     return port ?? status
   }
-  const serversOf = (resolver: Resolver): readonly ServerWords[] =>
+  const serversOf = (resolver: ResolverHandle): readonly ServerWords[] =>
     chosen.get(resolver) ?? names().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
   /** Points the resolver at the current servers. @returns 0, or why it cannot */
-  const apply = (resolver: Resolver): number => {
+  const apply = (resolver: ResolverHandle): number => {
     const servers = serversOf(resolver)
     const key = JSON.stringify(servers)
     if (servers.length === 0 || applied.get(resolver) === key) return 0
@@ -67,7 +67,7 @@ export function leadNames(link: RelayLink): void {
   }
 
   Object.assign(own, {
-    setServers(this: Resolver, servers: readonly ServerWords[]) {
+    setServers(this: ResolverHandle, servers: readonly ServerWords[]) {
       const before = chosen.get(this)
       chosen.set(this, servers)
       const status = servers.length === 0 ? base.setServers.call(this, servers) : apply(this)
@@ -75,7 +75,7 @@ export function leadNames(link: RelayLink): void {
       else if (status !== 0) chosen.set(this, before!)
       return status
     },
-    getServers(this: Resolver) {
+    getServers(this: ResolverHandle) {
       const servers = serversOf(this)
       if (servers.length === 0 && !chosen.has(this)) return base.getServers.call(this)
       return servers.map(([, address, port]) => [address, port])
@@ -88,9 +88,9 @@ export function leadNames(link: RelayLink): void {
     return found.filter(address => family === 0 || isIP(address) === family)
   }
   for (const method of Object.getOwnPropertyNames(own).filter(each => /^query|^getHost/.test(each))) {
-    const query = (own as unknown as Record<string, Resolver['queryA']>)[method]!
+    const query = (own as unknown as Record<string, ResolverHandle['queryA']>)[method]!
     const family = { queryA: 4, queryAaaa: 6 }[method]
-    const ask: Resolver['queryA'] = function (this: Resolver, request, name) {
+    const ask: ResolverHandle['queryA'] = function (this: ResolverHandle, request, name) {
       refresh()
       const found =
         family === undefined || serversOf(this).length === 0 ? [] : known(name.toLowerCase(), family)
@@ -108,9 +108,9 @@ export function leadNames(link: RelayLink): void {
   }
 
   /** The next question knows what the node says by then. */
-  const refresh = (): void => link.tell({ kind: 'renewNames' })
+  const refresh = (): void => link.post({ kind: 'renewNames' })
 
-  const ask = (resolver: Resolver, name: string, family: 4 | 6): Promise<Found> =>
+  const ask = (resolver: ResolverHandle, name: string, family: 4 | 6): Promise<Found> =>
     new Promise(resolve => {
       const request = new QueryReqWrap()
       request.oncomplete = (error, addresses) =>
@@ -165,10 +165,10 @@ export function leadNames(link: RelayLink): void {
 }
 
 /** Loaded late: what the module takes over from its binding as it begins has to be ours by then. */
-function newResolver(): Resolver {
+function newResolver(): ResolverHandle {
   const { Resolver } = createRequire(import.meta.url)('node:dns') as typeof import('node:dns')
   const made = new Resolver({ timeout: TIMEOUT_MS, tries: TRIES })
-  return (made as unknown as { readonly _handle: Resolver })._handle
+  return (made as unknown as { readonly _handle: ResolverHandle })._handle
 }
 
 /** A name with a dot is tried as it is first, any other one last. */
@@ -204,6 +204,9 @@ function hostsIn(file: string, name: string): string[] {
 }
 
 /** As they are before they are replaced. */
-function methodsOf({ getServers, setServers }: Resolver): Pick<Resolver, 'getServers' | 'setServers'> {
+function methodsOf({
+  getServers,
+  setServers,
+}: ResolverHandle): Pick<ResolverHandle, 'getServers' | 'setServers'> {
   return { getServers, setServers }
 }

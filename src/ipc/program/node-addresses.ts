@@ -25,7 +25,7 @@ async function askUdp(
   }
 }
 
-export const linksOf = (client: IpcClient): Promise<readonly LinkAddresses[]> =>
+export const nodeLinks = (client: IpcClient): Promise<readonly LinkAddresses[]> =>
   askUdp(client, {}, 'udp.links') as Promise<readonly LinkAddresses[]>
 
 /** Connects a UDP socket, as the C library does. @returns null without a route */
@@ -45,7 +45,7 @@ export async function sortAddresses(
 ): Promise<readonly string[]> {
   const first = addresses.slice(0, SORTED_MAX)
   const [links, ...sources] = await Promise.all([
-    linksOf(client),
+    nodeLinks(client),
     ...first.map(each => sourceFor(client, each)),
   ])
   const own = links.flatMap(link => link.addresses.flatMap(cidr => parsePrefix(cidr) ?? []))

@@ -1,13 +1,13 @@
 /** A relay's requests to the node's control port. */
 import { request } from 'node:http'
-import type { Names } from './messages.ts'
+import type { LookupConfig } from './messages.ts'
 
 const CONTROL_MS = 2_000
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024
 
 /** A node's configuration for name lookups. @returns null if the node does not report it */
-export const askNames = (control: string | null): Promise<Names | null> =>
-  ask(control, 'GET', '/names') as Promise<Names | null>
+export const askNames = (control: string | null): Promise<LookupConfig | null> =>
+  ask(control, 'GET', '/names') as Promise<LookupConfig | null>
 
 /** Has a node open its port for programs at `path`, as `putnext run` does. */
 export const openPort = (control: string | null, path: string): Promise<unknown> =>

@@ -1,8 +1,8 @@
 /** The libuv handles under Node's own sockets, as its modules use them. The same from Node 20 to 26. */
 import { ERRNO } from '../../host/host-error.ts'
-import type { Name } from './messages.ts'
+import type { SocketAddress } from './messages.ts'
 
-export interface Handle {
+export interface NodeHandle {
   /** Negative without a descriptor. */
   readonly fd: number
   close(done?: () => void): void
@@ -18,25 +18,25 @@ export interface NameOut {
   family?: string
 }
 
-export interface ConnectRequest {
+export interface NodeConnectRequest {
   oncomplete(
     status: number,
-    handle: TcpHandle,
-    request: ConnectRequest,
+    handle: NodeTcpHandle,
+    request: NodeConnectRequest,
     isReadable: boolean,
     isWritable: boolean,
   ): void
 }
 
-export interface TcpHandle extends Handle {
+export interface NodeTcpHandle extends NodeHandle {
   readonly bytesRead: number
   /** Takes over a descriptor. */
   open(fd: number): number
   bind(address: string, port: number): number
   bind6(address: string, port: number, flags: number): number
   listen(backlog: number): number
-  connect(request: ConnectRequest, address: string, port: number): number
-  connect6(request: ConnectRequest, address: string, port: number): number
+  connect(request: NodeConnectRequest, address: string, port: number): number
+  connect6(request: NodeConnectRequest, address: string, port: number): number
   getsockname(out: NameOut): number
   getpeername(out: NameOut): number
   setNoDelay(isOn: boolean): number
@@ -45,14 +45,14 @@ export interface TcpHandle extends Handle {
   setTypeOfService?(value: number): number
   getTypeOfService?(): number
   reset(done?: () => void): number
-  onconnection?(status: number, client: TcpHandle | undefined): void
+  onconnection?(status: number, client: NodeTcpHandle | undefined): void
 }
 
 export interface SendRequest {
   readonly address?: string
 }
 
-export interface UdpHandle extends Handle {
+export interface UdpHandle extends NodeHandle {
   bind(address: string, port: number, flags: number): number
   bind6(address: string, port: number, flags: number): number
   getsockname(out: NameOut): number
@@ -76,7 +76,7 @@ export interface QueryRequest {
 export type ServerWords = readonly [4 | 6, string, number]
 
 /** The handle under `dns.Resolver`. */
-export interface Resolver {
+export interface ResolverHandle {
   queryA(request: QueryRequest, name: string): number
   queryAaaa(request: QueryRequest, name: string): number
   /** @returns 0, or what is wrong */
@@ -90,7 +90,7 @@ export interface LookupRequest {
 }
 
 interface Cares {
-  readonly ChannelWrap: { readonly prototype: Resolver }
+  readonly ChannelWrap: { readonly prototype: ResolverHandle }
   readonly QueryReqWrap: new () => QueryRequest
   getaddrinfo(
     request: LookupRequest,
@@ -111,7 +111,7 @@ export interface SpawnOptions {
 interface Bindings {
   readonly cares_wrap: Cares
   readonly tcp_wrap: {
-    readonly TCP: new (type: number) => TcpHandle
+    readonly TCP: new (type: number) => NodeTcpHandle
     readonly constants: { readonly SOCKET: number; readonly SERVER: number }
   }
   readonly spawn_sync: { spawn(options: SpawnOptions): unknown }
@@ -122,7 +122,7 @@ interface Bindings {
 export const bindingOf = <K extends keyof Bindings>(name: K): Bindings[K] =>
   (process as unknown as { binding(name: K): Bindings[K] }).binding(name)
 
-export function tellName({ address, port }: Name, out: NameOut): number {
+export function fillName({ address, port }: SocketAddress, out: NameOut): number {
   out.address = address
   out.family = address.includes(':') ? 'IPv6' : 'IPv4'
   out.port = port
@@ -140,10 +140,10 @@ export const ownerOf = (handle: object): { destroy(error: Error): void } | undef
   hiddenField(handle, 'owner_symbol') as ReturnType<typeof ownerOf>
 
 /** @param code - an errno name @returns its number as in libuv: negative */
-export const statusOf = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
+export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
 
 /** Replaces methods of a class of handles. A socket of the kernel, which a program got as a descriptor, keeps Node's methods. */
-export function replaceMethods<H extends Handle>(
+export function replaceMethods<H extends NodeHandle>(
   prototype: H,
   isOfKernel: (handle: H) => boolean,
   methods: Record<string, (this: H, ...args: never[]) => unknown>,

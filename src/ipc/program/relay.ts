@@ -3,14 +3,21 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { StackError } from '../../base/errors.ts'
 import { attach } from '../client.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, nodeDown, reply, tell } from './answers.ts'
+import { codeOf, nodeDown, post, reply } from './answers.ts'
 import { ConnectionRelay } from './connection-relay.ts'
 import { DatagramRelay } from './datagram-relay.ts'
 import { insist } from './insist.ts'
 import { ListenerRelay } from './listener-relay.ts'
-import { type Asked, type Names, NO_NAMES, type Order, type Question, type RelayData } from './messages.ts'
+import {
+  type LookupConfig,
+  NO_NAMES,
+  type RelayData,
+  type RelayOrder,
+  type RelayQuestion,
+  type RelayRequest,
+} from './messages.ts'
 import { NameRelay } from './name-relay.ts'
-import { linksOf, sortAddresses } from './node-addresses.ts'
+import { nodeLinks, sortAddresses } from './node-addresses.ts'
 import { askNames, openPort } from './node-control.ts'
 import { say } from './say.ts'
 
@@ -27,7 +34,7 @@ class Relay {
   private readonly datagrams = new DatagramRelay()
   private readonly nameRelay = new NameRelay()
   /** Null until the program asks for them. */
-  private names: Names | null = null
+  private names: LookupConfig | null = null
   private namesAt = 0
 
   async start(): Promise<void> {
@@ -68,7 +75,7 @@ class Relay {
     if (isNeeded) say(`node ${name} has gone; this program listens again when the node is back`)
     const client = await this.attachAgain(() => {
       if (isNeeded) say(`node ${name} is still away: servers and sockets get the error ENETDOWN`)
-      for (const id of this.bound) tell({ kind: 'broken', id, code: 'ENETDOWN' })
+      for (const id of this.bound) post({ kind: 'broken', id, code: 'ENETDOWN' })
     })
     void old.close()
     await Promise.all([this.renewNames(), ...this.bound.map(id => this.restore(client, id))])
@@ -89,12 +96,12 @@ class Relay {
         const name = owner.nameOf(id)
         if (name === null) return
         say(`this program cannot have ${name.address} port ${name.port} again: ${codeOf(error)}`)
-        tell({ kind: 'broken', id, code: codeOf(error) })
+        post({ kind: 'broken', id, code: codeOf(error) })
       },
     })
   }
 
-  obey(order: Order | Asked): void {
+  obey(order: RelayOrder | RelayRequest): void {
     switch (order.kind) {
       case 'question':
         return void reply(order, this.answer(order.question))
@@ -118,7 +125,7 @@ class Relay {
     }
   }
 
-  private async answer(question: Question): Promise<unknown> {
+  private async answer(question: RelayQuestion): Promise<unknown> {
     switch (question.kind) {
       case 'listen':
         return this.listeners.listen(this.node, question)
@@ -137,7 +144,7 @@ class Relay {
       case 'sort':
         return sortAddresses(this.node, question.addresses, question.onlyConfigured)
       case 'links':
-        return linksOf(this.node)
+        return nodeLinks(this.node)
       case 'askServer':
         return this.nameRelay.portTo(question.server)
       case 'names':
@@ -156,11 +163,11 @@ class Relay {
     const names = await askNames(control)
     if (names === null || JSON.stringify(names) === JSON.stringify(this.names)) return
     this.names = names
-    tell({ kind: 'names', names })
+    post({ kind: 'names', names })
   }
 }
 
 const relay = new Relay()
 await relay.start()
 // Orders that came meanwhile have waited in the port.
-parentPort!.on('message', (order: Order | Asked) => relay.obey(order))
+parentPort!.on('message', (order: RelayOrder | RelayRequest) => relay.obey(order))

@@ -5,22 +5,22 @@
 import { AsyncResource } from 'node:async_hooks'
 import { ERRNO } from '../../host/host-error.ts'
 import type { RelayLink } from './link.ts'
-import type { Name } from './messages.ts'
+import type { SocketAddress } from './messages.ts'
 import {
   bindingOf,
-  type ConnectRequest,
+  fillName,
   type NameOut,
+  type NodeConnectRequest,
+  type NodeTcpHandle,
   ownerOf,
   replaceMethods,
-  statusOf,
-  type TcpHandle,
-  tellName,
+  uvStatus,
 } from './node-handles.ts'
 
 interface State {
   readonly id: number
-  local: Name | null
-  remote: Name | null
+  local: SocketAddress | null
+  remote: SocketAddress | null
   isOnly6: boolean
   isListening: boolean
   typeOfService: number
@@ -45,13 +45,13 @@ interface Reservation {
 
 /** Both ends of a connection. */
 export interface Ends {
-  readonly local: Name
-  readonly remote: Name
+  readonly local: SocketAddress
+  readonly remote: SocketAddress
 }
 
 /** A server, as it is passed to another process. */
 export interface SharedServer {
-  readonly at: Name
+  readonly at: SocketAddress
   readonly isOnly6: boolean
   /** False if the sender could not have the port: then `listen` fails in the receiver, too. */
   readonly isOpen: boolean
@@ -64,17 +64,17 @@ export interface TcpPart {
   handOver(handle: object): Ends | null
   /** Another process gets a server. @returns null if it is none of the node's; `done` is to be called when it has arrived */
   share(handle: object): { readonly server: SharedServer; done(): void } | null
-  adopt(server: SharedServer): TcpHandle
+  adopt(server: SharedServer): NodeTcpHandle
 }
 
 export function leadTcp(link: RelayLink): TcpPart {
   const { TCP, constants } = bindingOf('tcp_wrap')
   const own = TCP.prototype
   const base = { ...methodsOf(own) }
-  const states = new WeakMap<TcpHandle, State>()
-  const handles = new Map<number, TcpHandle>()
+  const states = new WeakMap<NodeTcpHandle, State>()
+  const handles = new Map<number, NodeTcpHandle>()
 
-  const begin = (handle: TcpHandle, id = link.newId()): State => {
+  const begin = (handle: NodeTcpHandle, id = link.newId()): State => {
     const state: State = {
       ...{ id, local: null, remote: null, isOnly6: false, isListening: false, typeOfService: 0 },
       ...{ holds: false, isRefed: true, done: null, reservation: null },
@@ -83,7 +83,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     handles.set(id, handle)
     return state
   }
-  const stateOf = (handle: TcpHandle): State => states.get(handle) ?? begin(handle)
+  const stateOf = (handle: NodeTcpHandle): State => states.get(handle) ?? begin(handle)
   const hold = (state: State, holds: boolean): void => {
     // Like a libuv request, an attempt to connect keeps the program running even after `unref()`.
     const wants = holds && (state.isRefed || state.done !== null)
@@ -92,7 +92,12 @@ export function leadTcp(link: RelayLink): TcpPart {
     if (wants) link.hold()
     else link.release()
   }
-  const connect = (handle: TcpHandle, request: ConnectRequest, to: Name, family: 4 | 6): number => {
+  const connect = (
+    handle: NodeTcpHandle,
+    request: NodeConnectRequest,
+    to: SocketAddress,
+    family: 4 | 6,
+  ): number => {
     const state = stateOf(handle)
     state.remote = to
     // Keep the async context, so that a request can be traced through its callbacks.
@@ -100,7 +105,7 @@ export function leadTcp(link: RelayLink): TcpPart {
       request.oncomplete(status, handle, request, true, true),
     )
     hold(state, true)
-    link.tell({ kind: 'connect', id: state.id, to, from: state.local, family })
+    link.post({ kind: 'connect', id: state.id, to, from: state.local, family })
     return 0
   }
   const finish = (state: State, status: number): void => {
@@ -129,31 +134,31 @@ export function leadTcp(link: RelayLink): TcpPart {
     if (listen(state, id, DEFAULT_BACKLOG, joins, true) === 0) state.reservation = { id, users: 1 }
   }
   const release = (reservation: Reservation | null): void => {
-    if (reservation !== null && --reservation.users === 0) link.tell({ kind: 'close', id: reservation.id })
+    if (reservation !== null && --reservation.users === 0) link.post({ kind: 'close', id: reservation.id })
   }
-  const isOfKernel = (handle: TcpHandle): boolean => !states.get(handle)?.remote && handle.fd >= 0
+  const isOfKernel = (handle: NodeTcpHandle): boolean => !states.get(handle)?.remote && handle.fd >= 0
 
   replaceMethods(own, isOfKernel, {
-    setTypeOfService(this: TcpHandle, value: number) {
+    setTypeOfService(this: NodeTcpHandle, value: number) {
       const state = stateOf(this)
       state.typeOfService = value
-      link.tell({ kind: 'typeOfService', id: state.id, value })
+      link.post({ kind: 'typeOfService', id: state.id, value })
       return 0
     },
-    getTypeOfService(this: TcpHandle) {
+    getTypeOfService(this: NodeTcpHandle) {
       return stateOf(this).typeOfService
     },
-    bind(this: TcpHandle, address: string, port: number) {
+    bind(this: NodeTcpHandle, address: string, port: number) {
       stateOf(this).local = { address, port }
       return 0
     },
-    bind6(this: TcpHandle, address: string, port: number, flags: number) {
+    bind6(this: NodeTcpHandle, address: string, port: number, flags: number) {
       const state = stateOf(this)
       state.local = { address, port }
       state.isOnly6 = (flags & UV_TCP_IPV6ONLY) !== 0
       return 0
     },
-    listen(this: TcpHandle, backlog: number) {
+    listen(this: NodeTcpHandle, backlog: number) {
       const state = stateOf(this)
       if (state.isListening) return 0
       const status = listen(state, state.id, backlog || DEFAULT_BACKLOG, state.reservation !== null, false)
@@ -162,51 +167,51 @@ export function leadTcp(link: RelayLink): TcpPart {
       hold(state, true)
       return 0
     },
-    connect(this: TcpHandle, request: ConnectRequest, address: string, port: number) {
+    connect(this: NodeTcpHandle, request: NodeConnectRequest, address: string, port: number) {
       return connect(this, request, { address, port }, 4)
     },
-    connect6(this: TcpHandle, request: ConnectRequest, address: string, port: number) {
+    connect6(this: NodeTcpHandle, request: NodeConnectRequest, address: string, port: number) {
       return connect(this, request, { address, port }, 6)
     },
-    getsockname(this: TcpHandle, out: NameOut) {
+    getsockname(this: NodeTcpHandle, out: NameOut) {
       const { local } = stateOf(this)
-      return local === null ? -ERRNO.EBADF : tellName(local, out)
+      return local === null ? -ERRNO.EBADF : fillName(local, out)
     },
-    getpeername(this: TcpHandle, out: NameOut) {
+    getpeername(this: NodeTcpHandle, out: NameOut) {
       const { remote } = stateOf(this)
-      return remote === null ? -ERRNO.ENOTCONN : tellName(remote, out)
+      return remote === null ? -ERRNO.ENOTCONN : fillName(remote, out)
     },
-    setNoDelay(this: TcpHandle, isOn: boolean) {
-      link.tell({ kind: 'noDelay', id: stateOf(this).id, isOn: Boolean(isOn), delayMs: 0 })
+    setNoDelay(this: NodeTcpHandle, isOn: boolean) {
+      link.post({ kind: 'noDelay', id: stateOf(this).id, isOn: Boolean(isOn), delayMs: 0 })
       return 0
     },
-    setKeepAlive(this: TcpHandle, isOn: boolean, seconds: number) {
-      link.tell({ kind: 'keepAlive', id: stateOf(this).id, isOn, delayMs: seconds * 1_000 })
+    setKeepAlive(this: NodeTcpHandle, isOn: boolean, seconds: number) {
+      link.post({ kind: 'keepAlive', id: stateOf(this).id, isOn, delayMs: seconds * 1_000 })
       return 0
     },
-    reset(this: TcpHandle, done?: () => void) {
+    reset(this: NodeTcpHandle, done?: () => void) {
       // Waits, or the relay might see the descriptor close first and end the connection in order.
       link.ask({ kind: 'reset', id: stateOf(this).id })
       this.close(done)
       return 0
     },
-    close(this: TcpHandle, done?: () => void) {
+    close(this: NodeTcpHandle, done?: () => void) {
       const state = states.get(this)
       if (state !== undefined && handles.delete(state.id)) {
         // A connection ends with its descriptor.
-        if (state.isListening || state.done !== null) link.tell({ kind: 'close', id: state.id })
+        if (state.isListening || state.done !== null) link.post({ kind: 'close', id: state.id })
         release(state.reservation)
         hold(state, false)
       }
       base.close.call(this, done)
     },
-    ref(this: TcpHandle) {
+    ref(this: NodeTcpHandle) {
       const state = stateOf(this)
       state.isRefed = true
       hold(state, state.isListening || state.done !== null)
       base.ref.call(this)
     },
-    unref(this: TcpHandle) {
+    unref(this: NodeTcpHandle) {
       const state = stateOf(this)
       state.isRefed = false
       hold(state, state.done !== null)
@@ -215,7 +220,7 @@ export function leadTcp(link: RelayLink): TcpPart {
   })
 
   /** @returns 0 or a negative errno; an unwanted descriptor is closed */
-  const take = (handle: TcpHandle | undefined, fd: number): number => {
+  const take = (handle: NodeTcpHandle | undefined, fd: number): number => {
     if (handle !== undefined) return base.open.call(handle, fd)
     const unwanted = new TCP(constants.SOCKET)
     base.open.call(unwanted, fd)
@@ -235,7 +240,7 @@ export function leadTcp(link: RelayLink): TcpPart {
       // Two turns include a poll.
       return void setImmediate(bytes => setImmediate(fail, id, code, bytes), handle.bytesRead)
     if (handle !== undefined) ownerOf(handle)?.destroy(readError(code))
-    link.tell({ kind: 'close', id })
+    link.post({ kind: 'close', id })
   }
 
   link.onNews(news => {
@@ -262,21 +267,21 @@ export function leadTcp(link: RelayLink): TcpPart {
     } else if (news.kind === 'broken') {
       const handle = handles.get(news.id)
       const state = handle && stateOf(handle)
-      if (state?.isListening) handle!.onconnection?.(statusOf(news.code), undefined)
-      else if (state?.done) finish(state, statusOf(news.code))
+      if (state?.isListening) handle!.onconnection?.(uvStatus(news.code), undefined)
+      else if (state?.done) finish(state, uvStatus(news.code))
       else if (news.isConnection) fail(news.id, news.code, -1)
     }
   })
 
   return {
     handOver(handle) {
-      const { id, local, remote } = states.get(handle as TcpHandle) ?? {}
+      const { id, local, remote } = states.get(handle as NodeTcpHandle) ?? {}
       if (id === undefined || !local || !remote) return null
-      link.tell({ kind: 'give', id })
+      link.post({ kind: 'give', id })
       return { local, remote }
     },
     share(handle) {
-      const state = states.get(handle as TcpHandle)
+      const state = states.get(handle as NodeTcpHandle)
       if (!state?.local || state.remote !== null || !handles.has(state.id)) return null
       if (state.reservation === null) reserve(state, state.isListening)
       const { local, isOnly6, reservation } = state
@@ -298,7 +303,7 @@ export function leadTcp(link: RelayLink): TcpPart {
 const UV_TCP_IPV6ONLY = 1
 
 const readError = (code: string): Error =>
-  Object.assign(new Error(`read ${code}`), { errno: statusOf(code), code, syscall: 'read' })
+  Object.assign(new Error(`read ${code}`), { errno: uvStatus(code), code, syscall: 'read' })
 
 /** As they are before they are replaced, those of the classes above too. */
 function methodsOf({
@@ -306,6 +311,6 @@ function methodsOf({
   close,
   ref,
   unref,
-}: TcpHandle): Pick<TcpHandle, 'open' | 'close' | 'ref' | 'unref'> {
+}: NodeTcpHandle): Pick<NodeTcpHandle, 'open' | 'close' | 'ref' | 'unref'> {
   return { open, close, ref, unref }
 }

@@ -4,35 +4,35 @@ import { UDP_PAYLOAD_MAX_V4, UDP_PAYLOAD_MAX_V6 } from '../../transport/unitdata
 import type { RelayLink } from './link.ts'
 import {
   type DatagramState,
-  type Family,
+  type FamilyNumber,
   GROUP_OPTIONS,
-  type Name,
   QUEUED,
   QUEUED_MAX,
   queuedCost,
   type Send,
+  type SocketAddress,
   UDP_OPTIONS,
   UDP_REUSEADDR,
   type UdpOption,
 } from './messages.ts'
 import {
   bindingOf,
+  fillName,
   type NameOut,
   replaceMethods,
-  statusOf,
-  tellName,
   type UdpHandle,
+  uvStatus,
 } from './node-handles.ts'
 
-export interface Datagram {
+export interface ReceivedDatagram {
   readonly data: Uint8Array
-  readonly from: Name
+  readonly from: SocketAddress
 }
 
 interface State {
   readonly id: number
-  local: Name | null
-  remote: Name | null
+  local: SocketAddress | null
+  remote: SocketAddress | null
   /** It keeps the program running while it receives. */
   holds: boolean
   isRefed: boolean
@@ -43,7 +43,7 @@ interface State {
   /** Shared with the relay: see {@link QUEUED}. */
   readonly queue: Int32Array
   /** Datagrams that came while it did not receive; they count against the receive buffer. */
-  readonly unread: Datagram[]
+  readonly unread: ReceivedDatagram[]
 }
 
 /** A socket, as it is passed to another process. */
@@ -58,10 +58,10 @@ export interface UdpPart {
    * Another process gets a socket.
    * @returns null if it is none of the node's; `done` is to be called when it has arrived, and returns the datagrams that came meanwhile
    */
-  share(handle: object): { readonly socket: SharedSocket; done(): readonly Datagram[] } | null
+  share(handle: object): { readonly socket: SharedSocket; done(): readonly ReceivedDatagram[] } | null
   adopt(socket: SharedSocket): UdpHandle
   /** Gives an adopted socket the datagrams that came before it arrived. */
-  receive(handle: UdpHandle, datagrams: readonly Datagram[]): void
+  receive(handle: UdpHandle, datagrams: readonly ReceivedDatagram[]): void
 }
 
 /** Linux's default size of both buffers, and the smallest sizes. */
@@ -108,7 +108,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     return state
   }
   const release = (state: State): void => {
-    if (--state.users === 0 && handles.delete(state.id)) link.tell({ kind: 'close', id: state.id })
+    if (--state.users === 0 && handles.delete(state.id)) link.post({ kind: 'close', id: state.id })
   }
   const open = (handle: UdpHandle, wanted: DatagramState): number => {
     const state = stateOf(handle)
@@ -126,9 +126,15 @@ export function leadUdp(link: RelayLink): UdpPart {
     return 0
   }
   /** Node passes on any value as the port, even the callback of `bind(callback)`; its own handle reads 16 bits of a number. */
-  const bind = (handle: UdpHandle, address: string, port: unknown, flags: number, family: Family): number =>
+  const bind = (
+    handle: UdpHandle,
+    address: string,
+    port: unknown,
+    flags: number,
+    family: FamilyNumber,
+  ): number =>
     open(handle, { at: { address, port: Number(port) & 0xffff }, family, flags, peer: null, settings: [] })
-  const join = (handle: UdpHandle, to: Name | null): number => {
+  const join = (handle: UdpHandle, to: SocketAddress | null): number => {
     const state = stateOf(handle)
     const { status, value: local } = link.ask({ kind: 'join', id: state.id, to })
     if (local !== null) Object.assign(state, { local, remote: to })
@@ -138,7 +144,7 @@ export function leadUdp(link: RelayLink): UdpPart {
   const sendChecked = (order: Send): number => {
     const key = `${order.id} ${order.to?.address}`
     if (performance.now() < (accepted.get(key) ?? 0)) {
-      link.tell(order)
+      link.post(order)
       return 0
     }
     const { status } = link.ask(order)
@@ -162,7 +168,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       const order: Send = { kind: 'send', id: stateOf(this).id, data, to }
       // Without a callback Node reports no failure.
       if (rest.at(-1) === true) return sendChecked(order) || data.length + SENT
-      link.tell(order)
+      link.post(order)
       return data.length + SENT
     }
   /** As libuv does: a socket that is not bound gets a port for its group. */
@@ -227,11 +233,11 @@ export function leadUdp(link: RelayLink): UdpPart {
     },
     getsockname(out: NameOut) {
       const { local } = stateOf(this)
-      return local === null ? -ERRNO.EBADF : tellName(local, out)
+      return local === null ? -ERRNO.EBADF : fillName(local, out)
     },
     getpeername(out: NameOut) {
       const { remote } = stateOf(this)
-      return remote === null ? -ERRNO.ENOTCONN : tellName(remote, out)
+      return remote === null ? -ERRNO.ENOTCONN : fillName(remote, out)
     },
     /** @param bytes - 0 asks for the size @param context - gets the error */
     bufferSize(bytes: number, isReceive: boolean, context: object) {
@@ -274,7 +280,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     if (news.kind === 'datagram') {
       state.unread.push(news)
       deliver(handle)
-    } else if (state.isReceiving) handle.onmessage?.(statusOf(news.code), handle)
+    } else if (state.isReceiving) handle.onmessage?.(uvStatus(news.code), handle)
   })
 
   return {
@@ -283,7 +289,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       const shared = state?.local ? link.ask({ kind: 'share', id: state.id }).value : null
       if (state === undefined || shared === null) return null
       state.users++
-      const done = (): readonly Datagram[] => {
+      const done = (): readonly ReceivedDatagram[] => {
         const unread = state.unread.splice(0)
         for (const { data } of unread) Atomics.sub(state.queue, QUEUED, queuedCost(data))
         release(state)
@@ -323,5 +329,5 @@ function joined(list: readonly ArrayBufferView[]): Uint8Array {
 /** Fails `bufferSize` as Node's own handle does. */
 function refuse(context: object, code: string, message: string, isReceive: boolean): undefined {
   const syscall = isReceive ? 'uv_recv_buffer_size' : 'uv_send_buffer_size'
-  Object.assign(context, { errno: statusOf(code), code, message, syscall })
+  Object.assign(context, { errno: uvStatus(code), code, message, syscall })
 }

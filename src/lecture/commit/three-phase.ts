@@ -12,13 +12,13 @@ import {
   type Envelope,
   has,
   type SiteSet,
-  type Step,
+  type SiteStep,
   setOf,
   sitesOf,
   toAll,
 } from '../../store/commit/sites.ts'
 
-export type Phase = 'idle' | 'waiting' | 'prepared' | 'committed' | 'aborted'
+export type ThreePhasePhase = 'idle' | 'waiting' | 'prepared' | 'committed' | 'aborted'
 
 export const MESSAGES = [
   'conflicts?',
@@ -38,7 +38,7 @@ export const MESSAGES = [
   // Sent by a site that has restarted, and may only follow the decision of the others.
   'what happened?',
 ] as const
-export type Message = (typeof MESSAGES)[number]
+export type ThreePhaseMessage = (typeof MESSAGES)[number]
 
 /** The replies that a coordinator waits for: one from each reachable site. */
 interface Task {
@@ -48,12 +48,12 @@ interface Task {
   readonly isPrepared: boolean
 }
 
-export interface Site {
+export interface ThreePhaseSite {
   readonly self: number
   readonly count: number
   /** Its vote: whether its part can be done. */
   readonly isWilling: boolean
-  readonly kept: Phase
+  readonly kept: ThreePhasePhase
   /** It died in the middle: what the others agree on meanwhile, it does not know. */
   readonly wasDead: boolean
   readonly reached: SiteSet
@@ -62,9 +62,9 @@ export interface Site {
   readonly task: Task | null
 }
 
-type Result = Step<Site, Message>
+type Result = SiteStep<ThreePhaseSite, ThreePhaseMessage>
 
-export const startSite = (self: number, count: number, isWilling: boolean): Site => ({
+export const startSite = (self: number, count: number, isWilling: boolean): ThreePhaseSite => ({
   ...{
     self,
     count,
@@ -77,35 +77,35 @@ export const startSite = (self: number, count: number, isWilling: boolean): Site
   },
 })
 
-export const isDecided = ({ kept }: Site): boolean => kept === 'committed' || kept === 'aborted'
+export const isDecided = ({ kept }: ThreePhaseSite): boolean => kept === 'committed' || kept === 'aborted'
 
-const stay = (site: Site, sendAfterKept: readonly Envelope<Message>[] = []): Result => ({
+const stay = (site: ThreePhaseSite, sendAfterKept: readonly Envelope<ThreePhaseMessage>[] = []): Result => ({
   site,
   sendAfterKept,
 })
-const reply = (site: Site, to: number, message: Message): Result =>
+const reply = (site: ThreePhaseSite, to: number, message: ThreePhaseMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 
 /** Site 0 begins. */
-export function begin(site: Site): Result {
+export function begin(site: ThreePhaseSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
   return ask({ ...site, kept: 'waiting' }, 'votes', 'conflicts?')
 }
 
-function ask(site: Site, wants: Task['wants'], message: Message): Result {
+function ask(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMessage): Result {
   const isPrepared = site.kept === 'prepared'
   const asking = { ...site, task: { wants, answered: setOf(site.self), isPrepared } }
   const { site: next, sendAfterKept } = goOn(asking)
   return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterKept])
 }
 
-function decide(site: Site, kept: 'committed' | 'aborted'): Result {
+function decide(site: ThreePhaseSite, kept: 'committed' | 'aborted'): Result {
   const message = kept === 'committed' ? 'commit' : 'abort'
   return stay({ ...site, kept, task: null }, toAll(site.self, site.reached, message))
 }
 
 /** A coordinator goes on when all that it reaches have answered. */
-function goOn(site: Site): Result {
+function goOn(site: ThreePhaseSite): Result {
   const { task, reached, count } = site
   if (task === null || (reached & ~task.answered) !== 0) return stay(site)
   switch (task.wants) {
@@ -123,14 +123,14 @@ function goOn(site: Site): Result {
   }
 }
 
-function answered(site: Site, from: number, wants: Task['wants'], isPrepared = false): Result {
+function answered(site: ThreePhaseSite, from: number, wants: Task['wants'], isPrepared = false): Result {
   const { task } = site
   if (task?.wants !== wants) return stay(site)
   const next = { ...task, answered: task.answered | setOf(from), isPrepared: task.isPrepared || isPrepared }
   return goOn({ ...site, task: next })
 }
 
-export function receive(site: Site, { from, message }: Envelope<Message>): Result {
+export function receive(site: ThreePhaseSite, { from, message }: Envelope<ThreePhaseMessage>): Result {
   if (message === 'what happened?') {
     if (!isDecided(site)) return stay(site)
     return reply(site, from, site.kept === 'committed' ? 'commit' : 'abort')
@@ -161,10 +161,10 @@ export function receive(site: Site, { from, message }: Envelope<Message>): Resul
   }
 }
 
-function obey(site: Site, from: number, message: Message): Result {
+function obey(site: ThreePhaseSite, from: number, message: ThreePhaseMessage): Result {
   if (message === 'how far?') {
     // A site that has not voted yet votes no.
-    const next: Site = site.kept === 'idle' ? { ...site, kept: 'aborted' } : site
+    const next: ThreePhaseSite = site.kept === 'idle' ? { ...site, kept: 'aborted' } : site
     return reply(next, from, `at ${next.kept}`)
   }
   if (isDecided(site)) return stay(site)
@@ -177,7 +177,7 @@ function obey(site: Site, from: number, message: Message): Result {
 }
 
 /** Updates the set of reachable sites. The protocol assumes that all others are dead, and relies on that. */
-export function notice(site: Site, reached: SiteSet): Result {
+export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
   const next = { ...site, reached }
   if (site.wasDead)
     return isDecided(site) ? stay(next) : stay(next, toAll(site.self, reached, 'what happened?'))
@@ -190,7 +190,7 @@ export function notice(site: Site, reached: SiteSet): Result {
 }
 
 /** Its program starts again. */
-export function restart(site: Site): Step<Site, Message> {
+export function restart(site: ThreePhaseSite): SiteStep<ThreePhaseSite, ThreePhaseMessage> {
   const next = { ...site, task: null, wasDead: true }
   // A site that has not voted can abort: no other site relies on it.
   return stay(site.kept === 'idle' ? { ...next, kept: 'aborted' } : next)

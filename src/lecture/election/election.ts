@@ -19,9 +19,9 @@ import {
   type Envelope,
   has,
   type SiteSet,
-  type Step,
+  type SiteStep,
   setOf,
-  sizeOf,
+  siteCount,
   toAll,
 } from '../../store/commit/sites.ts'
 import { betterOf, type Nomination, type Rule } from './rules.ts'
@@ -32,7 +32,7 @@ export interface Announcement {
   readonly winner: number
 }
 
-export type Message =
+export type ElectionMessage =
   | {
       /** Repeated continually: it also reports which members its sender hears, and the sender's round. */
       readonly kind: 'nominate'
@@ -48,7 +48,7 @@ export type Message =
   | { readonly kind: 'agree'; readonly round: number }
   | { readonly kind: 'elected'; readonly winner: number }
 
-export interface Kept {
+export interface ElectionRecord {
   /** The latest round that it knows of; 0 before the first. */
   readonly round: number
   /** In this round. */
@@ -76,7 +76,7 @@ export interface Round {
   readonly isResting: boolean
 }
 
-export interface Member extends Round {
+export interface ElectionMember extends Round {
   readonly self: number
   readonly count: number
   /** Number of members needed for a decision; any two such groups overlap. */
@@ -84,10 +84,10 @@ export interface Member extends Round {
   readonly rule: Rule
   /** Its nominee, if any: itself, or a member that it reaches. */
   readonly nominee: number | null
-  readonly kept: Kept
+  readonly kept: ElectionRecord
 }
 
-type Result = Step<Member, Message>
+type Result = SiteStep<ElectionMember, ElectionMessage>
 
 const newRound = (self: number): Round => ({
   ...{ hears: setOf(self), reaches: setOf(self), over: 0, best: null },
@@ -99,58 +99,60 @@ export const startMember = (
   count: number,
   rule: Rule,
   nominee: number | null = self,
-): Member => ({
+): ElectionMember => ({
   ...{ self, count, quorum: Math.floor(count / 2) + 1, rule, nominee, ...newRound(self) },
   kept: { round: 0, acknowledged: null, agreed: null, winner: null },
 })
 
 /** Its program starts again: what is kept is there. */
-export const restartMember = (member: Member): Member => ({
+export const restartMember = (member: ElectionMember): ElectionMember => ({
   ...{ ...member, ...newRound(member.self) },
   isResting: member.kept.round > 0,
 })
 
-const stay = (site: Member, sendAfterKept: readonly Envelope<Message>[] = []): Result => ({
+const stay = (site: ElectionMember, sendAfterKept: readonly Envelope<ElectionMessage>[] = []): Result => ({
   site,
   sendAfterKept,
 })
-const keep = (member: Member, kept: Partial<Kept>): Member => ({
+const keep = (member: ElectionMember, kept: Partial<ElectionRecord>): ElectionMember => ({
   ...member,
   kept: { ...member.kept, ...kept },
 })
-const reply = (site: Member, to: number, message: Message): Result =>
+const reply = (site: ElectionMember, to: number, message: ElectionMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
-const tell = ({ self, count }: Member, message: Message): readonly Envelope<Message>[] =>
-  toAll(self, allOf(count), message)
+const broadcast = (
+  { self, count }: ElectionMember,
+  message: ElectionMessage,
+): readonly Envelope<ElectionMessage>[] => toAll(self, allOf(count), message)
 
 /** The member's current nomination. */
-export function nominationOf(member: Member): Nomination | null {
+export function nominationOf(member: ElectionMember): Nomination | null {
   const { self, nominee, quorum, reaches, isResting } = member
-  const canWin = !isResting && sizeOf(reaches) >= quorum
+  const canWin = !isResting && siteCount(reaches) >= quorum
   return canWin && nominee !== null && has(reaches, nominee) ? { by: self, nominee } : null
 }
 
 /** Begins a round, the first one too; what was true of the one before is forgotten. */
-export const enter = (member: Member, round: number): Member => ({
+export const enter = (member: ElectionMember, round: number): ElectionMember => ({
   ...keep(member, { round, acknowledged: null }),
   ...newRound(member.self),
 })
 
 /** Resends every message that others may have missed. Call it repeatedly until there is a winner. */
-export function sayAgain(member: Member): Result {
+export function sayAgain(member: ElectionMember): Result {
   const { self, kept, hears, over, announced } = member
   const { round, acknowledged, agreed, winner } = kept
   if (winner !== null || round === 0) return stay(member)
   const nominee = nominationOf(member)?.nominee ?? null
-  const said = [...tell(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) })]
+  const said = [...broadcast(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) })]
   if (acknowledged !== null && acknowledged.by !== self)
     said.push({ from: self, to: acknowledged.by, message: { kind: 'acknowledge', round, agreed } })
-  if (announced !== null) said.push(...tell(member, { kind: 'announce', round, winner: announced }))
+  if (announced !== null) said.push(...broadcast(member, { kind: 'announce', round, winner: announced }))
   return stay(member, said)
 }
 
 /** It has waited for nominations long enough, and acknowledges the best. Does nothing if there is none, or if it has done so. */
-export function judge(member: Member): Result {
+export function judgeElection(member: ElectionMember): Result {
   const { self, kept, rule } = member
   const best = betterOf(rule, nominationOf(member), member.best)
   if (kept.winner !== null || kept.acknowledged !== null || best === null) return stay(member)
@@ -164,15 +166,15 @@ export function judge(member: Member): Result {
  * This member gives up on the round. The next one begins when a majority has done so: an isolated member cannot disturb
  * the others.
  */
-export const giveUp = (member: Member): Result =>
+export const giveUp = (member: ElectionMember): Result =>
   member.kept.winner === null ? stay(overFor(member, member.self)) : stay(member)
 
-function overFor(member: Member, who: number): Member {
+function overFor(member: ElectionMember, who: number): ElectionMember {
   const over = member.over | setOf(who)
-  return sizeOf(over) < member.quorum ? { ...member, over } : enter(member, member.kept.round + 1)
+  return siteCount(over) < member.quorum ? { ...member, over } : enter(member, member.kept.round + 1)
 }
 
-export function receive(member: Member, { from, message }: Envelope<Message>): Result {
+export function receive(member: ElectionMember, { from, message }: Envelope<ElectionMessage>): Result {
   const { winner } = member.kept
   if (message.kind === 'elected')
     return stay(winner === null ? keep(member, { winner: message.winner }) : member)
@@ -181,7 +183,7 @@ export function receive(member: Member, { from, message }: Envelope<Message>): R
   const now = message.round > member.kept.round ? enter(member, message.round) : member
   switch (message.kind) {
     case 'nominate':
-      return stay(hearNomination(now, from, message))
+      return stay(onNomination(now, from, message))
     case 'acknowledge':
       return countAcknowledgment(now, from, message.agreed)
     case 'announce': {
@@ -195,11 +197,11 @@ export function receive(member: Member, { from, message }: Envelope<Message>): R
   }
 }
 
-function hearNomination(
-  member: Member,
+function onNomination(
+  member: ElectionMember,
   from: number,
-  { nominee, hears, isOver }: Extract<Message, { kind: 'nominate' }>,
-): Member {
+  { nominee, hears, isOver }: Extract<ElectionMessage, { kind: 'nominate' }>,
+): ElectionMember {
   const isHeard = has(hears, member.self)
   const nomination = isHeard && nominee !== null ? { by: from, nominee } : null
   const next = {
@@ -211,23 +213,23 @@ function hearNomination(
   return isOver ? overFor(next, from) : next
 }
 
-function countAcknowledgment(member: Member, from: number, agreed: Announcement | null): Result {
+function countAcknowledgment(member: ElectionMember, from: number, agreed: Announcement | null): Result {
   if (member.isResting || member.announced !== null || member.nominee === null) return stay(member)
   const acknowledgedBy = member.acknowledgedBy | setOf(from)
   const latest = (agreed?.round ?? 0) > (member.latest?.round ?? 0) ? agreed : member.latest
   const next = { ...member, acknowledgedBy, latest }
-  if (sizeOf(acknowledgedBy) < member.quorum) return stay(next)
+  if (siteCount(acknowledgedBy) < member.quorum) return stay(next)
   const { round } = member.kept
   const winner = latest?.winner ?? member.nominee
   const announcing = { ...keep(next, { agreed: { round, winner } }), announced: winner }
   const { site, sendAfterKept } = countAgreement(announcing, member.self)
-  return stay(site, [...tell(site, { kind: 'announce', round, winner }), ...sendAfterKept])
+  return stay(site, [...broadcast(site, { kind: 'announce', round, winner }), ...sendAfterKept])
 }
 
-function countAgreement(member: Member, from: number): Result {
+function countAgreement(member: ElectionMember, from: number): Result {
   const agreedBy = member.agreedBy | setOf(from)
   const next = { ...member, agreedBy }
-  if (sizeOf(agreedBy) < member.quorum) return stay(next)
+  if (siteCount(agreedBy) < member.quorum) return stay(next)
   const winner = member.announced!
-  return stay(keep(next, { winner }), tell(next, { kind: 'elected', winner }))
+  return stay(keep(next, { winner }), broadcast(next, { kind: 'elected', winner }))
 }

@@ -3,9 +3,9 @@ import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
 import { makeWhole, readWhole, removeRest, temporaryName } from '../../store/journal/files.ts'
-import type { Kept } from './election.ts'
+import type { ElectionRecord } from './election.ts'
 
-export interface KeptElection extends Kept {
+export interface KeptElection extends ElectionRecord {
   /** From 1; 0 before the first. */
   readonly election: number
   /** Checksum of the members and their rule: numbers of members mean nothing without them. */

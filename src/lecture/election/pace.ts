@@ -1,9 +1,17 @@
 /** When a member does what: the same steps as in `election.ts`, by a clock. */
 import { after, between, type Duration, type Instant } from '../../base/time.ts'
-import { type Envelope, has, type Step } from '../../store/commit/sites.ts'
-import { enter, giveUp, judge, type Member, type Message, receive, sayAgain } from './election.ts'
+import { type Envelope, has, type SiteStep } from '../../store/commit/sites.ts'
+import {
+  type ElectionMember,
+  type ElectionMessage,
+  enter,
+  giveUp,
+  judgeElection,
+  receive,
+  sayAgain,
+} from './election.ts'
 
-export interface Pace {
+export interface ElectionPace {
   /** Time that a member waits for nominations in the first round: several times the delay of a message. */
   readonly patience: Duration
 }
@@ -16,7 +24,7 @@ const ROUND = 3
 const LONGEST = 16
 
 export interface Paced {
-  readonly member: Member
+  readonly member: ElectionMember
   /** When it entered its round. */
   readonly since: Instant
   /** When to call {@link tick}; null for never: the election has not begun, or is over. */
@@ -24,35 +32,35 @@ export interface Paced {
 }
 
 export interface PacedStep {
-  /** As of {@link Step}: the member's `kept` comes first. */
+  /** As of {@link SiteStep}: the member's `kept` comes first. */
   readonly paced: Paced
-  readonly sendAfterKept: readonly Envelope<Message>[]
+  readonly sendAfterKept: readonly Envelope<ElectionMessage>[]
 }
 
-export const atRest = (member: Member, now: Instant): Paced => ({ member, since: now, pollAt: null })
+export const atRest = (member: ElectionMember, now: Instant): Paced => ({ member, since: now, pollAt: null })
 
 /** Time that a member waits for nominations in a round. */
-export const waitIn = (round: number, { patience }: Pace): Duration =>
+export const waitIn = (round: number, { patience }: ElectionPace): Duration =>
   (patience * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
 
 /**
  * Longest duration of an election once a majority is connected, if messages take at most an eighth of the longest wait.
  */
-export const boundOf = (pace: Pace): Duration =>
+export const boundOf = (pace: ElectionPace): Duration =>
   (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
 
 /** Begins, or goes on after a restart. */
-export function wake({ member }: Paced, now: Instant, pace: Pace): PacedStep {
+export function wake({ member }: Paced, now: Instant, pace: ElectionPace): PacedStep {
   const begun = member.kept.round === 0 ? enter(member, 1) : member
   return tick(atRest(begun, now), now, pace)
 }
 
-export function tick(paced: Paced, now: Instant, pace: Pace): PacedStep {
+export function tick(paced: Paced, now: Instant, pace: ElectionPace): PacedStep {
   const wait = waitIn(paced.member.kept.round, pace)
   const waited = between(paced.since, now)
-  const sent: Envelope<Message>[] = []
+  const sent: Envelope<ElectionMessage>[] = []
   let next = paced
-  const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judge] : []
+  const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
   for (const act of [...due, sayAgain]) {
     const step = take(next, act(next.member), now)
     next = step.paced
@@ -61,7 +69,12 @@ export function tick(paced: Paced, now: Instant, pace: Pace): PacedStep {
   return { paced: { ...next, pollAt: nextBeat(next.member, now, pace) }, sendAfterKept: sent }
 }
 
-export function hear(paced: Paced, envelope: Envelope<Message>, now: Instant, pace: Pace): PacedStep {
+export function receivePaced(
+  paced: Paced,
+  envelope: Envelope<ElectionMessage>,
+  now: Instant,
+  pace: ElectionPace,
+): PacedStep {
   const step = take(paced, receive(paced.member, envelope), now)
   const { kept } = step.paced.member
   if (kept.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
@@ -71,12 +84,20 @@ export function hear(paced: Paced, envelope: Envelope<Message>, now: Instant, pa
   return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
 }
 
-function take(paced: Paced, { site, sendAfterKept }: Step<Member, Message>, now: Instant): PacedStep {
+function take(
+  paced: Paced,
+  { site, sendAfterKept }: SiteStep<ElectionMember, ElectionMessage>,
+  now: Instant,
+): PacedStep {
   const since = site.kept.round === paced.member.kept.round ? paced.since : now
   return { paced: { ...paced, member: site, since }, sendAfterKept }
 }
 
-function nextBeat({ self, kept, over }: Member, now: Instant, { patience }: Pace): Instant | null {
+function nextBeat(
+  { self, kept, over }: ElectionMember,
+  now: Instant,
+  { patience }: ElectionPace,
+): Instant | null {
   if (kept.winner !== null) return null
   // A member that is only waiting for others can send less often.
   return after(now, (has(over, self) ? patience : Math.ceil(patience / BEATS)) as Duration)

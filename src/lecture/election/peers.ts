@@ -6,7 +6,7 @@ import type { Vote } from './election-types.ts'
 /** Too short for the client to send it again: members say again what matters. */
 const TIMEOUT_MS = 400
 
-export class Peers {
+export class ElectionPeers {
   private readonly host: SocketHost
   private readonly addresses: readonly string[]
   private readonly port: number

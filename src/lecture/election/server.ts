@@ -12,7 +12,7 @@ import { Timer } from '../../base/timers.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Envelope } from '../../store/commit/sites.ts'
-import { type Message, restartMember, startMember } from './election.ts'
+import { type ElectionMessage, restartMember, startMember } from './election.ts'
 import { electionV1Service } from './election-server.ts'
 import {
   Heard,
@@ -25,11 +25,11 @@ import {
   VoteKind,
 } from './election-types.ts'
 import { type KeptElection, KeptFile } from './kept-file.ts'
-import { atRest, hear, type Paced, type PacedStep, tick, wake } from './pace.ts'
-import { Peers } from './peers.ts'
+import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './pace.ts'
+import { ElectionPeers } from './peers.ts'
 import { type RuleName, ruleOf } from './rules.ts'
 import { ELECTION_PORT, PATIENCE_MS } from './settings.ts'
-import { stepsBetween, type Told } from './telling.ts'
+import { type StepReport, stepsBetween } from './telling.ts'
 import { NOBODY, readVote, writeVote } from './votes.ts'
 
 export interface ElectionOptions {
@@ -69,7 +69,7 @@ export class ElectionServer {
   private readonly group: number
   private readonly rule: RuleName
   private readonly pace
-  private readonly peers: Peers
+  private readonly peers: ElectionPeers
   private readonly server: RpcServer
   private readonly timer = new Timer(() => void this.change(state => this.onTime(state)))
   private readonly steps: Step[] = []
@@ -91,9 +91,9 @@ export class ElectionServer {
     this.rule = rule
     this.group = crc32c(new TextEncoder().encode(JSON.stringify([this.names, rule]))) >>> 0
     this.pace = { patience: milliseconds(patienceMs) }
-    this.peers = new Peers(host, Object.values(members), port)
+    this.peers = new ElectionPeers(host, Object.values(members), port)
     this.server = new RpcServer(host, {
-      onError: error => this.tell('error', 'election.failed', (error as Error).message),
+      onError: error => this.logEvent('error', 'election.failed', (error as Error).message),
     })
     this.state = this.fresh(0)
   }
@@ -117,7 +117,7 @@ export class ElectionServer {
     this.state = this.restored(await this.file.read())
     this.server.add(
       electionV1Service({
-        say: vote => this.hear(vote),
+        say: vote => this.receiveVote(vote),
         call: () => this.call(),
         progress: question => this.progress(question),
       }),
@@ -182,7 +182,7 @@ export class ElectionServer {
 
   /** A step that could not be saved was not sent either: the member keeps its state, and tries again. */
   private failed(error: Error): void {
-    this.tell('error', 'election.not-saved', error.message)
+    this.logEvent('error', 'election.not-saved', error.message)
     this.arm(RETRY_MS)
   }
 
@@ -212,17 +212,17 @@ export class ElectionServer {
     return this.state.election
   }
 
-  private hear(vote: Vote): Heard {
+  private receiveVote(vote: Vote): Heard {
     const { names, self } = this
     const isOther = vote.from >= 0 && vote.from < names.length && vote.from !== self
     if (vote.group !== this.group || vote.to !== self || !isOther) return Heard.OTHER_GROUP
     if (this.waiting >= WAITING_MAX) return Heard.NOT_READY
     this.time = Math.max(this.time, vote.time)
-    void this.change(state => this.heard(state, vote)).catch(() => {})
+    void this.change(state => this.afterVote(state, vote)).catch(() => {})
     return Heard.HEARD
   }
 
-  private heard(state: State, vote: Vote): State & PacedStep {
+  private afterVote(state: State, vote: Vote): State & PacedStep {
     const { winner } = state.paced.member.kept
     const unchanged = { ...state, sendAfterKept: [] }
     if (vote.election < state.election) {
@@ -236,12 +236,12 @@ export class ElectionServer {
     if (message === null || vote.election === 0) return unchanged
     const { election, paced } = vote.election > state.election ? this.fresh(vote.election) : state
     const envelope = { from: vote.from, to: this.self, message }
-    return { election, ...hear(paced, envelope, this.host.runtime.clock.now(), this.pace) }
+    return { election, ...receivePaced(paced, envelope, this.host.runtime.clock.now(), this.pace) }
   }
 
   // ---- what it says
 
-  private send(election: number, { to, message }: Envelope<Message>): void {
+  private send(election: number, { to, message }: Envelope<ElectionMessage>): void {
     this.peers.say(to, { ...this.envelope(to, election), ...writeVote(message) })
   }
 
@@ -263,14 +263,14 @@ export class ElectionServer {
       if (to !== this.self) this.peers.say(to, { ...this.envelope(to, 0), ...nothing }, ASK_MS)
   }
 
-  private record(election: number, told: readonly Told[]): void {
-    for (const one of told) {
+  private record(election: number, reports: readonly StepReport[]): void {
+    for (const one of reports) {
       const step = { ...one, election, member: this.self, time: ++this.time }
       this.steps.push(step)
       if (this.steps.length > STEPS) this.steps.shift()
       this.onStep?.(step)
       if (one.kind === StepKind.HAS_QUORUM || one.kind === StepKind.HEARS_WINNER)
-        this.tell('info', 'election.won', `election ${election}: ${this.names[one.who]}`)
+        this.logEvent('info', 'election.won', `election ${election}: ${this.names[one.who]}`)
     }
   }
 
@@ -283,7 +283,7 @@ export class ElectionServer {
     return { names, self, rule, election, round, winner: winner ?? NOBODY, steps: wanted }
   }
 
-  private tell(level: 'info' | 'error', name: string, text: string): void {
+  private logEvent(level: 'info' | 'error', name: string, text: string): void {
     this.host.runtime.event(level, name, text)
   }
 

@@ -1,36 +1,42 @@
 /** Describes a member's step for users: the difference between its old and new state. */
-import { allOf, has, type SiteSet, sitesOf, sizeOf } from '../../store/commit/sites.ts'
-import { enter, type Member, nominationOf } from './election.ts'
+import { allOf, has, type SiteSet, siteCount, sitesOf } from '../../store/commit/sites.ts'
+import { type ElectionMember, enter, nominationOf } from './election.ts'
 import { type Step, StepKind } from './election-types.ts'
 import { NOBODY } from './votes.ts'
 
-export type Told = Pick<Step, 'kind' | 'round' | 'who' | 'by' | 'members'>
+export type StepReport = Pick<Step, 'kind' | 'round' | 'who' | 'by' | 'members'>
 
-export function stepsBetween(was: Member, now: Member): Told[] {
+export function stepsBetween(was: ElectionMember, now: ElectionMember): StepReport[] {
   const { self, kept, over, announced, acknowledgedBy, agreedBy, latest, quorum } = now
   const { round, acknowledged, agreed, winner } = kept
-  const told: Told[] = []
-  const tell = (kind: StepKind, who = NOBODY, by = NOBODY, members: SiteSet = 0): void => {
-    told.push({ kind, round, who, by, members })
+  const reports: StepReport[] = []
+  const addReport = (kind: StepKind, who = NOBODY, by = NOBODY, members: SiteSet = 0): void => {
+    reports.push({ kind, round, who, by, members })
   }
   const isNew = round > was.kept.round
   const before = isNew ? enter(was, round) : was
-  if (isNew) tell(StepKind.ENTERS)
+  if (isNew) addReport(StepKind.ENTERS)
   const nomination = nominationOf(now)
-  if (nomination !== null && nominationOf(before) === null) tell(StepKind.NOMINATES, nomination.nominee, self)
+  if (nomination !== null && nominationOf(before) === null)
+    addReport(StepKind.NOMINATES, nomination.nominee, self)
   if (acknowledged !== null && before.kept.acknowledged === null)
-    tell(StepKind.JUDGES, acknowledged.nominee, acknowledged.by)
+    addReport(StepKind.JUDGES, acknowledged.nominee, acknowledged.by)
   if (announced !== null && before.announced === null) {
-    tell(StepKind.HAS_MAJORITY, now.nominee ?? NOBODY, self, acknowledgedBy)
-    tell(StepKind.ANNOUNCES, announced, latest === null ? self : NOBODY)
+    addReport(StepKind.HAS_MAJORITY, now.nominee ?? NOBODY, self, acknowledgedBy)
+    addReport(StepKind.ANNOUNCES, announced, latest === null ? self : NOBODY)
   } else if (agreed !== null && agreed.round !== before.kept.agreed?.round)
-    tell(StepKind.AGREES, agreed.winner)
+    addReport(StepKind.AGREES, agreed.winner)
   if (winner !== null && before.kept.winner === null) {
-    const isCounted = announced !== null && sizeOf(agreedBy) >= quorum
-    tell(isCounted ? StepKind.HAS_QUORUM : StepKind.HEARS_WINNER, winner, NOBODY, isCounted ? agreedBy : 0)
+    const isCounted = announced !== null && siteCount(agreedBy) >= quorum
+    addReport(
+      isCounted ? StepKind.HAS_QUORUM : StepKind.HEARS_WINNER,
+      winner,
+      NOBODY,
+      isCounted ? agreedBy : 0,
+    )
   }
-  if (has(over, self) && !has(before.over, self)) tell(StepKind.GIVES_UP)
-  return told
+  if (has(over, self) && !has(before.over, self)) addReport(StepKind.GIVES_UP)
+  return reports
 }
 
 /** @param names - of all members */

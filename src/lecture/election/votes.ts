@@ -1,6 +1,6 @@
 /** The wire format of members' messages. */
 import { unreachable } from '../../base/assert.ts'
-import type { Message } from './election.ts'
+import type { ElectionMessage } from './election.ts'
 import { type Vote, VoteKind } from './election-types.ts'
 
 type Said = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
@@ -8,7 +8,7 @@ type Said = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
 export const NOBODY = -1
 const NOTHING = { round: 0, who: NOBODY, agreedRound: 0, hears: 0, isOver: false }
 
-export function writeVote(message: Message): Said {
+export function writeVote(message: ElectionMessage): Said {
   switch (message.kind) {
     case 'nominate': {
       const { round, nominee, hears, isOver } = message
@@ -34,7 +34,7 @@ export function writeVote(message: Message): Said {
 export function readVote(
   { kind, round, who, agreedRound, hears, isOver }: Said,
   count: number,
-): Message | null {
+): ElectionMessage | null {
   const isSomebody = who >= 0 && who < count
   if (!isSomebody && who !== NOBODY) return null
   if (round === 0 && kind !== VoteKind.ELECTED) return null

@@ -1,6 +1,15 @@
 import { RpcClient, type RpcConnectOptions, type RpcError, rpcHandler } from '../../rpc/index.ts'
 import { xdrOpaque, xdrVoid } from '../../rpc/xdr/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, seconds, serve, sleep } from './scene.ts'
+import {
+  type Ending,
+  type Fallacy,
+  procedure,
+  type Scene,
+  sceneAddress,
+  secondsText,
+  serveScene,
+  sleep,
+} from './scene.ts'
 
 const SHOW = procedure('SHOW', 1, xdrOpaque(), xdrVoid)
 const TIMES = 200
@@ -19,11 +28,15 @@ const NO_QUEUE = { maxInFlight: 2, maxWaiting: 0 }
 
 async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<Ending> {
   const { world, nodes, addresses, times = TIMES } = scene
-  const server = await serve(
+  const server = await serveScene(
     nodes[1]!,
     rpcHandler(SHOW, () => {}),
   )
-  const screen = await RpcClient.connect(nodes[0]!, { ...at(addresses[1]!), transport: 'tcp', ...options })
+  const screen = await RpcClient.connect(nodes[0]!, {
+    ...sceneAddress(addresses[1]!),
+    transport: 'tcp',
+    ...options,
+  })
   const figures = { times, shown: 0, skipped: 0, noMemory: 0, late: 0, oldestMs: 0, waitingMax: 0 }
   const picture = async (): Promise<void> => {
     const takenMs = world.nowMs
@@ -51,7 +64,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
   const { shown, skipped, noMemory, late, oldestMs, waitingMax } = figures
   const isWell = shown > 0 && noMemory + late === 0 && oldestMs <= AGE_MAX_MS
   const parts = [
-    `${shown} were seen, up to ${seconds(oldestMs)} after they were taken`,
+    `${shown} were seen, up to ${secondsText(oldestMs)} after they were taken`,
     ...(skipped > 0 ? [`${skipped} were skipped`] : []),
     ...(noMemory > 0 ? [`${noMemory} found the memory full`] : []),
     ...(late > 0 ? [`${late} were given up`] : []),

@@ -1,6 +1,6 @@
 import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrArray, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './scene.ts'
+import { type Ending, type Fallacy, procedure, type Scene, sceneAddress, serveScene } from './scene.ts'
 
 const RECORD = procedure('RECORD', 1, xdrArray(xdrInt), xdrVoid)
 const TIMES = 500
@@ -24,13 +24,13 @@ async function measure(
   send: (server: RpcClient, readings: Readings) => Promise<void>,
 ): Promise<Ending> {
   let recorded = 0
-  const server = await serve(
+  const server = await serveScene(
     nodes[1]!,
     rpcHandler(RECORD, readings => {
       recorded += readings.length
     }),
   )
-  const client = await RpcClient.connect(nodes[0]!, { ...at(addresses[1]!), transport: 'tcp' })
+  const client = await RpcClient.connect(nodes[0]!, { ...sceneAddress(addresses[1]!), transport: 'tcp' })
   const { packets, bytes } = world.trace
   try {
     await send(

@@ -1,6 +1,6 @@
 import { RpcClient, type RpcError, rpcHandler } from '../../rpc/index.ts'
 import { type XdrCodec, xdrArray, xdrOpaque, xdrVoid } from '../../rpc/xdr/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './scene.ts'
+import { type Ending, type Fallacy, procedure, type Scene, sceneAddress, serveScene } from './scene.ts'
 
 interface Reading {
   readonly sensor: number
@@ -59,12 +59,12 @@ async function measure(
   act: (server: RpcClient) => Promise<void>,
 ): Promise<Ending> {
   const got: Reading[] = []
-  const server = await serve(
+  const server = await serveScene(
     nodes[1]!,
     rpcHandler(RAW, bytes => void got.push(fromMemory(bytes))),
     rpcHandler(RECORD, reading => void got.push(reading)),
   )
-  const client = await RpcClient.connect(nodes[0]!, { ...at(addresses[1]!), transport: 'tcp' })
+  const client = await RpcClient.connect(nodes[0]!, { ...sceneAddress(addresses[1]!), transport: 'tcp' })
   try {
     await act(client)
   } finally {

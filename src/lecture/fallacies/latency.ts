@@ -1,6 +1,6 @@
 import type { StoreClient } from '../../store/client/client.ts'
 import { connectStore } from '../../store/client/remote.ts'
-import { type Ending, type Fallacy, type Scene, seconds } from './scene.ts'
+import { type Ending, type Fallacy, type Scene, secondsText } from './scene.ts'
 
 const TIMES = 40
 /** Then the customer leaves. */
@@ -38,8 +38,10 @@ async function shop(
     const sum = await sumOf(store, times)
     const tookMs = Math.round(world.nowMs - beganMs)
     const isWell = tookMs <= PATIENCE_MS && sum === 2 * times
-    const after = isWell ? 'and the customer pays' : `and the customer left after ${seconds(PATIENCE_MS)}`
-    const text = `summed up ${times} prices in ${seconds(tookMs)}, ${after}`
+    const after = isWell
+      ? 'and the customer pays'
+      : `and the customer left after ${secondsText(PATIENCE_MS)}`
+    const text = `summed up ${times} prices in ${secondsText(tookMs)}, ${after}`
     return { isWell, text, figures: { times, tookMs } }
   } finally {
     await store.close()

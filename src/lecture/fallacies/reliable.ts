@@ -1,6 +1,6 @@
 import { RpcClient, type RpcConnectOptions, rpcHandler } from '../../rpc/index.ts'
 import { xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, serve } from './scene.ts'
+import { type Ending, type Fallacy, procedure, type Scene, sceneAddress, serveScene } from './scene.ts'
 
 const ADD = procedure('ADD', 1, xdrInt, xdrVoid)
 const TIMES = 50
@@ -33,8 +33,12 @@ async function count(
   const adding = rpcHandler(ADD, number => {
     total += number
   })
-  const server = await serve(nodes[1]!, adding)
-  const counter = await RpcClient.connect(nodes[0]!, { ...at(addresses[1]!), transport: 'udp', ...options })
+  const server = await serveScene(nodes[1]!, adding)
+  const counter = await RpcClient.connect(nodes[0]!, {
+    ...sceneAddress(addresses[1]!),
+    transport: 'udp',
+    ...options,
+  })
   try {
     for (let time = 1; time <= times; time++) await add(counter)
   } finally {

@@ -64,11 +64,12 @@ export function procedure<A, R>(
   return { name, program: PROGRAM, version, procedure: number, isIdempotent: false, argument, result }
 }
 
-/** Where a client finds the server of {@link serve}. */
-export const at = (address: string) => ({ address, port: PORT, program: PROGRAM, version: 1 }) as const
+/** Where a client finds the server of {@link serveScene}. */
+export const sceneAddress = (address: string) =>
+  ({ address, port: PORT, program: PROGRAM, version: 1 }) as const
 
 /** Answers calls on a node, until the server is closed. */
-export async function serve(node: SceneNode, ...handlers: readonly RpcHandler[]): Promise<RpcServer> {
+export async function serveScene(node: SceneNode, ...handlers: readonly RpcHandler[]): Promise<RpcServer> {
   const server = new RpcServer(node).add({ name: 'STORY', program: PROGRAM, version: 1, handlers })
   await server.listen({ port: PORT })
   return server
@@ -76,4 +77,4 @@ export async function serve(node: SceneNode, ...handlers: readonly RpcHandler[])
 
 export const sleep = (scene: Scene, ms: number): Promise<void> => pause(scene.nodes[0]!.runtime, ms)
 
-export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`

@@ -2,7 +2,7 @@ import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrBool, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { Leases } from '../../store/lease/index.ts'
-import { at, type Ending, type Fallacy, procedure, type Scene, type SceneNode, serve } from './scene.ts'
+import { sceneAddress, type Ending, type Fallacy, procedure, type Scene, type SceneNode, serveScene } from './scene.ts'
 
 const LOCK = procedure('LOCK', 1, xdrVoid, xdrInt)
 const OPEN = procedure('OPEN', 2, xdrInt, xdrBool)
@@ -30,12 +30,12 @@ function ending(guesses: number, isOpen: boolean): Ending {
 
 async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending> {
   const locks = new NaiveLocks()
-  const server = await serve(
+  const server = await serveScene(
     nodes[2]!,
     rpcHandler(LOCK, () => locks.lock()),
     rpcHandler(OPEN, cookie => locks.open(cookie)),
   )
-  const place = { ...at(addresses[2]!), transport: 'tcp' } as const
+  const place = { ...sceneAddress(addresses[2]!), transport: 'tcp' } as const
   const owner = await RpcClient.connect(nodes[0]!, place)
   const forger = await RpcClient.connect(nodes[1]!, place)
   try {

@@ -2,14 +2,14 @@ import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrVoid } from '../../rpc/xdr/index.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import {
-  at,
+  sceneAddress,
   type Ending,
   type Fallacy,
   PORT,
   procedure,
   type Scene,
   type SceneNode,
-  serve,
+  serveScene,
   sleep,
 } from './scene.ts'
 
@@ -25,7 +25,7 @@ type Find = () => Promise<string | undefined>
 /** Runs on a node, and others find it by its name. @returns ends it */
 async function offer(scene: Scene, index: number): Promise<() => Promise<void>> {
   const [node, address] = [scene.nodes[index]!, scene.addresses[index]!]
-  const server = await serve(
+  const server = await serveScene(
     node,
     rpcHandler(ASK, () => {}),
   )
@@ -40,7 +40,7 @@ async function offer(scene: Scene, index: number): Promise<() => Promise<void>> 
 }
 
 async function ask(node: SceneNode, address: string): Promise<boolean> {
-  const place = { ...at(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
+  const place = { ...sceneAddress(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
   const client = await RpcClient.connect(node, { ...place, lazy: true })
   try {
     await client.call(ASK, undefined)

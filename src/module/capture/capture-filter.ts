@@ -8,6 +8,7 @@ import { makeFields, readFields } from '../packet-fields.ts'
 import {
   all,
   any,
+  type FilterDirection,
   fromTo,
   hasLength,
   hasPort,
@@ -16,12 +17,11 @@ import {
   never,
   opposite,
   PROTOCOLS,
-  readAddress,
+  readFilterPrefix,
   readNet,
   readPort,
   readPortRange,
   readProtocol,
-  type Side,
   type Test,
   toMulticast,
 } from './capture-tests.ts'
@@ -74,7 +74,7 @@ const ARITHMETIC = /[[\]<>=+*%]|(?<!&)&(?!&)|(?<!\|)\|(?!\|)/
  */
 interface Qualifiers {
   readonly family: string | null
-  readonly side: Side
+  readonly side: FilterDirection
   readonly kind: Kind
 }
 
@@ -171,7 +171,7 @@ class FilterParser {
   }
 
   /** `src`, `dst`, `src or dst`, `src and dst`. */
-  private side(): Side | null {
+  private side(): FilterDirection | null {
     const first = this.one(['src', 'dst'])
     if (first === null) return null
     const [operator, second] = this.words.slice(this.at, this.at + 2)
@@ -203,7 +203,7 @@ class FilterParser {
     return test
   }
 
-  private valueTest(word: string, family: string | null, side: Side, kind: Kind): Test | null {
+  private valueTest(word: string, family: string | null, side: FilterDirection, kind: Kind): Test | null {
     if (kind === 'port' || kind === 'portrange') {
       const range = kind === 'port' ? readPort(word) : readPortRange(word)
       if (range === null) return null
@@ -216,7 +216,7 @@ class FilterParser {
       return family === null ? hasProtocol(number) : all(ofFamily(family), hasProtocol(number))
     }
     const mask = kind === 'net' && this.words[this.at + 1] === 'mask' ? this.words[this.at + 2] : undefined
-    const prefix = kind === 'host' ? readAddress(word) : readNet(word, mask)
+    const prefix = kind === 'host' ? readFilterPrefix(word) : readNet(word, mask)
     if (prefix === null) return null
     const version = prefix.address.length === 4 ? 4 : 6
     if ((family === 'ip' && version === 6) || (family === 'ip6' && version === 4))

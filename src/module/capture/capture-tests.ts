@@ -2,10 +2,10 @@
 import { type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
 import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
 import { hasPrefix } from '../impair-packet.ts'
-import { type PacketFields, V4_DESTINATION, V4_SOURCE, V6_DESTINATION, V6_SOURCE } from '../packet-fields.ts'
+import { type FlowFields, V4_DESTINATION, V4_SOURCE, V6_DESTINATION, V6_SOURCE } from '../packet-fields.ts'
 
-export type Test = (mp: BorrowedMblk, fields: PacketFields) => boolean
-export type Side = 'src' | 'dst' | 'either' | 'both'
+export type Test = (mp: BorrowedMblk, fields: FlowFields) => boolean
+export type FilterDirection = 'src' | 'dst' | 'either' | 'both'
 type Range = readonly [first: number, last: number]
 
 /** Protocols that have a word of their own. */
@@ -58,7 +58,7 @@ export function readProtocol(word: string): number | null {
   return readNumber(word, 255) ?? named(PROTOCOLS, word.replace(/^\\/, ''))
 }
 
-export function readAddress(word: string): IpPrefix | null {
+export function readFilterPrefix(word: string): IpPrefix | null {
   try {
     return prefixBytes(word)
   } catch {
@@ -70,9 +70,9 @@ export function readAddress(word: string): IpPrefix | null {
 export function readNet(word: string, mask: string | undefined): IpPrefix | null {
   const octets = /^\d{1,3}(?:\.\d{1,3}){0,2}$/.test(word) ? word.split('.').length : 0
   const whole = octets === 0 ? word : `${word}${'.0'.repeat(4 - octets)}/${8 * octets}`
-  const prefix = readAddress(whole)
+  const prefix = readFilterPrefix(whole)
   if (prefix === null || mask === undefined) return prefix
-  const bits = readAddress(mask)
+  const bits = readFilterPrefix(mask)
   if (bits === null || bits.address.length !== prefix.address.length) return null
   const text = Array.from(bits.address, byte => byte.toString(2).padStart(8, '0')).join('')
   const length = text.indexOf('0') < 0 ? text.length : text.indexOf('0')
@@ -117,20 +117,20 @@ export const hasLength =
   }
 
 /** Both sides of a test, put together as was asked. */
-function sided(side: Side, source: Test, destination: Test): Test {
+function sided(side: FilterDirection, source: Test, destination: Test): Test {
   if (side === 'src') return source
   if (side === 'dst') return destination
   return side === 'either' ? any(source, destination) : all(source, destination)
 }
 
-export const hasPort = ([first, last]: Range, side: Side): Test =>
+export const hasPort = ([first, last]: Range, side: FilterDirection): Test =>
   sided(
     side,
     (_mp, { sourcePort }) => sourcePort >= first && sourcePort <= last,
     (_mp, { destinationPort }) => destinationPort >= first && destinationPort <= last,
   )
 
-export function fromTo(prefix: IpPrefix, side: Side): Test {
+export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
   const version = prefix.address.length === 4 ? 4 : 6
   const [source, destination] = version === 4 ? [V4_SOURCE, V4_DESTINATION] : [V6_SOURCE, V6_DESTINATION]
   const has =

@@ -17,7 +17,7 @@ const PAUSE_MS = 2
 /** Takes over the descriptor of a dead node's device. */
 type DeviceHeir = (link: PlannedLink, fd: number) => void
 
-export interface Claim {
+export interface GuardClaim {
   /** The socket for the guard. */
   readonly listener: number
   release(): void
@@ -27,7 +27,7 @@ export interface Claim {
  * Ends the guard that has `name`, and blocks until it is gone.
  * @returns null if a living node has the name, or it cannot be had for another reason; opening the device reports those
  */
-export function claim(shim: Shim, namespace: string, name: string, heir: DeviceHeir): Claim | null {
+export function claim(shim: Shim, namespace: string, name: string, heir: DeviceHeir): GuardClaim | null {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
   if (living < 0) return null
   const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`, heir)

@@ -12,7 +12,7 @@ import {
   loadShim,
   POLL_READABLE,
 } from '../../host/shim.ts'
-import { MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, type Plan, readConnections, readPlan } from './plan.ts'
+import { type GuardPlan, MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, readConnections, readPlan } from './plan.ts'
 import { Responder } from './responder.ts'
 
 /** When SYNs are sent, in ms from the start. Linux answers one in 500 ms for each connection. */
@@ -48,7 +48,7 @@ function poll(fd: number, ready: () => void): number {
 }
 
 class Guard {
-  private readonly plan: Plan
+  private readonly plan: GuardPlan
   private readonly devices: readonly number[]
   /** By the index of the link, as long as its device is there. */
   private readonly ports = new Map<number, number>()
@@ -57,7 +57,7 @@ class Guard {
   private isGraceOver = false
   private isScheduled = false
 
-  constructor(plan: Plan, memory: Uint8Array, descriptors: readonly number[]) {
+  constructor(plan: GuardPlan, memory: Uint8Array, descriptors: readonly number[]) {
     this.plan = plan
     this.devices = descriptors.slice(0, plan.links.length)
     this.responder = new Responder(plan, readConnections(memory), (link, bytes) => this.write(link, bytes))

@@ -17,8 +17,8 @@ import type { LinkConfig, NodeConfig } from '../config.ts'
 import type { EventLog } from '../event-log.ts'
 import { claimedNames, deviceSetup, type NodeLink } from '../links.ts'
 import type { Network } from '../network.ts'
-import { type Claim, claim } from './claims.ts'
-import { addressOf, MEMORY_BYTES, type Plan, type PlannedLink, writePlan } from './plan.ts'
+import { claim, type GuardClaim } from './claims.ts'
+import { addressAt, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
 import { SharedConnections } from './shared-connections.ts'
 
 const STAY_MS = 15 * 60_000
@@ -56,7 +56,7 @@ export class NodeGuard {
   private readonly node: GuardedNode
   private readonly shim: Shim
   /** By the name of the link. */
-  private readonly claims = new Map<string, Claim[]>()
+  private readonly claims = new Map<string, GuardClaim[]>()
   /** Devices that a guard has handed back for links that open later, by their `deviceSetup`. */
   private readonly inherited = new Map<string, number>()
   private readonly stopListening: () => void
@@ -193,7 +193,11 @@ export class NodeGuard {
   }
 }
 
-function planOf(links: readonly NodeLink[], { addresses, routes, macs }: StackView, stayMs: number): Plan {
+function planOf(
+  links: readonly NodeLink[],
+  { addresses, routes, macs }: StackView,
+  stayMs: number,
+): GuardPlan {
   const names = links.map(({ config }) => config.name)
   const planned = (link: NodeLink): PlannedLink => ({
     mac: macs.get(link.config.name)?.replaceAll(':', '') ?? null,
@@ -206,15 +210,15 @@ function planOf(links: readonly NodeLink[], { addresses, routes, macs }: StackVi
   return {
     links: links.map(planned),
     addresses: addresses.map(({ prefix, interface: { name }, role }) => ({
-      address: addressOf(prefix.address.words),
+      address: addressAt(prefix.address.words),
       link: names.indexOf(name),
       shared: role === 'virtual' || role === 'silent',
     })),
     routes: routes.map(({ prefix: { address, length }, interface: { name }, gateway }) => ({
-      prefix: addressOf(address.words),
+      prefix: addressAt(address.words),
       length: address.family === 4 ? 96 + length : length,
       link: names.indexOf(name),
-      via: gateway === null ? null : addressOf(gateway.words),
+      via: gateway === null ? null : addressAt(gateway.words),
     })),
     stayMs,
   }

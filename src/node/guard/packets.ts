@@ -118,7 +118,7 @@ export function portUnreachable({ source, destination, whole }: IpPacket): Buffe
 }
 
 /** Hardware addresses are 12 hexadecimal digits. */
-export function frame(from: string, to: string, payload: Buffer, type?: number): Buffer {
+export function ethernetFrame(from: string, to: string, payload: Buffer, type?: number): Buffer {
   const header = Buffer.from(`${to}${from}0000`, 'hex')
   header.writeUInt16BE(type ?? (payload[0]! >> 4 === 4 ? TYPE_IPV4 : TYPE_IPV6), 12)
   return Buffer.concat([header, payload])
@@ -137,7 +137,7 @@ function arpFrame(operation: number, from: Station, to: Station): Buffer {
   const station = ({ mac, address }: Station): string => mac + bytesOf(address).toString('hex')
   const target = operation === ARP_REQUEST ? { ...to, mac: '000000000000' } : to
   const message = Buffer.from(`${ARP_KIND}000${operation}${station(from)}${station(target)}`, 'hex')
-  return frame(from.mac, to.mac, message, TYPE_ARP)
+  return ethernetFrame(from.mac, to.mac, message, TYPE_ARP)
 }
 
 function ndpFrame(type: number, target: Address, from: Station, to: Station): Buffer {
@@ -145,7 +145,7 @@ function ndpFrame(type: number, target: Address, from: Station, to: Station): Bu
   const [flags, option] = type === SOLICITATION ? [0, '0101'] : [0x60, '0201']
   const header = Buffer.from([type, 0, 0, 0, flags, 0, 0, 0])
   const message = Buffer.concat([header, bytesOf(target), Buffer.from(option + from.mac, 'hex')])
-  return frame(from.mac, to.mac, ipPacket(from.address, to.address, ICMPV6, message, 255))
+  return ethernetFrame(from.mac, to.mac, ipPacket(from.address, to.address, ICMPV6, message, 255))
 }
 
 /** Asks for the hardware address of `target`. */

@@ -24,13 +24,13 @@ export interface PlannedLink {
 
 export interface PlannedAddress {
   readonly address: Address
-  /** Index in {@link Plan.links}; -1 for a link that is not guarded. */
+  /** Index in {@link GuardPlan.links}; -1 for a link that is not guarded. */
   readonly link: number
   /** Other nodes serve it too, or will take it over. */
   readonly shared: boolean
 }
 
-export interface PlannedRoute {
+export interface GuardRoute {
   readonly prefix: Address
   /** Prefix length, out of 128 bits. */
   readonly length: number
@@ -38,17 +38,17 @@ export interface PlannedRoute {
   readonly via: Address | null
 }
 
-export interface Plan {
+export interface GuardPlan {
   /** In the order of their descriptors in the mailbox; the descriptors of the claims follow. */
   readonly links: readonly PlannedLink[]
   readonly addresses: readonly PlannedAddress[]
   /** Best first. */
-  readonly routes: readonly PlannedRoute[]
+  readonly routes: readonly GuardRoute[]
   /** How long new connections are refused, in ms. */
   readonly stayMs: number
 }
 
-export interface Connection {
+export interface GuardedConnection {
   readonly local: Address
   readonly remote: Address
   /** `localPort << 16 | remotePort` */
@@ -92,7 +92,7 @@ export const wordsOf = (memory: Uint8Array): Int32Array =>
 const isLinkLocalWord = (word: number | undefined): boolean => word === (0xfe800000 | 0)
 
 /** The address of four words of the stack's, without its zone. */
-export function addressOf(words: ArrayLike<number>, at = 0): Address {
+export function addressAt(words: ArrayLike<number>, at = 0): Address {
   let address = 0n
   for (let i = 0; i < 4; i++) {
     const word = i === 1 && isLinkLocalWord(words[at]) ? 0 : words[at + i]!
@@ -104,7 +104,7 @@ export function addressOf(words: ArrayLike<number>, at = 0): Address {
 const ADDRESS_KEYS = ['address', 'prefix', 'via']
 
 /** @returns false if it is too large; the former plan stays then */
-export function writePlan(memory: Uint8Array, plan: Plan): boolean {
+export function writePlan(memory: Uint8Array, plan: GuardPlan): boolean {
   const text = JSON.stringify(plan, (_, value) => (typeof value === 'bigint' ? String(value) : value))
   const words = wordsOf(memory)
   const copy = 1 - words[CURRENT]!
@@ -117,7 +117,7 @@ export function writePlan(memory: Uint8Array, plan: Plan): boolean {
 }
 
 /** @returns null if none was written */
-export function readPlan(memory: Uint8Array): Plan | null {
+export function readPlan(memory: Uint8Array): GuardPlan | null {
   const words = wordsOf(memory)
   const copy = words[CURRENT]!
   const start = HEADER_BYTES + copy * PLAN_BYTES
@@ -125,18 +125,18 @@ export function readPlan(memory: Uint8Array): Plan | null {
   if (text === '') return null
   return JSON.parse(text, (key, value) =>
     ADDRESS_KEYS.includes(key) && value !== null ? BigInt(value) : value,
-  ) as Plan
+  ) as GuardPlan
 }
 
-export function readConnections(memory: Uint8Array): Connection[] {
+export function readConnections(memory: Uint8Array): GuardedConnection[] {
   const words = wordsOf(memory)
-  const found: Connection[] = []
+  const found: GuardedConnection[] = []
   for (let slot = 0; slot < words[SLOTS_USED]!; slot++) {
     const at = TABLE_WORD + slot * SLOT_WORDS
     const ports = words[at + SLOT_PORTS]!
     if (ports === 0) continue
     const zone = isLinkLocalWord(words[at + 4]) ? words[at + 5]! : 0
-    found.push({ local: addressOf(words, at), remote: addressOf(words, at + 4), ports, zone })
+    found.push({ local: addressAt(words, at), remote: addressAt(words, at + 4), ports, zone })
   }
   return found
 }

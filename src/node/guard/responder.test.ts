@@ -4,17 +4,26 @@ import { parseAddress } from '../../base/address.ts'
 import { Prng } from '../../base/prng.ts'
 import { Tcb } from '../../inet/tcp/tcb.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
-import { ACK, frame, neighbourReply, neighbourRequest, RST, readIp, SYN, tcpPacket } from './packets.ts'
-import { addressOf, MEMORY_BYTES, type Plan, readConnections, readPlan, writePlan } from './plan.ts'
+import {
+  ACK,
+  ethernetFrame,
+  neighbourReply,
+  neighbourRequest,
+  RST,
+  readIp,
+  SYN,
+  tcpPacket,
+} from './packets.ts'
+import { addressAt, type GuardPlan, MEMORY_BYTES, readConnections, readPlan, writePlan } from './plan.ts'
 import { Responder } from './responder.ts'
 import { SharedConnections } from './shared-connections.ts'
 
-const ip = (text: string): bigint => addressOf(parseAddress(text)!.words)
+const ip = (text: string): bigint => addressAt(parseAddress(text)!.words)
 const OWN = { mac: '020000000002', address: ip('10.0.0.2') }
 const OWN6 = { ...OWN, address: ip('fd00::2') }
 const PEER = { mac: '020000000001', address: ip('10.0.0.1') }
 const VIRTUAL = ip('10.0.0.100')
-const PLAN: Plan = {
+const PLAN: GuardPlan = {
   links: [{ mac: OWN.mac, headerBytes: 10, isSocket: false, setup: null, namespace: '', zone: 1 }],
   addresses: [OWN.address, OWN6.address, VIRTUAL].map(address => ({
     address,
@@ -44,7 +53,11 @@ function guardOf(local = OWN.address) {
 }
 
 const segment = (flags: number, ack = 0, to = OWN.address, port = 4_000): Buffer =>
-  frame(PEER.mac, OWN.mac, tcpPacket(PEER.address, to, { ports: (port << 16) | 80, seq: 9, ack, flags }))
+  ethernetFrame(
+    PEER.mac,
+    OWN.mac,
+    tcpPacket(PEER.address, to, { ports: (port << 16) | 80, seq: 9, ack, flags }),
+  )
 
 const read = (frames: readonly Buffer[]) =>
   frames.map(bytes => {
@@ -70,7 +83,7 @@ describe('the guard of a dead node', () => {
     const { responder, answers, round } = guardOf(VIRTUAL)
     expect(round()).toEqual([neighbourRequest(OWN, PEER.address)])
     expect(read(answers(neighbourReply(PEER, OWN)))).toEqual([{ flags: SYN, seq: 0 }])
-    const resets = answers(frame('020000000009', OWN.mac, segment(ACK, 7, VIRTUAL).subarray(14)))
+    const resets = answers(ethernetFrame('020000000009', OWN.mac, segment(ACK, 7, VIRTUAL).subarray(14)))
     expect(read(resets)).toEqual([{ flags: RST, seq: 7 }])
     // Not back to the balancer.
     expect(resets[0]!.toString('hex', 0, 6)).toBe(PEER.mac)

@@ -11,8 +11,8 @@ import {
   ARP_KIND,
   ARP_REQUEST,
   ETHER_BYTES,
+  ethernetFrame,
   FIN,
-  frame,
   ICMPV6,
   type IpPacket,
   isUnicast,
@@ -35,7 +35,7 @@ import {
   tcpPacket,
   UDP,
 } from './packets.ts'
-import type { Address, Connection, Plan, PlannedAddress } from './plan.ts'
+import type { Address, GuardedConnection, GuardPlan, PlannedAddress } from './plan.ts'
 
 /** ICMP errors between two calls of {@link Responder.refill}. */
 export const ERRORS_MAX = 1_000
@@ -50,7 +50,7 @@ interface Hop {
   waiting: Peer[]
 }
 
-interface Peer extends Connection {
+interface Peer extends GuardedConnection {
   readonly hop: Hop
   probed: boolean
 }
@@ -60,7 +60,7 @@ const keyOf = (local: Address, remote: Address, ports: number): string => `${loc
 export class Responder {
   /** Another host has one of the addresses, or is about to take it: the node may be back, somewhere else. */
   replaced = false
-  private readonly plan: Plan
+  private readonly plan: GuardPlan
   private readonly send: (link: number, bytes: Buffer) => void
   private readonly addresses = new Map<Address, PlannedAddress[]>()
   private readonly hops = new Map<string, Hop>()
@@ -73,7 +73,11 @@ export class Responder {
   private due: Peer[] = []
   private errorsLeft = ERRORS_MAX
 
-  constructor(plan: Plan, connections: readonly Connection[], send: (link: number, bytes: Buffer) => void) {
+  constructor(
+    plan: GuardPlan,
+    connections: readonly GuardedConnection[],
+    send: (link: number, bytes: Buffer) => void,
+  ) {
     this.plan = plan
     this.send = send
     for (const own of plan.addresses)
@@ -96,7 +100,7 @@ export class Responder {
     return this.silent.size === 0
   }
 
-  private hopTo({ remote, zone }: Connection): Hop | null {
+  private hopTo({ remote, zone }: GuardedConnection): Hop | null {
     const { links, routes } = this.plan
     if (zone === 0 && this.addresses.has(remote)) return null
     const route =
@@ -149,7 +153,7 @@ export class Responder {
 
   private sendIp(link: number, to: string, packet: Buffer): void {
     const { mac } = this.plan.links[link]!
-    this.send(link, mac === null ? packet : frame(mac, to, packet))
+    this.send(link, mac === null ? packet : ethernetFrame(mac, to, packet))
   }
 
   /** A packet or frame has arrived. */

@@ -3,7 +3,7 @@
 import type { Definition } from './ast.ts'
 import type { LexerOptions } from './directives.ts'
 import { tokenize } from './lexer.ts'
-import type { Interface, ValueStyle } from './model.ts'
+import type { IdlInterface, ValueStyle } from './model.ts'
 import { parseInterface, parseMacro } from './parser.ts'
 import { PREDECLARED } from './predeclared.ts'
 import { resolveInterface } from './resolve-interface.ts'
@@ -22,7 +22,7 @@ interface AnalyzeOptions extends LexerOptions {
 
 interface Analysis {
   /** `null` if there are errors. */
-  readonly interface: Interface | null
+  readonly interface: IdlInterface | null
   /** Errors and warnings, in the order in which they were found. */
   readonly problems: readonly Problem[]
   /** Total number of errors; more than are listed, if there were too many. */

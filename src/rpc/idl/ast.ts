@@ -3,29 +3,29 @@
  *
  * @see RFC 4506 §6.3 and RFC 5531 §12.2 for the grammar
  */
-import type { Place } from './source.ts'
+import type { SourceSpan } from './source.ts'
 
-export interface Name {
+export interface Identifier {
   readonly text: string
-  readonly place: Place
+  readonly place: SourceSpan
 }
 
 export type Expression =
-  | { readonly kind: 'number'; readonly value: bigint; readonly place: Place }
-  | { readonly kind: 'string'; readonly value: string; readonly place: Place }
-  | { readonly kind: 'name'; readonly name: string; readonly place: Place }
+  | { readonly kind: 'number'; readonly value: bigint; readonly place: SourceSpan }
+  | { readonly kind: 'string'; readonly value: string; readonly place: SourceSpan }
+  | { readonly kind: 'name'; readonly name: string; readonly place: SourceSpan }
   | {
       readonly kind: 'unary'
       readonly operator: string
       readonly operand: Expression
-      readonly place: Place
+      readonly place: SourceSpan
     }
   | {
       readonly kind: 'binary'
       readonly operator: string
       readonly left: Expression
       readonly right: Expression
-      readonly place: Place
+      readonly place: SourceSpan
     }
 
 /** Types that are a single value on the wire. `char` and `short` are encoded as an int of the same signedness. */
@@ -40,12 +40,12 @@ export type Primitive =
   | 'bool'
 
 export type TypeSyntax =
-  | { readonly kind: 'primitive'; readonly primitive: Primitive; readonly place: Place }
-  | { readonly kind: 'named'; readonly name: Name }
-  | { readonly kind: 'opaque'; readonly place: Place }
-  | { readonly kind: 'string'; readonly place: Place }
-  | { readonly kind: 'void'; readonly place: Place }
-  | { readonly kind: 'inline'; readonly body: Body; readonly place: Place }
+  | { readonly kind: 'primitive'; readonly primitive: Primitive; readonly place: SourceSpan }
+  | { readonly kind: 'named'; readonly name: Identifier }
+  | { readonly kind: 'opaque'; readonly place: SourceSpan }
+  | { readonly kind: 'string'; readonly place: SourceSpan }
+  | { readonly kind: 'void'; readonly place: SourceSpan }
+  | { readonly kind: 'inline'; readonly body: BodySyntax; readonly place: SourceSpan }
 
 /** `T name`, `T *name`, `T name[N]`, `T name<N>`. */
 export type Shape = 'plain' | 'optional' | 'fixed' | 'variable'
@@ -53,7 +53,7 @@ export type Shape = 'plain' | 'optional' | 'fixed' | 'variable'
 export interface Declaration {
   readonly type: TypeSyntax
   /** `null` where a name may be left out. */
-  readonly name: Name | null
+  readonly name: Identifier | null
   readonly shape: Shape
   /** Size bound: always present for `fixed`, optional for `variable`. */
   readonly bound: Expression | null
@@ -61,29 +61,29 @@ export interface Declaration {
 }
 
 export interface EnumMember {
-  readonly name: Name
+  readonly name: Identifier
   /** `null`: one more than the member before. */
   readonly value: Expression | null
   readonly doc: string | null
 }
 
-export interface Arm {
+export interface UnionArm {
   /** `default` is the arm without. */
   readonly cases: readonly Expression[]
   readonly isDefault: boolean
   /** `null` for `void`. */
   readonly declaration: Declaration | null
-  readonly place: Place
+  readonly place: SourceSpan
   readonly doc: string | null
 }
 
-export type Body =
+export type BodySyntax =
   | { readonly kind: 'enum'; readonly members: readonly EnumMember[] }
   | { readonly kind: 'struct'; readonly fields: readonly Declaration[] }
-  | { readonly kind: 'union'; readonly discriminant: Declaration; readonly arms: readonly Arm[] }
+  | { readonly kind: 'union'; readonly discriminant: Declaration; readonly arms: readonly UnionArm[] }
 
 export interface Procedure {
-  readonly name: Name
+  readonly name: Identifier
   readonly result: Declaration
   /** Empty for `(void)`. */
   readonly parameters: readonly Declaration[]
@@ -92,7 +92,7 @@ export interface Procedure {
 }
 
 export interface Version {
-  readonly name: Name
+  readonly name: Identifier
   readonly procedures: readonly Procedure[]
   readonly number: Expression
   readonly doc: string | null
@@ -101,7 +101,7 @@ export interface Version {
 export type Definition =
   | {
       readonly kind: 'const'
-      readonly name: Name
+      readonly name: Identifier
       readonly value: Expression
       readonly doc: string | null
       /** See `MacroConstant`. */
@@ -109,10 +109,15 @@ export type Definition =
       readonly isMacro: boolean
     }
   | { readonly kind: 'typedef'; readonly declaration: Declaration; readonly doc: string | null }
-  | { readonly kind: 'type'; readonly name: Name; readonly body: Body; readonly doc: string | null }
+  | {
+      readonly kind: 'type'
+      readonly name: Identifier
+      readonly body: BodySyntax
+      readonly doc: string | null
+    }
   | {
       readonly kind: 'program'
-      readonly name: Name
+      readonly name: Identifier
       readonly versions: readonly Version[]
       readonly number: Expression
       readonly doc: string | null

@@ -1,12 +1,12 @@
 /** The values of constants, of members of enums, and of the expressions over them. */
-import type { EnumMember, Expression, Name } from './ast.ts'
-import type { Member } from './model.ts'
-import type { Place, Problems } from './source.ts'
+import type { EnumMember, Expression, Identifier } from './ast.ts'
+import type { IdlEnumMember } from './model.ts'
+import type { Problems, SourceSpan } from './source.ts'
 
 type Value = bigint | string
 
 interface Entry {
-  readonly name: Name
+  readonly name: Identifier
   readonly compute: () => Value | null
   /** `undefined` before it was asked for, `computing` while it is. */
   value: Value | null | undefined | 'computing'
@@ -40,7 +40,7 @@ export class Constants {
   }
 
   /** @returns false if the name is taken; that is reported unless one of the two declarations is passed through to C */
-  declare(name: Name, expression: Expression, passedThrough: boolean): boolean {
+  declare(name: Identifier, expression: Expression, passedThrough: boolean): boolean {
     return this.#add(name, passedThrough, () => this.#evaluate(expression))
   }
 
@@ -77,7 +77,7 @@ export class Constants {
     return value
   }
 
-  #add(name: Name, passedThrough: boolean, compute: () => Value | null): boolean {
+  #add(name: Identifier, passedThrough: boolean, compute: () => Value | null): boolean {
     const there = this.#entries.get(name.text)
     if (there !== undefined && !there.passedThrough) {
       if (!passedThrough)
@@ -99,7 +99,7 @@ export class Constants {
     if (entry === undefined) return null
     if (entry.value === 'computing') {
       if (entry.name.place.file.text !== '')
-        this.#tell(entry.name.place, `the value of "${name}" is made of itself`)
+        this.#report(entry.name.place, `the value of "${name}" is made of itself`)
       entry.value = null
     }
     if (entry.value === undefined) {
@@ -111,12 +111,12 @@ export class Constants {
     return entry.value === 'computing' ? null : entry.value
   }
 
-  #tell(place: Place, message: string, hint: string | null = null): void {
+  #report(place: SourceSpan, message: string, hint: string | null = null): void {
     if (!this.#isQuiet) this.#problems.error(place, message, hint)
   }
 
-  #tooLong(place: Place): null {
-    this.#tell(place, `more than ${MAX_CHAIN} constants are made of each other`)
+  #tooLong(place: SourceSpan): null {
+    this.#report(place, `more than ${MAX_CHAIN} constants are made of each other`)
     return null
   }
 
@@ -125,23 +125,23 @@ export class Constants {
     const value = this.#evaluate(expression)
     if (value === null) return null
     if (typeof value === 'string') {
-      this.#tell(expression.place, `${what} is a number, not a string`)
+      this.#report(expression.place, `${what} is a number, not a string`)
       return null
     }
     if (value >= min && value <= max) return Number(value)
-    this.#tell(expression.place, `${what} cannot be ${value}`, `it is from ${min} to ${max}`)
+    this.#report(expression.place, `${what} cannot be ${value}`, `it is from ${min} to ${max}`)
     return null
   }
 
   /** The members of an enum with their numbers; those that are wrong are left out. */
-  members(members: readonly EnumMember[]): Member[] {
+  members(members: readonly EnumMember[]): IdlEnumMember[] {
     return members.flatMap(({ name, doc }) => {
       const value = this.valueOf(name.text)
       if (value === null) return []
       if (typeof value === 'bigint' && BigInt.asIntN(32, value) === value)
         return [{ name: name.text, value: Number(value), doc }]
       const shown = typeof value === 'string' ? 'a string' : `${value}`
-      this.#tell(
+      this.#report(
         name.place,
         `"${name.text}" is ${shown}, out of the range of an enum`,
         `it is from ${-(2 ** 31)} to ${2 ** 31 - 1}`,
@@ -164,21 +164,21 @@ export class Constants {
     }
   }
 
-  #named(name: string, place: Place): Value | null {
+  #named(name: string, place: SourceSpan): Value | null {
     if (this.#entries.has(name)) return this.valueOf(name)
     const near = this.#problems.isFull ? null : nearest(name, [...this.#entries.keys()])
     const hint =
       near === null
         ? `declare it by const, enum or #define, read its file by --with, or give its value: -D ${name}=1`
         : `"${near}" is one`
-    this.#tell(place, `there is no constant "${name}"`, hint)
+    this.#report(place, `there is no constant "${name}"`, hint)
     return null
   }
 
   #unary({ operator, operand, place }: Extract<Expression, { kind: 'unary' }>): Value | null {
     const value = this.#evaluate(operand)
     if (typeof value === 'bigint') return operator === '-' ? -value : operator === '~' ? ~value : value
-    if (value !== null) this.#tell(place, `a string has no ${operator}`)
+    if (value !== null) this.#report(place, `a string has no ${operator}`)
     return null
   }
 
@@ -186,12 +186,12 @@ export class Constants {
     const [a, b] = [this.#evaluate(left), this.#evaluate(right)]
     if (a === null || b === null) return null
     if (typeof a === 'string' || typeof b === 'string') {
-      this.#tell(place, 'strings cannot be computed with')
+      this.#report(place, 'strings cannot be computed with')
       return null
     }
     const value = operate(operator, a, b)
     if (value !== null && value < LIMIT && value > -LIMIT) return value
-    this.#tell(place, value === null ? 'this cannot be computed' : 'this number is beyond all that XDR has')
+    this.#report(place, value === null ? 'this cannot be computed' : 'this number is beyond all that XDR has')
     return null
   }
 }

@@ -1,5 +1,14 @@
 /** Declarations, and the bodies of enums, structs and unions. */
-import type { Arm, Body, Declaration, EnumMember, Expression, Name, Shape, TypeSyntax } from './ast.ts'
+import type {
+  BodySyntax,
+  Declaration,
+  EnumMember,
+  Expression,
+  Identifier,
+  Shape,
+  TypeSyntax,
+  UnionArm,
+} from './ast.ts'
 import { parseExpression } from './expressions.ts'
 import { ParseFailure, shown, type TokenReader } from './token-reader.ts'
 import { docBefore, docBehind } from './tokens.ts'
@@ -49,7 +58,7 @@ function shapeOf(
   reader: TokenReader,
   type: TypeSyntax,
   isOptional: boolean,
-  name: Name | null,
+  name: Identifier | null,
 ): { shape: Shape; bound: Expression | null } {
   const { place } = reader.peek()
   if (reader.is('[') || reader.is('<')) {
@@ -102,12 +111,16 @@ function tagged(reader: TokenReader, kind: 'enum' | 'struct' | 'union', nesting:
   return { kind: 'inline', body: parseBody(reader, kind, nesting + 1), place }
 }
 
-export function parseBody(reader: TokenReader, kind: 'enum' | 'struct' | 'union', nesting: number): Body {
+export function parseBody(
+  reader: TokenReader,
+  kind: 'enum' | 'struct' | 'union',
+  nesting: number,
+): BodySyntax {
   if (kind === 'enum') return enumBody(reader)
   return kind === 'struct' ? structBody(reader, nesting) : unionBody(reader, nesting)
 }
 
-function enumBody(reader: TokenReader): Body {
+function enumBody(reader: TokenReader): BodySyntax {
   const open = reader.expect('{', 'in front of the members')
   const members: EnumMember[] = []
   while (!reader.is('}') && !reader.isAtEnd) {
@@ -123,7 +136,7 @@ function enumBody(reader: TokenReader): Body {
   return { kind: 'enum', members }
 }
 
-function structBody(reader: TokenReader, nesting: number): Body {
+function structBody(reader: TokenReader, nesting: number): BodySyntax {
   const open = reader.expect('{', 'in front of the fields')
   const before = reader.problems.errorCount
   const fields: Declaration[] = []
@@ -140,14 +153,14 @@ function field(reader: TokenReader, nesting: number): Declaration {
   return { ...declaration, doc: declaration.doc ?? docBehind(reader.peek()) }
 }
 
-function unionBody(reader: TokenReader, nesting: number): Body {
+function unionBody(reader: TokenReader, nesting: number): BodySyntax {
   reader.expect('switch', 'behind the name of the union')
   reader.expect('(', 'in front of the discriminant')
   const discriminant = parseDeclaration(reader, 'a discriminant', nesting)
   reader.expect(')', 'behind the discriminant')
   const open = reader.expect('{', 'in front of the arms')
   const before = reader.problems.errorCount
-  const arms: Arm[] = []
+  const arms: UnionArm[] = []
   statements(reader, () => arms.push(arm(reader, nesting)))
   reader.expect('}', 'behind the arms')
   if (arms.length === 0 && reader.problems.errorCount === before)
@@ -155,7 +168,7 @@ function unionBody(reader: TokenReader, nesting: number): Body {
   return { kind: 'union', discriminant, arms }
 }
 
-function arm(reader: TokenReader, nesting: number): Arm {
+function arm(reader: TokenReader, nesting: number): UnionArm {
   const { place } = reader.peek()
   const doc = docBefore(reader.peek())
   const cases: Expression[] = []

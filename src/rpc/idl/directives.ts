@@ -2,7 +2,7 @@
 
 import { evaluateCondition } from './conditions.ts'
 import { Scanner, type SpecialLine } from './scanner.ts'
-import { type Place, type Problems, type SourceFile, sourceFile } from './source.ts'
+import { type Problems, type SourceFile, type SourceSpan, sourceFile } from './source.ts'
 import type { MacroConstant, Token } from './tokens.ts'
 
 const MAX_INCLUDE_DEPTH = 16
@@ -156,12 +156,12 @@ function looksLikeValue(body: readonly Token[]): boolean {
   )
 }
 
-function placeOf({ file, offset, text }: SpecialLine): Place {
+function placeOf({ file, offset, text }: SpecialLine): SourceSpan {
   return { file, offset, length: 1 + text.length }
 }
 
 interface Branch {
-  readonly place: Place
+  readonly place: SourceSpan
   readonly outerActive: boolean
   active: boolean
   taken: boolean

@@ -26,7 +26,7 @@ import {
   xdrVoid,
 } from '../xdr/index.ts'
 import type { Primitive } from './ast.ts'
-import type { Field, NamedType, ResolvedArm, TypeBody, WireType } from './model.ts'
+import type { IdlField, NamedType, ResolvedArm, TypeBody, WireType } from './model.ts'
 import { listEntryOf, visibleFields } from './typescript-names.ts'
 
 type Codec = XdrCodec<unknown>
@@ -56,7 +56,7 @@ export class DynamicCodecs {
   readonly #named = new Map<NamedType, Codec>()
 
   /** Several parameters are one tuple, one after the other on the wire. */
-  argument(parameters: readonly Field[]): Codec {
+  argument(parameters: readonly IdlField[]): Codec {
     if (parameters.length === 0) return xdrVoid as Codec
     if (parameters.length === 1) return this.of(parameters[0]!.type)
     const codecs = parameters.map(({ type }) => this.of(type))
@@ -121,7 +121,7 @@ export class DynamicCodecs {
     }
   }
 
-  #struct(fields: readonly Field[]): Codec {
+  #struct(fields: readonly IdlField[]): Codec {
     const codecs = fields.map(({ type }) => this.of(type))
     return {
       encode(xdr, value) {

@@ -2,12 +2,19 @@
 import { call, imports, object, WIDTH } from './code.ts'
 import { Codecs } from './codec-text.ts'
 import type { Specifiers } from './emit-types.ts'
-import { behindNames, type Field, type Interface, type NamedType, partsOf, type WireType } from './model.ts'
+import {
+  behindNames,
+  type IdlField,
+  type IdlInterface,
+  type NamedType,
+  typesIn,
+  type WireType,
+} from './model.ts'
 import { enumBehind, type TypeScriptNames, typeText, visibleFields } from './typescript-names.ts'
 import { type UnionBody, unionText } from './union-arms.ts'
 
 export function emitCodecs(
-  from: Interface,
+  from: IdlInterface,
   names: TypeScriptNames,
   specifiers: Specifiers,
   typesFile: string,
@@ -27,7 +34,7 @@ function inOrder(types: readonly NamedType[]): NamedType[] {
   const place = (type: NamedType): void => {
     if (placed.has(type)) return
     placed.add(type)
-    if (type.body.kind === 'alias') for (const part of partsOf(type.body)) within(part)
+    if (type.body.kind === 'alias') for (const part of typesIn(type.body)) within(part)
     ordered.push(type)
   }
   const within = (type: WireType): void => {
@@ -72,7 +79,7 @@ class CodecEmitter {
     }
   }
 
-  #struct(head: string, fields: readonly Field[]): string {
+  #struct(head: string, fields: readonly IdlField[]): string {
     const forms = this.#names.fields(fields)
     const puts = fields.map(field => `${this.#put(field, `value.${forms.get(field.name)}`, forms, '    ')}\n`)
     const gets = fields.map(
@@ -81,13 +88,13 @@ class CodecEmitter {
     return `${head} {\n  encode(xdr, value) {\n${puts.join('')}  },\n  decode(xdr) {\n    return {\n${gets.join('')}    }\n  },\n}\n`
   }
 
-  #put({ name, type }: Field, value: string, forms: ReadonlyMap<string, string>, indent: string): string {
+  #put({ name, type }: IdlField, value: string, forms: ReadonlyMap<string, string>, indent: string): string {
     const { head, args } = this.#codecs.put(type, forms.get(name)!, value)
     return call(head, args, '', indent)
   }
 
   #get(
-    { name, type }: Field,
+    { name, type }: IdlField,
     before: string,
     forms: ReadonlyMap<string, string>,
     tail: string,
@@ -111,7 +118,7 @@ class CodecEmitter {
     const form = forms.get(discriminant.name)!
     const first = this.#put(discriminant, `value.${form}`, forms, '    ')
     const shown = text.arms.filter(({ field }) => field !== null || text.isOpen || text.rest?.field != null)
-    const taken = (field: Field): string => {
+    const taken = (field: IdlField): string => {
       const property = forms.get(field.name)!
       return text.isNumber && text.rest !== null ? this.#cast(field, property) : `value.${property}`
     }
@@ -132,7 +139,7 @@ class CodecEmitter {
   }
 
   /** TypeScript cannot narrow the union to this arm by a number. */
-  #cast({ type }: Field, property: string): string {
+  #cast({ type }: IdlField, property: string): string {
     const text = typeText(type, this.#names, name => {
       const from = name === 'XdrOpaque' ? this.runtime : this.types
       from.add(`type ${name}`)
@@ -145,7 +152,7 @@ class CodecEmitter {
     const text = unionText(body, this.#names)
     const form = forms.get(discriminant.name)!
     const first = this.#get(discriminant, 'const discriminant = ', forms, '', '    ')
-    const made = (field: Field | null): string => {
+    const made = (field: IdlField | null): string => {
       const properties = [`${form}: discriminant`]
       if (field !== null) {
         const { head, args } = this.#codecs.get(field.type, forms.get(field.name)!)
@@ -172,7 +179,7 @@ class CodecEmitter {
   }
 
   /** The object of an enum's numbers, which cases name. */
-  #useEnum({ type }: Field): void {
+  #useEnum({ type }: IdlField): void {
     const of = enumBehind(type)
     if (of !== null) this.types.add(this.#names.type(of))
   }

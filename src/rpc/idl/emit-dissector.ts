@@ -4,9 +4,9 @@
  */
 
 import { DISSECTOR_LUA } from './dissector-lua.ts'
-import type { Field, Interface, NamedType, WireType } from './model.ts'
+import type { IdlField, IdlInterface, NamedType, WireType } from './model.ts'
 
-export function emitDissector({ types, programs }: Interface, name: string): string {
+export function emitDissector({ types, programs }: IdlInterface, name: string): string {
   const description = types.map(type => `T[${text(type.name)}] = ${typeTable(type)}`)
   const versions = programs.flatMap(program =>
     program.versions.map(version => {
@@ -44,7 +44,7 @@ function typeTable({ body }: NamedType): string {
   }
 }
 
-function fieldTable({ name, type }: Field): string {
+function fieldTable({ name, type }: IdlField): string {
   return `{name = ${text(name)}, type = ${wireTable(type)}}`
 }
 

@@ -2,7 +2,7 @@
 import { call, imports, quoted, tsdoc, WIDTH } from './code.ts'
 import { Codecs } from './codec-text.ts'
 import type { Specifiers } from './emit-types.ts'
-import type { Field, Interface, Program, ResolvedProcedure, ResolvedVersion } from './model.ts'
+import type { IdlField, IdlInterface, IdlProgram, ResolvedProcedure, ResolvedVersion } from './model.ts'
 import { lowerFirst, versionForm } from './names.ts'
 import { type TypeScriptNames, typeText } from './typescript-names.ts'
 
@@ -13,14 +13,14 @@ interface StubFiles {
 }
 
 interface Version {
-  readonly program: Program
+  readonly program: IdlProgram
   readonly version: ResolvedVersion
   /** `NfsV3` */
   readonly form: string
   readonly methods: ReadonlyMap<string, string>
 }
 
-function versionsOf({ programs }: Interface, names: TypeScriptNames): Version[] {
+function versionsOf({ programs }: IdlInterface, names: TypeScriptNames): Version[] {
   const all = programs.flatMap(program => program.versions.map(version => ({ program, version })))
   const forms = all.map(({ program, version }) => versionForm(program.name, version.number))
   return all.map(({ program, version }, at) => {
@@ -42,7 +42,7 @@ class Signatures {
     this.#names = names
   }
 
-  of(type: Field['type']): string {
+  of(type: IdlField['type']): string {
     return typeText(type, this.#names, name => {
       if (name === 'XdrOpaque') this.runtime.add('type XdrOpaque')
       else this.types.add(`type ${name}`)
@@ -70,7 +70,7 @@ class Signatures {
 }
 
 export function emitProcedures(
-  from: Interface,
+  from: IdlInterface,
   names: TypeScriptNames,
   specifiers: Specifiers,
   files: StubFiles,
@@ -140,7 +140,7 @@ function argumentCodec({ parameters }: ResolvedProcedure, codecs: Codecs): strin
 }
 
 export function emitClient(
-  from: Interface,
+  from: IdlInterface,
   names: TypeScriptNames,
   specifiers: Specifiers,
   files: StubFiles,
@@ -189,7 +189,7 @@ function isNull({ number, parameters, result }: ResolvedProcedure): boolean {
 }
 
 export function emitServer(
-  from: Interface,
+  from: IdlInterface,
   names: TypeScriptNames,
   specifiers: Specifiers,
   files: StubFiles,

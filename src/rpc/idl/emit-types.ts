@@ -1,6 +1,6 @@
 /** The file of types: constants, enums as objects of numbers, structs as interfaces, unions as unions. */
 import { imports, quoted, tsdoc, WIDTH } from './code.ts'
-import type { Constant, Interface, NamedType, TypeBody } from './model.ts'
+import type { Constant, IdlInterface, NamedType, TypeBody } from './model.ts'
 import { memberName } from './names.ts'
 import { type TypeScriptNames, typeText, visibleFields } from './typescript-names.ts'
 import { type UnionBody, unionText } from './union-arms.ts'
@@ -13,7 +13,7 @@ export interface Specifiers {
 
 type Use = (name: string) => void
 
-export function emitTypes(from: Interface, names: TypeScriptNames, specifiers: Specifiers): string {
+export function emitTypes(from: IdlInterface, names: TypeScriptNames, specifiers: Specifiers): string {
   const used = new Set<string>()
   const use: Use = name => {
     if (name === 'XdrOpaque') used.add('type XdrOpaque')

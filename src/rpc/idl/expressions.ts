@@ -1,6 +1,6 @@
 /** Expressions of constants: RFC 4506 has numbers and names, files in use have sums and shifts too. */
 import type { Expression } from './ast.ts'
-import type { Place } from './source.ts'
+import type { SourceSpan } from './source.ts'
 import { shown, type TokenReader } from './token-reader.ts'
 
 const LEVELS: readonly (readonly string[])[] = [['|'], ['&'], ['<<', '>>'], ['+', '-'], ['*', '/']]
@@ -75,7 +75,7 @@ function escaped(text: string): number {
   return ESCAPES[text] ?? (/[\\'"?]/.test(text) ? text.charCodeAt(0) : Number.NaN)
 }
 
-function from(first: Place, last: Place): Place {
+function from(first: SourceSpan, last: SourceSpan): SourceSpan {
   if (first.file !== last.file || last.offset < first.offset) return first
   return { ...first, length: last.offset + last.length - first.offset }
 }

@@ -19,7 +19,7 @@ import {
 } from '../xdr/index.ts'
 import { analyze } from './analyze.ts'
 import { baseName, generate } from './generate.ts'
-import type { Interface } from './model.ts'
+import type { IdlInterface } from './model.ts'
 import { formatProblem } from './source.ts'
 import { TypeScriptNames } from './typescript-names.ts'
 
@@ -36,7 +36,7 @@ const EVERYTHING: CorpusFile = {
 const CORPUS = [EVERYTHING, ...OWN_CORPUS, ...DEBIAN_CORPUS]
 const partly = DEBIAN_CORPUS.length === 0 ? ' (without those of Debian: rpcsvc-proto is not installed)' : ''
 
-function interfaceOf({ files }: CorpusFile): Interface {
+function interfaceOf({ files }: CorpusFile): IdlInterface {
   const { interface: found, problems } = analyze(files, { include })
   expect(problems.filter(({ severity }) => severity === 'error').map(formatProblem)).toEqual([])
   return found!

@@ -3,7 +3,7 @@ import { emitCodecs } from './emit-codecs.ts'
 import { emitDissector } from './emit-dissector.ts'
 import { emitClient, emitProcedures, emitServer } from './emit-stubs.ts'
 import { emitTypes, type Specifiers } from './emit-types.ts'
-import { type Interface, type NamedType, partsOf, type WireType } from './model.ts'
+import { type IdlInterface, type NamedType, typesIn, type WireType } from './model.ts'
 import { TypeScriptNames } from './typescript-names.ts'
 
 interface GenerateOptions {
@@ -18,7 +18,7 @@ interface GenerateOptions {
 }
 
 /** Files by name, in the order in which they build on each other. */
-export function generate(found: Interface, options: GenerateOptions): ReadonlyMap<string, string> {
+export function generate(found: IdlInterface, options: GenerateOptions): ReadonlyMap<string, string> {
   const from = withoutUnused(found)
   const names = new TypeScriptNames(from)
   const specifiers = { xdr: 'putnext/xdr', rpc: 'putnext/rpc', ...options.specifiers }
@@ -53,19 +53,19 @@ export function baseName(file: string): string {
 }
 
 /** Drops unused types that were predeclared from C's headers. */
-function withoutUnused(found: Interface): Interface {
+function withoutUnused(found: IdlInterface): IdlInterface {
   const used = new Set<NamedType>()
   const within = (type: WireType): void => {
     if (type.kind === 'array' || type.kind === 'optional') return within(type.of)
     if (type.kind === 'named') used.add(type.type)
   }
-  for (const type of found.types) if (!type.isPredeclared) for (const part of partsOf(type.body)) within(part)
+  for (const type of found.types) if (!type.isPredeclared) for (const part of typesIn(type.body)) within(part)
   for (const { versions } of found.programs)
     for (const { procedures } of versions)
       for (const { parameters, result } of procedures)
         [...parameters.map(({ type }) => type), result].forEach(within)
   // A set gives what is added while it is gone through, too.
-  for (const type of used) for (const part of partsOf(type.body)) within(part)
+  for (const type of used) for (const part of typesIn(type.body)) within(part)
   return {
     ...found,
     constants: found.constants.filter(({ isPredeclared }) => !isPredeclared),

@@ -8,7 +8,7 @@ import { decodeMessage, encodeMessage, XdrDecoder, XdrEncoder } from '../xdr/ind
 import { analyze } from './analyze.ts'
 import { DynamicCodecs } from './dynamic-codec.ts'
 import { argumentFromJson, valueFromJson, valueToJson } from './json-values.ts'
-import type { Interface, WireType } from './model.ts'
+import type { IdlInterface, WireType } from './model.ts'
 
 const arena = new Arena({ sizeBytes: 4 * 1024 * 1024, poison: true })
 const encoder = new XdrEncoder(arena)
@@ -16,13 +16,13 @@ const decoder = new XdrDecoder()
 
 afterEach(() => arena.assertWhole())
 
-function read(text: string): Interface {
+function read(text: string): IdlInterface {
   const { interface: found, problems } = analyze([{ name: 'test.x', text }])
   expect(problems).toEqual([])
   return found!
 }
 
-function typeNamed(from: Interface, name: string): WireType {
+function typeNamed(from: IdlInterface, name: string): WireType {
   return { kind: 'named', type: from.types.find(type => type.name === name)! }
 }
 

@@ -18,8 +18,8 @@ import { StackError } from '../../base/errors.ts'
 import { armOf, type DynamicFields } from './dynamic-codec.ts'
 import {
   behindNames,
-  type Field,
-  type Member,
+  type IdlEnumMember,
+  type IdlField,
   type NamedType,
   type TypeBody,
   type WireType,
@@ -41,7 +41,7 @@ const NOT_FINITE = new Map([
  * The arguments of a procedure: nothing for none, the value of the only one, or an array of them.
  * @throws StackError `ERR_BAD_ARGUMENT` with the place
  */
-export function argumentFromJson(parameters: readonly Field[], json: unknown): unknown {
+export function argumentFromJson(parameters: readonly IdlField[], json: unknown): unknown {
   if (parameters.length === 0) {
     if (json === undefined || json === null) return undefined
     throw new StackError('ERR_BAD_ARGUMENT', 'this procedure takes no arguments')
@@ -115,7 +115,7 @@ function casesOf({ arms }: Union): string {
 }
 
 function fieldsFromJson(
-  fields: readonly Field[],
+  fields: readonly IdlField[],
   json: unknown,
   place: string,
   depth: number,
@@ -153,7 +153,7 @@ function primitiveFromJson(primitive: string, json: unknown, place: string): unk
   }
 }
 
-function enumFromJson(members: readonly Member[], json: unknown, place: string): number {
+function enumFromJson(members: readonly IdlEnumMember[], json: unknown, place: string): number {
   const found = members.find(({ name, value }) => name === json || value === json)
   return found?.value ?? bad(place, json, `one of ${members.map(({ name }) => name).join(', ')}`)
 }
@@ -213,7 +213,7 @@ export function valueToJson(type: WireType, value: unknown): unknown {
 }
 
 function namedToJson({ body, isListEntry }: NamedType, value: unknown): unknown {
-  const shown = (fields: readonly Field[]) =>
+  const shown = (fields: readonly IdlField[]) =>
     Object.fromEntries(
       fields.map(({ name, type }) => [name, valueToJson(type, (value as DynamicFields)[name])]),
     )

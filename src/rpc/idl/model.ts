@@ -1,6 +1,6 @@
 /** An interface with everything looked up: what the emitters write from. */
 import type { Primitive } from './ast.ts'
-import type { Place } from './source.ts'
+import type { SourceSpan } from './source.ts'
 
 /** The TypeScript representation of a value, as chosen by a tag in a comment (`@number`, `@view`, ...) or an option. */
 export interface ValueStyle {
@@ -28,14 +28,14 @@ export type WireType =
     }
   | { readonly kind: 'optional'; readonly of: WireType }
 
-export interface Field {
+export interface IdlField {
   readonly name: string
   readonly type: WireType
   readonly doc: string | null
-  readonly place: Place
+  readonly place: SourceSpan
 }
 
-export interface Member {
+export interface IdlEnumMember {
   readonly name: string
   readonly value: number
   readonly doc: string | null
@@ -46,20 +46,20 @@ export interface ResolvedArm {
   readonly cases: readonly { readonly value: number; readonly name: string | null }[]
   readonly isDefault: boolean
   /** `null` for void. */
-  readonly field: Field | null
+  readonly field: IdlField | null
   readonly doc: string | null
 }
 
 export type TypeBody =
   | { readonly kind: 'alias'; readonly type: WireType }
-  | { readonly kind: 'enum'; readonly members: readonly Member[] }
-  | { readonly kind: 'struct'; readonly fields: readonly Field[] }
-  | { readonly kind: 'union'; readonly discriminant: Field; readonly arms: readonly ResolvedArm[] }
+  | { readonly kind: 'enum'; readonly members: readonly IdlEnumMember[] }
+  | { readonly kind: 'struct'; readonly fields: readonly IdlField[] }
+  | { readonly kind: 'union'; readonly discriminant: IdlField; readonly arms: readonly ResolvedArm[] }
 
 export interface NamedType {
   readonly name: string
   readonly doc: string | null
-  readonly place: Place
+  readonly place: SourceSpan
   /** Whether C programs get the type from their headers; if so, it is emitted only if used. */
   readonly isPredeclared: boolean
   /** Set once, when all names are known. */
@@ -78,7 +78,7 @@ export interface Constant {
 export interface ResolvedProcedure {
   readonly name: string
   readonly number: number
-  readonly parameters: readonly Field[]
+  readonly parameters: readonly IdlField[]
   readonly result: WireType
   readonly doc: string | null
   readonly isIdempotent: boolean
@@ -91,17 +91,17 @@ export interface ResolvedVersion {
   readonly doc: string | null
 }
 
-export interface Program {
+export interface IdlProgram {
   readonly name: string
   readonly number: number
   readonly versions: readonly ResolvedVersion[]
   readonly doc: string | null
 }
 
-export interface Interface {
+export interface IdlInterface {
   readonly constants: readonly Constant[]
   readonly types: readonly NamedType[]
-  readonly programs: readonly Program[]
+  readonly programs: readonly IdlProgram[]
 }
 
 /** The type behind typedefs of nothing but a name. */
@@ -112,7 +112,7 @@ export function behindNames(type: WireType): WireType {
 }
 
 /** The types that a body holds directly. */
-export function partsOf(body: TypeBody): readonly WireType[] {
+export function typesIn(body: TypeBody): readonly WireType[] {
   switch (body.kind) {
     case 'alias':
       return [body.type]

@@ -1,14 +1,14 @@
 /** Programs, versions and procedures with their numbers (RFC 5531 §12). */
-import type { Definition, Expression, Name, Procedure, Version } from './ast.ts'
+import type { Definition, Expression, Identifier, Procedure, Version } from './ast.ts'
 import { readTags } from './doc-tags.ts'
-import type { Field, Program, ResolvedProcedure, ResolvedVersion } from './model.ts'
-import { MAX_SIZE, type Resolver } from './resolve.ts'
+import type { IdlField, IdlProgram, ResolvedProcedure, ResolvedVersion } from './model.ts'
+import { type IdlResolver, MAX_SIZE } from './resolve.ts'
 
 type ProgramDefinition = Extract<Definition, { kind: 'program' }>
 
-export function resolvePrograms(definitions: readonly Definition[], resolver: Resolver): Program[] {
+export function resolvePrograms(definitions: readonly Definition[], resolver: IdlResolver): IdlProgram[] {
   const found = definitions.filter((one): one is ProgramDefinition => one.kind === 'program')
-  const programs = new Map<string, Program & { readonly versions: ResolvedVersion[] }>()
+  const programs = new Map<string, IdlProgram & { readonly versions: ResolvedVersion[] }>()
   /** A program may be declared in parts, each with versions of its own; in C each version stands by itself. */
   const numbers = new Map<number, Numbers>()
   for (const { name, number, versions, doc } of found) {
@@ -28,13 +28,13 @@ export function resolvePrograms(definitions: readonly Definition[], resolver: Re
   return [...programs.values()]
 }
 
-function named({ text, place }: Name): { name: string; place: Name['place'] } {
+function named({ text, place }: Identifier): { name: string; place: Identifier['place'] } {
   return { name: text, place }
 }
 
 function resolveVersions(
   versions: readonly Version[],
-  resolver: Resolver,
+  resolver: IdlResolver,
   numbers: Numbers,
 ): ResolvedVersion[] {
   resolver.distinct(
@@ -48,7 +48,7 @@ function resolveVersions(
   })
 }
 
-function resolveProcedures(procedures: readonly Procedure[], resolver: Resolver): ResolvedProcedure[] {
+function resolveProcedures(procedures: readonly Procedure[], resolver: IdlResolver): ResolvedProcedure[] {
   resolver.distinct(
     procedures.map(({ name }) => named(name)),
     'procedure',
@@ -75,7 +75,7 @@ function resolveProcedures(procedures: readonly Procedure[], resolver: Resolver)
 }
 
 /** Arguments without a name are called `argument`, or `argument1` and so on where there are several, as in rpcgen -N. */
-function resolveParameters({ parameters, name, doc }: Procedure, resolver: Resolver): Field[] {
+function resolveParameters({ parameters, name, doc }: Procedure, resolver: IdlResolver): IdlField[] {
   const fields = parameters.map((parameter, at) => {
     const type = resolver.type({ ...parameter, doc }, name.text)
     const place = parameter.name?.place ?? name.place
@@ -89,10 +89,10 @@ function resolveParameters({ parameters, name, doc }: Procedure, resolver: Resol
 /** Numbers of one kind, each once. */
 class Numbers {
   readonly #seen = new Set<number>()
-  readonly #resolver: Resolver
+  readonly #resolver: IdlResolver
   readonly #what: string
 
-  constructor(resolver: Resolver, what: string) {
+  constructor(resolver: IdlResolver, what: string) {
     this.#resolver = resolver
     this.#what = what
   }

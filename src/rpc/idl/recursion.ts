@@ -1,5 +1,12 @@
 /** Recursive types: reports those of infinite size, and detects linked lists. */
-import { behindNames, type NamedType, type Program, partsOf, type TypeBody, type WireType } from './model.ts'
+import {
+  behindNames,
+  type IdlProgram,
+  type NamedType,
+  type TypeBody,
+  typesIn,
+  type WireType,
+} from './model.ts'
 import type { Problems } from './source.ts'
 
 /** Deepest nesting of types: the code that walks them is recursive. */
@@ -8,8 +15,8 @@ const MAX_DEPTH = 1_000
 export function checkRecursion(types: readonly NamedType[], problems: Problems): void {
   const tooDeep = (type: NamedType): void =>
     problems.error(type.place, `more than ${MAX_DEPTH} types are made of each other`)
-  const isSize = (body: TypeBody) => partsOf(body).flatMap(heldDirectly)
-  tellCycles(
+  const isSize = (body: TypeBody) => typesIn(body).flatMap(heldDirectly)
+  reportCycles(
     types,
     isSize,
     (type, path) => {
@@ -22,7 +29,7 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
   // TypeScript and the codecs need something with fields between a typedef and itself.
   const byAlias = (body: TypeBody) =>
     body.kind === 'alias' ? [named(body.type)].flatMap(type => type ?? []) : []
-  tellCycles(
+  reportCycles(
     types,
     byAlias,
     (type, path) => {
@@ -47,10 +54,10 @@ function named(type: WireType): NamedType | null {
   return type.kind === 'named' ? type.type : null
 }
 
-function tellCycles(
+function reportCycles(
   types: readonly NamedType[],
   next: (body: TypeBody) => readonly NamedType[],
-  tell: (type: NamedType, path: string) => void,
+  report: (type: NamedType, path: string) => void,
   tooDeep: (type: NamedType) => void,
 ): void {
   const done = new Set<NamedType>()
@@ -59,7 +66,7 @@ function tellCycles(
   const visit = (type: NamedType): void => {
     if (onPath.has(type)) {
       const names = [...path.slice(path.indexOf(type)), type].map(one => one.name)
-      return tell(type, names.join(' > '))
+      return report(type, names.join(' > '))
     }
     if (done.has(type)) return
     if (path.length >= MAX_DEPTH) {
@@ -78,14 +85,14 @@ function tellCycles(
 }
 
 /** A struct is a list entry if its last field points to the next one, and it is never used on its own. */
-export function markLists(types: readonly NamedType[], programs: readonly Program[]): void {
+export function markLists(types: readonly NamedType[], programs: readonly IdlProgram[]): void {
   const heldAlone = new Set<NamedType>()
   const look = (type: WireType): void => {
     if (type.kind === 'named') heldAlone.add(type.type)
     if (type.kind === 'array') look(type.of)
     if (type.kind === 'optional' && type.of.kind !== 'named') look(type.of)
   }
-  for (const { body } of types) for (const part of partsOf(body)) look(part)
+  for (const { body } of types) for (const part of typesIn(body)) look(part)
   for (const { versions } of programs)
     for (const { procedures } of versions)
       for (const { parameters, result } of procedures)

@@ -1,10 +1,10 @@
 /** Turns definitions into an interface: looks up names, computes sizes and numbers, and reports errors. */
 
 import type { Definition } from './ast.ts'
-import type { Interface } from './model.ts'
+import type { IdlInterface } from './model.ts'
 import { resolvePrograms } from './programs.ts'
 import { checkRecursion, markLists } from './recursion.ts'
-import { type ResolveOptions, Resolver } from './resolve.ts'
+import { IdlResolver, type ResolveOptions } from './resolve.ts'
 import type { Problems } from './source.ts'
 
 /** @param predeclared - definitions that a file may replace, and that are written only if they are used */
@@ -13,8 +13,8 @@ export function resolveInterface(
   predeclared: readonly Definition[],
   problems: Problems,
   options: ResolveOptions,
-): Interface {
-  const resolver = new Resolver(problems, options)
+): IdlInterface {
+  const resolver = new IdlResolver(problems, options)
   resolver.declare(predeclared, true)
   resolver.declare(definitions, false)
   resolver.settle()

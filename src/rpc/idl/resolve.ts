@@ -1,9 +1,9 @@
 /** Resolves the names of an interface file: its types, with their sizes, and its constants. */
-import type { Body, Declaration, Definition, Expression, Name, TypeSyntax } from './ast.ts'
+import type { BodySyntax, Declaration, Definition, Expression, Identifier, TypeSyntax } from './ast.ts'
 import { Constants, nearest } from './constants.ts'
 import { readTags, styleBy } from './doc-tags.ts'
-import type { Constant, Field, NamedType, TypeBody, ValueStyle, WireType } from './model.ts'
-import type { Place, Problems } from './source.ts'
+import type { Constant, IdlField, NamedType, TypeBody, ValueStyle, WireType } from './model.ts'
+import type { Problems, SourceSpan } from './source.ts'
 import { resolveUnion } from './unions.ts'
 
 export const MAX_SIZE = 2n ** 32n - 1n
@@ -17,7 +17,7 @@ interface Declared {
   readonly isPredeclared: boolean
 }
 
-export class Resolver {
+export class IdlResolver {
   readonly problems: Problems
   readonly constants: Constants
   readonly types = new Map<string, NamedType>()
@@ -79,7 +79,7 @@ export class Resolver {
     }))
   }
 
-  #declareBody(name: Name, body: Body, doc: string | null, isPredeclared = false): void {
+  #declareBody(name: Identifier, body: BodySyntax, doc: string | null, isPredeclared = false): void {
     if (body.kind === 'enum') this.constants.declareMembers(body.members)
     this.#declareInline(name.text, body)
     const type = this.#add(name, readTags(doc).doc, isPredeclared, () => this.#body(name.text, body))
@@ -87,7 +87,7 @@ export class Resolver {
   }
 
   /** Members of enums that stand within other types are constants like all others. */
-  #declareInline(owner: string, body: Body): void {
+  #declareInline(owner: string, body: BodySyntax): void {
     if (body.kind === 'enum') return
     const parts =
       body.kind === 'struct'
@@ -97,7 +97,7 @@ export class Resolver {
       if (type.kind === 'inline') this.#declareBody(inlineName(owner, name!), type.body, null)
   }
 
-  #add(name: Name, doc: string | null, isPredeclared: boolean, body: () => TypeBody): NamedType | null {
+  #add(name: Identifier, doc: string | null, isPredeclared: boolean, body: () => TypeBody): NamedType | null {
     const there = this.types.get(name.text)
     if (there !== undefined && !there.isPredeclared) {
       this.problems.error(
@@ -129,7 +129,7 @@ export class Resolver {
     for (const type of types) if (isUnion(type)) type.body = this.#waiting.get(type)!()
   }
 
-  #body(owner: string, body: Body): TypeBody {
+  #body(owner: string, body: BodySyntax): TypeBody {
     switch (body.kind) {
       case 'enum':
         return { kind: 'enum', members: this.constants.members(body.members) }
@@ -143,13 +143,13 @@ export class Resolver {
     }
   }
 
-  field(declaration: Declaration, owner: string): Field {
+  field(declaration: Declaration, owner: string): IdlField {
     const name = declaration.name!
     const { doc } = readTags(declaration.doc)
     return { name: name.text, type: this.type(declaration, owner), doc, place: name.place }
   }
 
-  distinct(named: readonly { readonly name: string; readonly place: Place }[], what: string): void {
+  distinct(named: readonly { readonly name: string; readonly place: SourceSpan }[], what: string): void {
     const seen = new Set<string>()
     for (const { name, place } of named) {
       if (seen.has(name)) this.problems.error(place, `there is a ${what} "${name}" already`)
@@ -175,7 +175,7 @@ export class Resolver {
     type: Exclude<TypeSyntax, { kind: 'void' | 'string' | 'opaque' }>,
     style: ValueStyle,
     owner: string,
-    declared: Name | null,
+    declared: Identifier | null,
   ): WireType {
     if (type.kind === 'primitive') return { kind: 'primitive', primitive: type.primitive, style }
     if (type.kind === 'named') return this.#lookUp(type.name)
@@ -191,7 +191,7 @@ export class Resolver {
     return this.#lookUp(name)
   }
 
-  #lookUp(name: Name): WireType {
+  #lookUp(name: Identifier): WireType {
     const type = this.types.get(name.text)
     if (type !== undefined) return { kind: 'named', type }
     const near = this.problems.isFull ? null : nearest(name.text, [...this.types.keys()])
@@ -217,6 +217,6 @@ function isSameLiteral(a: Expression, b: Expression): boolean {
   return a.kind === 'number' && b.kind === 'number' && a.value === b.value
 }
 
-function inlineName(owner: string, field: Name): Name {
+function inlineName(owner: string, field: Identifier): Identifier {
   return { text: `${owner}_${field.text}`, place: field.place }
 }

@@ -18,7 +18,7 @@ export interface SourceFile {
   readonly marks: LineMark[]
 }
 
-export interface Place {
+export interface SourceSpan {
   readonly file: SourceFile
   /** Offset of the first character, in UTF-16 units. */
   readonly offset: number
@@ -31,7 +31,7 @@ export interface Problem {
   readonly message: string
   /** A suggested fix. */
   readonly hint: string | null
-  readonly place: Place
+  readonly place: SourceSpan
 }
 
 /** A place as people count: both from 1, a tab is one column. */
@@ -47,7 +47,7 @@ export function sourceFile(name: string, text: string): SourceFile {
   return { name, text: text.replace(/^\uFEFF/, ''), marks: [] }
 }
 
-export function locate({ file, offset }: Place): Location {
+export function locate({ file, offset }: SourceSpan): Location {
   const at = Math.min(offset, file.text.length)
   const start = file.text.lastIndexOf('\n', at - 1) + 1
   const end = file.text.indexOf('\n', start)
@@ -88,13 +88,13 @@ export class Problems {
   readonly list: Problem[] = []
   #errors = 0
 
-  error(place: Place, message: string, hint: string | null = null): void {
+  error(place: SourceSpan, message: string, hint: string | null = null): void {
     this.#errors++
     if (this.#errors > MAX_ERRORS) return
     this.list.push({ severity: 'error', message, hint, place })
   }
 
-  warn(place: Place, message: string, hint: string | null = null): void {
+  warn(place: SourceSpan, message: string, hint: string | null = null): void {
     if (this.list.length >= 2 * MAX_ERRORS) return
     this.list.push({ severity: 'warning', message, hint, place })
   }

@@ -1,7 +1,7 @@
 /** The parser's hand on the tokens: looking ahead, expecting, and getting on after a mistake. */
-import type { Name } from './ast.ts'
+import type { Identifier } from './ast.ts'
 import { KEYWORDS } from './ast.ts'
-import type { Place, Problems } from './source.ts'
+import type { Problems, SourceSpan } from './source.ts'
 import type { Token } from './tokens.ts'
 
 /** Thrown after a syntax error is reported, to skip to where parsing can resume. Never leaves the parser. */
@@ -62,7 +62,7 @@ export class TokenReader {
     return this.fail(place, `"${text}" is missing ${purpose}`, atEnd ? null : `${shown(next)} stands here`)
   }
 
-  name(purpose: string): Name {
+  name(purpose: string): Identifier {
     const token = this.peek()
     if (token.kind !== 'identifier')
       return this.fail(token.place, `${purpose} needs a name, not ${shown(token)}`)
@@ -74,7 +74,7 @@ export class TokenReader {
     return { text: token.text, place: token.place }
   }
 
-  fail(place: Place, message: string, hint: string | null = null): never {
+  fail(place: SourceSpan, message: string, hint: string | null = null): never {
     this.problems.error(place, message, hint)
     throw new ParseFailure()
   }

@@ -1,5 +1,5 @@
 /** The tokens that the lexer produces from an interface file. */
-import type { Place } from './source.ts'
+import type { SourceSpan } from './source.ts'
 
 export interface Comment {
   /** Without the comment signs and the stars at the beginnings of lines. */
@@ -17,7 +17,7 @@ export interface Token {
   readonly kind: TokenKind
   /** As written; a string without its quotes. */
   readonly text: string
-  readonly place: Place
+  readonly place: SourceSpan
   readonly line: number
   /** The comments between the previous token and this one. */
   readonly comments: readonly Comment[]
@@ -26,7 +26,7 @@ export interface Token {
 /** A `#define` that names a constant. */
 export interface MacroConstant {
   readonly name: string
-  readonly place: Place
+  readonly place: SourceSpan
   /** An expression, or one string. */
   readonly body: readonly Token[]
   readonly doc: string | null

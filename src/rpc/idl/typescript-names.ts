@@ -1,8 +1,8 @@
 /** All names of one interface in TypeScript, looked up by what they name. */
 import {
   behindNames,
-  type Field,
-  type Interface,
+  type IdlField,
+  type IdlInterface,
   type NamedType,
   type ResolvedVersion,
   type WireType,
@@ -14,7 +14,7 @@ export class TypeScriptNames {
   readonly #types: ReadonlyMap<string, string>
   readonly #codecs: ReadonlyMap<string, string>
 
-  constructor({ types, constants }: Interface) {
+  constructor({ types, constants }: IdlInterface) {
     const names = types.map(({ name }) => name)
     const values = new Set(constants.map(({ name }) => name))
     this.#types = formsOf(names, pascalCase, values)
@@ -35,7 +35,7 @@ export class TypeScriptNames {
     return this.codec(type).replace(/Xdr$/, 'Values')
   }
 
-  fields(fields: readonly Field[]): ReadonlyMap<string, string> {
+  fields(fields: readonly IdlField[]): ReadonlyMap<string, string> {
     return formsOf(
       fields.map(({ name }) => name),
       propertyCase,
@@ -94,7 +94,7 @@ export function listEntryOf(type: WireType): NamedType | null {
 }
 
 /** The fields that are seen in TypeScript: a list's entry has no `next`. */
-export function visibleFields(fields: readonly Field[], isListEntry: boolean): readonly Field[] {
+export function visibleFields(fields: readonly IdlField[], isListEntry: boolean): readonly IdlField[] {
   return isListEntry ? fields.slice(0, -1) : fields
 }
 

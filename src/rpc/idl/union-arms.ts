@@ -1,12 +1,12 @@
 /** The arms of a union as TypeScript sees them: which values of the discriminant each has. */
-import { behindNames, type Field, type Member, type ResolvedArm, type TypeBody } from './model.ts'
+import { behindNames, type IdlEnumMember, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
 import { memberName } from './names.ts'
 import { enumBehind, type TypeScriptNames } from './typescript-names.ts'
 
 export type UnionBody = Extract<TypeBody, { kind: 'union' }>
 
 interface ArmText {
-  readonly field: Field | null
+  readonly field: IdlField | null
   /** Values of the discriminant, as written after `case`; empty for the default arm. */
   readonly cases: readonly string[]
   /** The type of the discriminant in this arm. */
@@ -39,14 +39,14 @@ export function unionText(body: UnionBody, names: TypeScriptNames): UnionText {
 }
 
 /** The values that a discriminant can have; `null` for a number. */
-function allValues({ type }: Field): number[] | null {
+function allValues({ type }: IdlField): number[] | null {
   const of = enumBehind(type)
   if (of?.body.kind === 'enum') return [...new Set(of.body.members.map(({ value }) => value))]
   const real = behindNames(type)
   return real.kind === 'primitive' && real.primitive === 'bool' ? [0, 1] : null
 }
 
-function armText({ cases, field }: ResolvedArm, discriminant: Field, names: TypeScriptNames): ArmText {
+function armText({ cases, field }: ResolvedArm, discriminant: IdlField, names: TypeScriptNames): ArmText {
   const texts = cases.map(({ value, name }) => valueText(value, name, discriminant, names))
   return { field, cases: texts, type: texts.map(typeOf).join(' | ') }
 }
@@ -55,7 +55,7 @@ function typeOf(text: string): string {
   return text.includes('.') ? `typeof ${text}` : text
 }
 
-function valueText(value: number, name: string | null, { type }: Field, names: TypeScriptNames): string {
+function valueText(value: number, name: string | null, { type }: IdlField, names: TypeScriptNames): string {
   const of = enumBehind(type)
   if (of?.body.kind === 'enum') {
     const member = memberOf(of.body.members, value, name)
@@ -65,13 +65,13 @@ function valueText(value: number, name: string | null, { type }: Field, names: T
   return real.kind === 'primitive' && real.primitive === 'bool' ? String(value === 1) : String(value)
 }
 
-const BY_VALUE = new WeakMap<readonly Member[], ReadonlyMap<number, readonly Member[]>>()
+const BY_VALUE = new WeakMap<readonly IdlEnumMember[], ReadonlyMap<number, readonly IdlEnumMember[]>>()
 
 /** Among the members with this value, the one with this name, else the first. */
-function memberOf(members: readonly Member[], value: number, name: string | null): Member {
+function memberOf(members: readonly IdlEnumMember[], value: number, name: string | null): IdlEnumMember {
   let byValue = BY_VALUE.get(members)
   if (byValue === undefined) {
-    const groups = new Map<number, Member[]>()
+    const groups = new Map<number, IdlEnumMember[]>()
     for (const member of members) {
       const group = groups.get(member.value)
       if (group === undefined) groups.set(member.value, [member])
@@ -85,7 +85,7 @@ function memberOf(members: readonly Member[], value: number, name: string | null
 }
 
 function restType(
-  discriminant: Field,
+  discriminant: IdlField,
   arms: readonly ArmText[],
   left: readonly number[] | null,
   names: TypeScriptNames,

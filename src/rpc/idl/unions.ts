@@ -1,15 +1,15 @@
 /** Unions: which number of the discriminant leads to which arm (RFC 4506 §4.15). */
-import type { Arm, Body, Declaration } from './ast.ts'
+import type { BodySyntax, Declaration, UnionArm } from './ast.ts'
 import type { Constants } from './constants.ts'
 import { readTags } from './doc-tags.ts'
-import { behindNames, type Field, type ResolvedArm, type TypeBody } from './model.ts'
+import { behindNames, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
 import type { Problems } from './source.ts'
 
 /** The parts of the enclosing interface that a union needs. */
 interface Surroundings {
   readonly problems: Problems
   readonly constants: Constants
-  field(declaration: Declaration, owner: string): Field
+  field(declaration: Declaration, owner: string): IdlField
 }
 
 interface Range {
@@ -22,7 +22,7 @@ interface Range {
 const INT: Range = { min: -(2n ** 31n), max: 2n ** 31n - 1n, members: null }
 
 export function resolveUnion(
-  body: Extract<Body, { kind: 'union' }>,
+  body: Extract<BodySyntax, { kind: 'union' }>,
   owner: string,
   resolver: Surroundings,
 ): TypeBody {
@@ -39,7 +39,7 @@ export function resolveUnion(
 }
 
 /** An arm may be called as the discriminant is (RFC 5531 §9, `rejected_reply`): in C it is in another struct, here in the same object. */
-function besides(discriminant: Field, arms: readonly ResolvedArm[]): readonly ResolvedArm[] {
+function besides(discriminant: IdlField, arms: readonly ResolvedArm[]): readonly ResolvedArm[] {
   const taken = new Set(arms.map(({ field }) => field?.name))
   let name = `${discriminant.name}_`
   while (taken.has(name)) name += '_'
@@ -48,7 +48,7 @@ function besides(discriminant: Field, arms: readonly ResolvedArm[]): readonly Re
   )
 }
 
-function resolveArm(arm: Arm, owner: string, resolver: Surroundings, range: Range): ResolvedArm {
+function resolveArm(arm: UnionArm, owner: string, resolver: Surroundings, range: Range): ResolvedArm {
   const cases = arm.cases.flatMap(expression => {
     const value = resolver.constants.number(expression, 'a case', range.min, range.max)
     if (value === null) return []
@@ -61,7 +61,7 @@ function resolveArm(arm: Arm, owner: string, resolver: Surroundings, range: Rang
 }
 
 /** @returns `null` for a type that cannot be a discriminant; an unknown type has already been reported */
-function rangeOf({ type }: Field): Range | null {
+function rangeOf({ type }: IdlField): Range | null {
   const real = behindNames(type)
   if (real.kind === 'void') return INT
   if (real.kind === 'named' && real.type.body.kind === 'enum')
@@ -72,7 +72,11 @@ function rangeOf({ type }: Field): Range | null {
   return real.primitive === 'bool' ? { min: 0n, max: 1n, members: null } : null
 }
 
-function checkCases(written: readonly Arm[], arms: readonly ResolvedArm[], resolver: Surroundings): void {
+function checkCases(
+  written: readonly UnionArm[],
+  arms: readonly ResolvedArm[],
+  resolver: Surroundings,
+): void {
   const seen = new Set<number>()
   let defaults = 0
   arms.forEach((arm, at) => {

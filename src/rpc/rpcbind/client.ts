@@ -8,9 +8,9 @@ import { RpcClient } from '../client.ts'
 import type { RpcLookup } from '../client-options.ts'
 import { RpcError } from '../outcome.ts'
 import { leaseText } from './lease.ts'
-import { netidOf, type Transport } from './netid.ts'
+import { type NetidTransport, netidOf } from './netid.ts'
 import type { RegistrationEntry, RegistrationTarget } from './registration.ts'
-import type { Registration } from './registrations.ts'
+import type { RpcbindEntry } from './registrations.ts'
 import { rpcbindV2Procedures, rpcbindV3Procedures, rpcbindV4Procedures } from './rpcbind-procedures.ts'
 import type { Rpcb, RpcbEntry, RpcbStatByvers } from './rpcbind-types.ts'
 import { formatUniversal, parseUniversal, type SocketAddress } from './universal-address.ts'
@@ -40,7 +40,7 @@ export class RpcbindClient implements RegistrationTarget {
    * machine's addresses.
    */
   private readonly hint: string
-  private readonly clients = new Map<Transport, Promise<RpcClient>>()
+  private readonly clients = new Map<NetidTransport, Promise<RpcClient>>()
 
   /** @throws StackError `ERR_BAD_ADDRESS` */
   constructor(host: SocketHost, options: RpcbindClientOptions) {
@@ -62,7 +62,7 @@ export class RpcbindClient implements RegistrationTarget {
   async find(
     program: number,
     version: number,
-    transport: Transport,
+    transport: NetidTransport,
     isExact = false,
   ): Promise<SocketAddress | null> {
     const caller = await this.caller(transport)
@@ -98,9 +98,9 @@ export class RpcbindClient implements RegistrationTarget {
    * All entries.
    * @returns also the protocol version that supplied them; the port mapper (2) has no owners and no IPv6
    */
-  async dump(): Promise<{ readonly version: number; readonly entries: readonly Registration[] }> {
+  async dump(): Promise<{ readonly version: number; readonly entries: readonly RpcbindEntry[] }> {
     const caller = await this.caller('tcp')
-    const { version, value } = await newestFirst<readonly Registration[]>([
+    const { version, value } = await newestFirst<readonly RpcbindEntry[]>([
       async () => (await caller.call(rpcbindV4Procedures.dump, undefined)).map(({ map }) => fromRpcb(map)),
       async () => (await caller.call(rpcbindV3Procedures.dump, undefined)).map(({ map }) => fromRpcb(map)),
       () => this.dumpPorts(),
@@ -109,7 +109,7 @@ export class RpcbindClient implements RegistrationTarget {
   }
 
   /** The entries as the port mapper (version 2) reports them. */
-  async dumpPorts(): Promise<readonly Registration[]> {
+  async dumpPorts(): Promise<readonly RpcbindEntry[]> {
     const list = await (await this.caller('tcp')).call(rpcbindV2Procedures.dump, undefined)
     return list.map(({ map: { prog, vers, protocol, port } }) => ({
       program: prog,
@@ -172,7 +172,7 @@ export class RpcbindClient implements RegistrationTarget {
   }
 
   /** RFC 1833 §2.2.1: what is reached by a transport is asked by that transport. */
-  private caller(transport: Transport): Promise<RpcClient> {
+  private caller(transport: NetidTransport): Promise<RpcClient> {
     let client = this.clients.get(transport)
     if (client === undefined) {
       const { address, port = RPCBIND_PORT, timeoutMs = TIMEOUT_MS, credentials } = this.options
@@ -210,7 +210,7 @@ async function newestFirst<T>(
   throw new StackError('ERR_BAD_ARGUMENT', 'nothing was asked')
 }
 
-function fromRpcb({ prog, vers, netid, address, owner }: Rpcb): Registration {
+function fromRpcb({ prog, vers, netid, address, owner }: Rpcb): RpcbindEntry {
   return { program: prog, version: vers, netid, address, owner }
 }
 

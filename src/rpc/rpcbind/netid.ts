@@ -1,10 +1,10 @@
 /** The transports of RFC 1833 that this stack has, by the names that netconfig(5) gives them. */
 
-export type Transport = 'udp' | 'tcp'
+export type NetidTransport = 'udp' | 'tcp'
 
 export interface Netid {
   readonly name: 'udp' | 'tcp' | 'udp6' | 'tcp6'
-  readonly transport: Transport
+  readonly transport: NetidTransport
   readonly family: 4 | 6
   /** IP protocol number, by which the port mapper names transports: 6 or 17. */
   readonly protocol: number
@@ -19,7 +19,7 @@ const CONNECTIONS = 3
 export const IPPROTO_TCP = 6
 export const IPPROTO_UDP = 17
 
-function netid(name: Netid['name'], transport: Transport, family: 4 | 6): Netid {
+function netid(name: Netid['name'], transport: NetidTransport, family: 4 | 6): Netid {
   const [protocol, semantics] = transport === 'udp' ? [IPPROTO_UDP, DATAGRAMS] : [IPPROTO_TCP, CONNECTIONS]
   return { name, transport, family, protocol, semantics, familyName: family === 4 ? 'inet' : 'inet6' }
 }
@@ -36,7 +36,7 @@ export function netidNamed(name: string): Netid | null {
   return NETIDS.find(one => one.name === name) ?? null
 }
 
-export function netidOf(transport: Transport, family: 4 | 6): Netid {
+export function netidOf(transport: NetidTransport, family: 4 | 6): Netid {
   return NETIDS.find(one => one.transport === transport && one.family === family)!
 }
 

@@ -10,10 +10,10 @@ import { Timer } from '../../base/timers.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { RpcListening } from '../server-listening.ts'
 import { netidOf } from './netid.ts'
-import type { Registration } from './registrations.ts'
+import type { RpcbindEntry } from './registrations.ts'
 import { formatUniversal } from './universal-address.ts'
 
-export type RegistrationEntry = Omit<Registration, 'owner'>
+export type RegistrationEntry = Omit<RpcbindEntry, 'owner'>
 
 /** An rpcbind that entries can be made in: of this process, or one that is called. */
 export interface RegistrationTarget {
@@ -124,7 +124,7 @@ export class RpcRegistration {
     this.runtime.timers.cancel(this.timer)
     this.work = this.work.then(async () => {
       for (const { program, version, netid } of this.entries)
-        await this.target.unset(program, version, netid).catch(error => this.tell(error))
+        await this.target.unset(program, version, netid).catch(error => this.reportError(error))
     })
     return this.work
   }
@@ -148,7 +148,7 @@ export class RpcRegistration {
     this.work = this.work.then(async () => {
       for (const entry of this.entries) {
         if (this.isClosed) return
-        await this.make(entry).catch(error => this.tell(error))
+        await this.make(entry).catch(error => this.reportError(error))
       }
       this.renewLater()
     })
@@ -161,10 +161,10 @@ export class RpcRegistration {
     timers.arm(this.timer, after(clock.now(), milliseconds((this.leaseSeconds * 1_000) / RENEWALS)))
   }
 
-  private tell(error: unknown): void {
-    const told = error instanceof StackError ? error : new StackError('ERR_HOST', String(error))
+  private reportError(error: unknown): void {
+    const failure = error instanceof StackError ? error : new StackError('ERR_HOST', String(error))
     try {
-      this.onTrouble(told)
+      this.onTrouble(failure)
     } catch {
       // Ignore an exception from `onTrouble`; the entries are still renewed.
     }

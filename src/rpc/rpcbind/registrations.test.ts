@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { nonZero } from '../../base/counters.ts'
 import { instant, seconds } from '../../base/time.ts'
-import { type Registration, Registrations, SUPERUSER } from './registrations.ts'
+import { Registrations, type RpcbindEntry, SUPERUSER } from './registrations.ts'
 
 const at = (second: number) => instant(second * 1_000_000)
 const CALC = 0x2000_0001
 
-function entry(version: number, more: Partial<Registration> = {}): Registration {
+function entry(version: number, more: Partial<RpcbindEntry> = {}): RpcbindEntry {
   return { program: CALC, version, netid: 'udp', address: '0.0.0.0.3.232', owner: '1000', ...more }
 }
 

@@ -9,7 +9,7 @@
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { after, type Duration, earlier, type Instant } from '../../base/time.ts'
 
-export interface Registration {
+export interface RpcbindEntry {
   readonly program: number
   readonly version: number
   readonly netid: string
@@ -18,7 +18,7 @@ export interface Registration {
   readonly owner: string
 }
 
-interface Entry extends Registration {
+interface Entry extends RpcbindEntry {
   readonly expiresAt: Instant | null
 }
 
@@ -60,7 +60,7 @@ export class Registrations {
   }
 
   /** Makes an entry that stays as long as the table. */
-  setPermanent(registration: Registration): void {
+  setPermanent(registration: RpcbindEntry): void {
     const entry: Entry = { ...registration, expiresAt: null }
     this.add(entry)
     this.permanent.add(entry)
@@ -71,7 +71,7 @@ export class Registrations {
    * @param lease - how long it stays without being renewed; null: until it is taken away
    * @returns whether it is there now: false if it is another one's, or has another address, or the table is full
    */
-  set(registration: Registration, lease: Duration | null, now: Instant): boolean {
+  set(registration: RpcbindEntry, lease: Duration | null, now: Instant): boolean {
     this.expire(now)
     const expiresAt = lease === null ? null : after(now, lease)
     const entry: Entry = { ...registration, expiresAt }
@@ -110,7 +110,7 @@ export class Registrations {
   }
 
   /** The entry of exactly that version. */
-  find(program: number, version: number, netid: string, now: Instant): Registration | null {
+  find(program: number, version: number, netid: string, now: Instant): RpcbindEntry | null {
     this.expire(now)
     return this.exactly(program, version, netid)
   }
@@ -119,13 +119,13 @@ export class Registrations {
    * The entry of that version, or else of another one: a call to it gets the list of supported versions
    * (PROG_MISMATCH).
    */
-  findAnyVersion(program: number, version: number, netid: string, now: Instant): Registration | null {
+  findAnyVersion(program: number, version: number, netid: string, now: Instant): RpcbindEntry | null {
     const exact = this.find(program, version, netid, now)
     return exact ?? this.programs.get(program)?.find(entry => entry.netid === netid) ?? null
   }
 
   /** All entries, or those of a version of a program, in the order in which they were made. */
-  list(now: Instant, program?: number, version?: number): readonly Registration[] {
+  list(now: Instant, program?: number, version?: number): readonly RpcbindEntry[] {
     this.expire(now)
     const entries =
       program === undefined ? [...this.programs.values()].flat() : (this.programs.get(program) ?? [])

@@ -17,7 +17,7 @@ import type { RpcbindCaller } from './caller.ts'
 import { leaseOf } from './lease.ts'
 import { NO_NETBUF, netbufOf, readNetbuf } from './netbuf.ts'
 import { type Netid, netidNamed, netidOfProtocol } from './netid.ts'
-import { NOBODY, type Registration, type Registrations, SUPERUSER } from './registrations.ts'
+import { NOBODY, type Registrations, type RpcbindEntry, SUPERUSER } from './registrations.ts'
 import {
   type RpcbindV2Service,
   type RpcbindV3Service,
@@ -253,7 +253,7 @@ function ownerOf({ credentials, isLocal }: RpcbindCaller): string {
   return credentials.uid === 0 && isLocal ? SUPERUSER : String(credentials.uid)
 }
 
-function merged(entry: Registration, caller: RpcbindCaller): string {
+function merged(entry: RpcbindEntry, caller: RpcbindCaller): string {
   const address = parseUniversal(entry.address)
   return address === null ? entry.address : formatUniversal(mergedAddress(address, caller.local))
 }
@@ -267,12 +267,12 @@ function entryOf(address: string, { name, semantics, familyName, transport }: Ne
   return { address, netid: name, semantics, family: familyName, protocol: transport }
 }
 
-function toRpcb({ program, version, netid, address, owner }: Registration): Rpcb {
+function toRpcb({ program, version, netid, address, owner }: RpcbindEntry): Rpcb {
   return { prog: program, vers: version, netid, address, owner }
 }
 
 /** @returns null for what the port mapper has no words for */
-function toPmap({ program, version, netid, address }: Registration): Pmap | null {
+function toPmap({ program, version, netid, address }: RpcbindEntry): Pmap | null {
   const known = netidNamed(netid)
   const parsed = parseUniversal(address)
   if (known === null || parsed === null || known.family !== 4) return null

@@ -5,7 +5,7 @@ import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { type Check, examine, type Finding } from './checks.ts'
+import { type Check, type CheckResult, examine } from './checks.ts'
 import {
   type Backend,
   type BackendConfig,
@@ -217,7 +217,7 @@ export class BalancedFarm {
     const key = keyOf(backend)
     const place = { address: backend.address, port: backend.port || ports[0]! }
     this.asked.add(key)
-    const finding = await examine(this.host, check, place, checkMs).catch((): Finding => 'silent')
+    const finding = await examine(this.host, check, place, checkMs).catch((): CheckResult => 'silent')
     this.asked.delete(key)
     if (!this.isClosed) this.answered(backend, finding)
   }
@@ -235,7 +235,7 @@ export class BalancedFarm {
     this.suspected.add(key)
     const quick: Check = protocol === 'udp' ? check : { kind: 'tcp' }
     const place = { address, port: port || ports[0]! }
-    const finding = await examine(this.host, quick, place, DOUBT_MS).catch((): Finding => 'silent')
+    const finding = await examine(this.host, quick, place, DOUBT_MS).catch((): CheckResult => 'silent')
     this.suspected.delete(key)
     const index = this.backends.findIndex(each => sameBackend(each, backend))
     if (finding === 'well' || this.isClosed || index < 0) return
@@ -243,7 +243,7 @@ export class BalancedFarm {
     this.apply()
   }
 
-  private answered(asked: Backend, finding: Finding): void {
+  private answered(asked: Backend, finding: CheckResult): void {
     const index = this.backends.findIndex(each => sameBackend(each, asked))
     const before = this.backends[index]
     if (before === undefined) return

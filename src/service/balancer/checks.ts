@@ -29,14 +29,14 @@ export interface CheckedPlace {
 const LINE_BYTES = 64
 
 /** The result of a check: `unwell` if the backend answers wrongly or refuses; `silent` if no answer came in time. */
-export type Finding = 'well' | 'unwell' | 'silent'
+export type CheckResult = 'well' | 'unwell' | 'silent'
 
 export function examine(
   host: SocketHost,
   check: Check,
   place: CheckedPlace,
   timeoutMs: number,
-): Promise<Finding> {
+): Promise<CheckResult> {
   switch (check.kind) {
     case 'none':
       return Promise.resolve('well')
@@ -56,7 +56,7 @@ async function answersCall(
   { program, transport, version }: Extract<Check, { kind: 'rpc' }>,
   place: CheckedPlace,
   timeoutMs: number,
-): Promise<Finding> {
+): Promise<CheckResult> {
   const client = await RpcClient.connect(host, { ...place, transport, lazy: true })
   client.unref()
   try {
@@ -75,7 +75,7 @@ function answers(
   place: CheckedPlace,
   timeoutMs: number,
   path: string | null,
-): Promise<Finding> {
+): Promise<CheckResult> {
   return new Promise(resolve => {
     let connection: TcpConnection
     try {
@@ -84,7 +84,7 @@ function answers(
       resolve('silent')
       return
     }
-    const end = (result: Finding): void => {
+    const end = (result: CheckResult): void => {
       runtime.timers.cancel(timer)
       connection.onClosed = connection.onReadable = connection.onConnect = null
       connection.abort()

@@ -44,7 +44,7 @@ const host = (description: string) =>
 const storeHost = host('Where a store is')
 
 /** `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; null if it is neither. */
-export function readPlace(text: string): { readonly address: string; readonly port: number } | null {
+export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
   const alone = readHost(text)
   if (alone !== null) return { address: alone, port: 0 }
   const match = /^(?:\[(.+:.+)\]|([^:]+)):([0-9]{1,5})$/.exec(text)
@@ -59,8 +59,8 @@ const backend = v.pipe(
     [
       v.pipe(
         v.string(),
-        v.check(text => readPlace(text) !== null, PLACE),
-        v.transform(text => readPlace(text)!),
+        v.check(text => readBackend(text) !== null, PLACE),
+        v.transform(text => readBackend(text)!),
       ),
       v.strictObject({
         address: host('Of the server'),

@@ -1,5 +1,5 @@
 /** Computes each backend's share of a farm from its known state. A core without I/O; times are milliseconds. */
-import type { Finding } from './checks.ts'
+import type { CheckResult } from './checks.ts'
 import type { PacketMember } from './packets.ts'
 
 /** `checking` until the first answer; `leaving` finishes what it has. */
@@ -71,27 +71,27 @@ export function withConfigs(
 /** Applies the result of a health check. @param beginsSlowly - whether to use slow start if it is healthy again */
 export function checked(
   backend: Backend,
-  finding: Finding,
+  finding: CheckResult,
   now: number,
   { fall, rise }: HealthLimits,
   beginsSlowly: boolean,
 ): Backend {
   const { condition } = backend
-  const isWell = finding === 'well'
-  const wasSilent = finding === 'silent' || (backend.wasSilent && !(isWell && condition === 'well'))
-  if ((condition === 'well') === isWell && condition !== 'checking')
+  const isHealthy = finding === 'well'
+  const wasSilent = finding === 'silent' || (backend.wasSilent && !(isHealthy && condition === 'well'))
+  if ((condition === 'well') === isHealthy && condition !== 'checking')
     return { ...backend, against: 0, isDoubted: false, wasSilent }
   const against = backend.against + 1
-  const limit = condition === 'checking' ? 1 : isWell ? rise : fall
+  const limit = condition === 'checking' ? 1 : isHealthy ? rise : fall
   if (against < limit) return { ...backend, against, wasSilent }
   return {
     ...backend,
-    condition: isWell ? 'well' : 'ill',
-    startedAt: isWell && beginsSlowly ? now : -1,
+    condition: isHealthy ? 'well' : 'ill',
+    startedAt: isHealthy && beginsSlowly ? now : -1,
     backSince: condition === 'ill' ? now : Number.NEGATIVE_INFINITY,
     against: 0,
     isDoubted: false,
-    wasSilent: wasSilent && !isWell,
+    wasSilent: wasSilent && !isHealthy,
   }
 }
 

@@ -14,5 +14,5 @@ export interface NamedInstance {
 
 export interface NameWatcher {
   /** Tells now, and after each change. @returns what ends it */
-  watch(service: string, told: (instances: readonly NamedInstance[]) => void): () => void
+  watch(service: string, onChange: (instances: readonly NamedInstance[]) => void): () => void
 }

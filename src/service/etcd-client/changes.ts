@@ -10,10 +10,10 @@ import type { GrpcClient } from '../grpc/client.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
 import type { EtcdLink } from './link.ts'
-import { type Asked, type Found, Question } from './question.ts'
-import { isForLater, refusalOf } from './refusals.ts'
+import { type ChangesFound, ChangesQuery, type ChangesRange } from './question.ts'
+import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey, rangeOf } from './reserved.ts'
-import type { Session } from './session.ts'
+import type { EtcdSession } from './session.ts'
 
 /** Longest time that a question waits. */
 const WAIT_MS_MAX = 60_000
@@ -26,11 +26,11 @@ const LANDMARKS = 2
 
 export class EtcdChanges {
   private readonly link: EtcdLink
-  private readonly session: Session
+  private readonly session: EtcdSession
   private waiting = 0
 
   /** @param session - has a key whose past is known */
-  constructor(link: EtcdLink, session: Session) {
+  constructor(link: EtcdLink, session: EtcdSession) {
     this.link = link
     this.session = session
   }
@@ -63,12 +63,16 @@ export class EtcdChanges {
   }
 
   /** Asks until a member answers. @throws StackError as `EtcdLink.ask` */
-  private async find(asked: Asked, lateAt: Instant, signal: AbortSignal | null = null): Promise<Found> {
+  private async find(
+    asked: ChangesRange,
+    lateAt: Instant,
+    signal: AbortSignal | null = null,
+  ): Promise<ChangesFound> {
     for (;;)
       try {
         return await this.ask(await this.link.client(), asked, lateAt, signal)
       } catch (error) {
-        if (error instanceof GrpcError && !isForLater(error)) throw refusalOf(error)
+        if (error instanceof GrpcError && !isForLater(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error
         await pause(this.link.host.runtime, RETRY_MS)
         // Throws if the whole cluster stays away.
@@ -78,12 +82,12 @@ export class EtcdChanges {
 
   private async ask(
     client: GrpcClient,
-    asked: Asked,
+    asked: ChangesRange,
     lateAt: Instant,
     signal: AbortSignal | null,
-  ): Promise<Found> {
+  ): Promise<ChangesFound> {
     const { timers } = this.link.host.runtime
-    const question = new Question(this.link, client, asked)
+    const question = new ChangesQuery(this.link, client, asked)
     let stop = (): void => {}
     const late = new Promise<null>(resolve => {
       stop = () => resolve(null)
@@ -102,7 +106,7 @@ export class EtcdChanges {
   }
 
   /** That nothing has changed. */
-  private async upToNow(client: GrpcClient, question: Question, since: bigint): Promise<ChangesTold> {
+  private async upToNow(client: GrpcClient, question: ChangesQuery, since: bigint): Promise<ChangesTold> {
     const lease = await this.session.lease()
     const request = make(rangeRequest, { key: holderKey(lease) })
     const { header, kvs } = await this.link.once(client, kvMethods.range, request)

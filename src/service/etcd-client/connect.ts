@@ -5,7 +5,7 @@ import { checkOptions } from '../../store/client/arguments.ts'
 import { isAway } from '../../store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../store/client/client.ts'
 import { pause } from '../../store/client/leader-link.ts'
-import { type Refusal, refusalOr } from '../../store/protocol/refusal.ts'
+import { type RefusalReason, refusalOr } from '../../store/protocol/refusal.ts'
 import type {
   Change,
   ChangesReply,
@@ -23,7 +23,7 @@ import { endpointsOf } from './endpoints.ts'
 import { EtcdLeases } from './leases.ts'
 import { EtcdLink } from './link.ts'
 import { rangeOf } from './reserved.ts'
-import { Session } from './session.ts'
+import { EtcdSession } from './session.ts'
 import { Transactions } from './transactions.ts'
 
 export interface EtcdConnectOptions {
@@ -56,15 +56,15 @@ export async function connectEtcd(
   return api.client
 }
 
-const COMPACTED = 'compacted' satisfies Refusal
-const STORES = 'etcd-stores' satisfies Refusal
+const COMPACTED = 'compacted' satisfies RefusalReason
+const STORES = 'etcd-stores' satisfies RefusalReason
 
 /** The store API on top of an etcd cluster. It connects on first use. */
 export class EtcdApi implements StoreApi {
   readonly link: EtcdLink
   readonly client: StoreClient
   readonly leases: EtcdLeases
-  private readonly session: Session
+  private readonly session: EtcdSession
   private readonly transactions: Transactions
   private readonly watches: EtcdChanges
   readonly isAway = isAway
@@ -74,7 +74,7 @@ export class EtcdApi implements StoreApi {
     const { runtime } = host
     this.link = new EtcdLink(host, endpointsOf(url), milliseconds(timeoutMs))
     this.client = new StoreClient(this)
-    this.session = new Session(() => this.client, runtime)
+    this.session = new EtcdSession(() => this.client, runtime)
     this.transactions = new Transactions(this.link, this.session)
     this.leases = new EtcdLeases(this.link, this.transactions, runtime.identity)
     this.watches = new EtcdChanges(this.link, this.session)
@@ -117,8 +117,10 @@ export class EtcdApi implements StoreApi {
   }
 
   async changes(request: ChangesRequest, signal: AbortSignal | null = null): Promise<ChangesReply> {
-    const told = await refusalOr(() => this.watches.answer(request, signal))
-    return typeof told === 'string' ? { isTold: false, refusal: told } : { isTold: true, told }
+    const reported = await refusalOr(() => this.watches.answer(request, signal))
+    return typeof reported === 'string'
+      ? { isTold: false, refusal: reported }
+      : { isTold: true, told: reported }
   }
 
   async status(): Promise<StoreStatus> {

@@ -2,7 +2,7 @@
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 
-export interface Endpoint {
+export interface EtcdEndpoint {
   /** An IP address. */
   readonly address: string
   readonly port: number
@@ -15,7 +15,7 @@ const PORT_MAX = 65_535
 const ENDPOINTS_MAX = 64
 
 /** @param text - `etcd://10.0.0.5:2379,10.0.0.6:2379` @throws StackError `ERR_BAD_ARGUMENT` */
-export function endpointsOf(text: string): readonly Endpoint[] {
+export function endpointsOf(text: string): readonly EtcdEndpoint[] {
   const endpoints = parse(text)
   if (endpoints !== null) return endpoints
   throw new StackError('ERR_BAD_ARGUMENT', `"${text}" does not say where etcd is`, {
@@ -25,14 +25,14 @@ export function endpointsOf(text: string): readonly Endpoint[] {
 
 export const isEtcdUrl = (text: string): boolean => parse(text) !== null
 
-function parse(text: unknown): readonly Endpoint[] | null {
+function parse(text: unknown): readonly EtcdEndpoint[] | null {
   if (typeof text !== 'string' || !text.startsWith(SCHEME)) return null
   const endpoints = text.slice(SCHEME.length).split(',').map(endpointOf)
   const known = endpoints.filter(endpoint => endpoint !== null)
   return known.length === endpoints.length && known.length <= ENDPOINTS_MAX ? known : null
 }
 
-function endpointOf(text: string): Endpoint | null {
+function endpointOf(text: string): EtcdEndpoint | null {
   const parts = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?\/?$/.exec(text.trim())
   const address = parts?.[1] ?? parts?.[2] ?? ''
   const port = Number(parts?.[3] ?? CLIENT_PORT)

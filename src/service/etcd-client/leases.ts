@@ -10,7 +10,7 @@ import {
   type LeasesTold,
   type LeaseTold,
 } from '../../store/protocol/store-types.ts'
-import { keysTold } from '../../store/server/keys-told.ts'
+import { reportedKeys } from '../../store/server/keys-told.ts'
 import { kvMethods, putRequest } from '../etcd/messages/kv.ts'
 import {
   leaseGrantRequest,
@@ -21,7 +21,7 @@ import {
 } from '../etcd/messages/lease.ts'
 import { make } from '../protobuf/fields.ts'
 import type { EtcdLink } from './link.ts'
-import { refusalOf } from './refusals.ts'
+import { etcdRefusal } from './refusals.ts'
 import { holderKey, rangeOf } from './reserved.ts'
 import type { Transactions } from './transactions.ts'
 
@@ -71,11 +71,11 @@ export class EtcdLeases {
 
   /** @throws StoreRefusal `lease-missing` */
   async revoke(id: bigint): Promise<void> {
-    const heard = await this.link.ask(leaseMethods.revoke, () => make(leaseRevokeRequest, { id }))
-    if (heard.isDone) return
-    const refusal = refusalOf(heard.error)
+    const reply = await this.link.ask(leaseMethods.revoke, () => make(leaseRevokeRequest, { id }))
+    if (reply.isDone) return
+    const refusal = etcdRefusal(reply.error)
     const isGone = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
-    if (!(isGone && heard.isUnsure)) throw refusal
+    if (!(isGone && reply.isUnsure)) throw refusal
   }
 
   async count(): Promise<number> {
@@ -83,7 +83,7 @@ export class EtcdLeases {
   }
 
   /** The leases that have keys, for display. */
-  async told(): Promise<LeasesTold> {
+  async describe(): Promise<LeasesTold> {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
     const leases: LeaseTold[] = []
     for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += ASKED_TOGETHER) {
@@ -100,7 +100,7 @@ export class EtcdLeases {
       lease: id,
       ttlMs: Number(grantedTtl) * SECOND_MS,
       leftMs: Math.max(0, Number(ttl)) * SECOND_MS,
-      ...keysTold(new Set(keys.filter(key => key < rangeOf('\0', '\0').rangeEnd))),
+      ...reportedKeys(new Set(keys.filter(key => key < rangeOf('\0', '\0').rangeEnd))),
     }
   }
 }

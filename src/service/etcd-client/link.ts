@@ -10,11 +10,11 @@ import { pause } from '../../store/client/leader-link.ts'
 import { kvMethods, type ResponseHeader, rangeRequest, responseHeader } from '../etcd/messages/kv.ts'
 import { GrpcClient } from '../grpc/client.ts'
 import type { ClientCall, ClientProgram } from '../grpc/client-call.ts'
-import type { Described } from '../grpc/exchange.ts'
+import type { GrpcMethod } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
-import type { Endpoint } from './endpoints.ts'
-import { isForLater, refusalOf } from './refusals.ts'
+import type { EtcdEndpoint } from './endpoints.ts'
+import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey } from './reserved.ts'
 
 /** The first attempt may take so long, and each one after it twice as long as the one before: a slow cluster is no dead one. */
@@ -29,14 +29,14 @@ const RETRY_MS = 50
 const LOOK_MS = 2_000
 
 /** The final response from etcd. */
-export type Heard<A> =
+export type EtcdReply<A> =
   | { readonly isDone: true; readonly answer: A }
   /** @property isUnsure - an earlier attempt may have had its effect */
   | { readonly isDone: false; readonly error: GrpcError; readonly isUnsure: boolean }
 
 export class EtcdLink {
   readonly host: SocketHost
-  private readonly endpoints: readonly Endpoint[]
+  private readonly endpoints: readonly EtcdEndpoint[]
   private readonly timeout: Duration
   private at = 0
   private current: Promise<GrpcClient> | null = null
@@ -46,17 +46,17 @@ export class EtcdLink {
   isClosed = false
 
   /** @param timeout - longest time that something is tried */
-  constructor(host: SocketHost, endpoints: readonly Endpoint[], timeout: Duration) {
+  constructor(host: SocketHost, endpoints: readonly EtcdEndpoint[], timeout: Duration) {
     this.host = host
     this.endpoints = endpoints
     this.timeout = timeout
   }
 
   /** Calls until there is an answer. @throws StackError why nothing was done; RpcError `unknown` */
-  async call<Q, A extends object>(method: Described<Q, A>, request: Partial<Q>): Promise<A> {
-    const heard = await this.ask(method, () => request)
-    if (heard.isDone) return heard.answer
-    throw refusalOf(heard.error)
+  async call<Q, A extends object>(method: GrpcMethod<Q, A>, request: Partial<Q>): Promise<A> {
+    const reply = await this.ask(method, () => request)
+    if (reply.isDone) return reply.answer
+    throw etcdRefusal(reply.error)
   }
 
   /**
@@ -64,9 +64,9 @@ export class EtcdLink {
    * @throws RpcError no member answered in time; `unknown` if one may have executed it
    */
   async ask<Q, A extends object>(
-    method: Described<Q, A>,
+    method: GrpcMethod<Q, A>,
     requestFor: (isUnsure: boolean) => Partial<Q>,
-  ): Promise<Heard<A>> {
+  ): Promise<EtcdReply<A>> {
     const { runtime } = this.host
     const { clock } = runtime
     const end = after(clock.now(), this.timeout)
@@ -105,7 +105,7 @@ export class EtcdLink {
   /** One attempt. @throws GrpcError */
   once<Q, A extends object>(
     client: GrpcClient,
-    method: Described<Q, A>,
+    method: GrpcMethod<Q, A>,
     request: Partial<Q>,
     patienceMs = PATIENCE_MS,
   ): Promise<A> {
@@ -134,7 +134,7 @@ export class EtcdLink {
   /** Begins a call that waits for changes, and ends with its connection. */
   watch<Q, A extends object>(
     client: GrpcClient,
-    method: Described<Q, A>,
+    method: GrpcMethod<Q, A>,
     program: ClientProgram<A>,
   ): { readonly call: ClientCall<Q, A>; readonly end: () => void } {
     const call = client.open(method, program)
@@ -192,7 +192,7 @@ export class EtcdLink {
     throw failure
   }
 
-  private connectTo(endpoint: Endpoint): Promise<GrpcClient> {
+  private connectTo(endpoint: EtcdEndpoint): Promise<GrpcClient> {
     return new Promise((resolve, reject) => {
       const { clock, timers } = this.host.runtime
       let isLate = false

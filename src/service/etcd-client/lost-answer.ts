@@ -11,7 +11,7 @@ import {
 import type { DoneBefore } from './guard.ts'
 
 /** The reads needed for that: one for each operation of the transaction. @throws StoreRefusal `answer-lost` */
-export function questionsAbout({ txn, revision, succeeded }: DoneBefore): readonly Operation[] {
+export function lostAnswerReads({ txn, revision, succeeded }: DoneBefore): readonly Operation[] {
   const done = succeeded ? txn.success : txn.failure
   const isChange = ({ kind }: Operation): boolean => kind !== OperationKind.RANGE
   const [first, last] = [done.findIndex(isChange), done.findLastIndex(isChange)]
@@ -43,7 +43,7 @@ function withoutPresent({ revision, ...range }: Range): Partial<Range> {
   return revision === 0n ? range : { ...range, revision }
 }
 
-/** @param found - for {@link questionsAbout} */
+/** @param found - for {@link lostAnswerReads} */
 export function answerFrom({ txn, succeeded }: DoneBefore, found: TxnResult): TxnResult {
   const done = succeeded ? txn.success : txn.failure
   const results = found.results.map((result, i): OperationResult => {

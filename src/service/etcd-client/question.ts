@@ -16,41 +16,41 @@ import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
 import type { EtcdLink } from './link.ts'
 import type { EtcdRange } from './reserved.ts'
-import { Told } from './told.ts'
+import { ChangeBatch } from './told.ts'
 
 /** Id of the watch that the question is about. Later watches only show its progress. */
 const MAIN = 1n
 
 /** A query for the changes in a range from a given position on. */
-export interface Asked extends EtcdRange {
+export interface ChangesRange extends EtcdRange {
   readonly since: bigint
   /** Number of changes of that revision that were already reported. */
   readonly skip: number
 }
 
 /** Changes, or since when they are known. */
-export type Found = ChangesTold | { readonly compacted: bigint }
+export type ChangesFound = ChangesTold | { readonly compacted: bigint }
 
-export class Question {
-  private readonly told: Told
+export class ChangesQuery {
+  private readonly batch: ChangeBatch
   private readonly call: ClientCall<WatchRequest, WatchResponse>
   private readonly finish: () => void
   private passed: (() => void) | null = null
   private lastId = MAIN
   /** Resolves with changes, or that they are compacted. */
-  readonly found: Promise<Found>
-  private resolve!: (found: Found) => void
+  readonly found: Promise<ChangesFound>
+  private resolve!: (found: ChangesFound) => void
   private reject!: (error: Error) => void
 
-  constructor(link: EtcdLink, client: GrpcClient, { since, skip, ...range }: Asked) {
-    this.told = new Told(since, skip)
+  constructor(link: EtcdLink, client: GrpcClient, { since, skip, ...range }: ChangesRange) {
+    this.batch = new ChangeBatch(since, skip)
     this.found = new Promise((resolve, reject) => {
       this.resolve = resolve
       this.reject = reject
     })
     this.found.catch(() => {})
     const program = {
-      onAnswer: (response: WatchResponse) => this.hear(response),
+      onAnswer: (response: WatchResponse) => this.onResponse(response),
       onEnd: (error: GrpcError | null) => this.reject(error ?? gone('etcd ended a watch')),
     }
     const { call, end: finish } = link.watch(client, watchMethods.watch, program)
@@ -63,14 +63,21 @@ export class Question {
     this.call.send({ createRequest: make(watchCreateRequest, { ...watched, watchId }) })
   }
 
-  private hear({ watchId, events, fragment, canceled, compactRevision, cancelReason }: WatchResponse): void {
+  private onResponse({
+    watchId,
+    events,
+    fragment,
+    canceled,
+    compactRevision,
+    cancelReason,
+  }: WatchResponse): void {
     if (watchId !== MAIN) {
       if (watchId === this.lastId && (canceled || events.length > 0)) this.passed?.()
     } else if (compactRevision > 0n) this.resolve({ compacted: compactRevision })
     else if (canceled) this.reject(gone(cancelReason))
     else {
-      this.told.add(events, fragment)
-      if (this.told.isEnough) this.resolve(this.told.answer())
+      this.batch.add(events, fragment)
+      if (this.batch.isEnough) this.resolve(this.batch.answer())
     }
   }
 

@@ -1,10 +1,10 @@
 /** Translates etcd's errors into our store's refusals. */
 import { StackError } from '../../base/errors.ts'
-import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { GrpcError, GrpcStatus } from '../grpc/status.ts'
 
 /** By the text of the error, without its beginning: the status alone says too little. */
-const REASONS: Readonly<Record<string, Refusal>> = {
+const REASONS: Readonly<Record<string, RefusalReason>> = {
   'key is not provided': 'key-empty',
   'key not found': 'key-missing',
   'value is provided': 'value-given',
@@ -31,11 +31,12 @@ export const isForLater = ({ status, message }: GrpcError): boolean =>
   LATER.includes(status) || message === TOO_BUSY
 
 /** @returns an error that says why nothing was done */
-export function refusalOf(error: GrpcError): StackError {
+export function etcdRefusal(error: GrpcError): StackError {
   const reason = REASONS[error.message.replace(/^etcdserver: /, '')]
   if (reason !== undefined) return new StoreRefusal(reason)
   if (NO_ACCESS.includes(error.status) || error.message.includes('user name is empty'))
-    return new StoreRefusal('etcd-access' satisfies Refusal)
-  if (error.status === 'RESOURCE_EXHAUSTED') return new StoreRefusal('answer-too-long' satisfies Refusal)
+    return new StoreRefusal('etcd-access' satisfies RefusalReason)
+  if (error.status === 'RESOURCE_EXHAUSTED')
+    return new StoreRefusal('answer-too-long' satisfies RefusalReason)
   return new StackError('ERR_HOST', `etcd refuses it: ${error.message}`, { cause: error })
 }

@@ -7,7 +7,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 
 const SESSION_MS = 60_000
 
-export class Session {
+export class EtcdSession {
   private readonly client: () => StoreClient
   private readonly runtime: Runtime
   private kept: Promise<KeptLease> | null = null

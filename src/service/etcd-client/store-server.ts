@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
-import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
 import { type StoreV1Service, storeV1Service } from '../../store/protocol/store-server.ts'
 import {
@@ -37,11 +37,11 @@ const ANSWER_BYTES_MAX = 3 * 1024 * 1024
 /** The name that such a store reports: none of our own members has it. */
 export const ETCD_CLUSTER = 'a cluster of etcd'
 
-const TOO_LONG = 'answer-too-long' satisfies Refusal
-const LOST = 'answer-lost' satisfies Refusal
-const STORES = 'etcd-stores' satisfies Refusal
-const MEMBERS = 'etcd-members' satisfies Refusal
-const AWAY = 'etcd-away' satisfies Refusal
+const TOO_LONG = 'answer-too-long' satisfies RefusalReason
+const LOST = 'answer-lost' satisfies RefusalReason
+const STORES = 'etcd-stores' satisfies RefusalReason
+const MEMBERS = 'etcd-members' satisfies RefusalReason
+const AWAY = 'etcd-away' satisfies RefusalReason
 
 export interface EtcdStoreOptions {
   /** As for `connectEtcd`. */
@@ -136,7 +136,7 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   leases(): Promise<LeasesTold> {
-    return this.api.leases.told()
+    return this.api.leases.describe()
   }
 
   revoke(lease: bigint): Promise<string> {
@@ -165,7 +165,7 @@ class EtcdStoreService implements StoreV1Service {
     }
   }
 
-  jump = (): Refusal => 'etcd-jump'
+  jump = (): RefusalReason => 'etcd-jump'
   // Members of a store ask each other this.
   lease = () => ({ refusal: MEMBERS, ttlMs: 0, leftMs: 0, revision: 0n })
   grantAs = () => ({ isGranted: false, refusal: MEMBERS }) as const

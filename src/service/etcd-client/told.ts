@@ -7,7 +7,7 @@ import { given, keyValueOf } from './results.ts'
 /** Size limit of one answer in bytes; it may be exceeded by one change. */
 const ANSWER_BYTES = 256 * 1024
 
-export class Told {
+export class ChangeBatch {
   private readonly revisions: { readonly revision: bigint; readonly changes: ChangeOfKey[] }[] = []
   private readonly since: bigint
   private readonly skip: number

@@ -1,7 +1,7 @@
 /** Transactions on a cluster of etcd: each is done once, however often it has to be sent. */
 
 import { RpcError } from '../../rpc/index.ts'
-import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Change, Holder, Operation, Request, Txn, TxnDone } from '../../store/protocol/store-types.ts'
 import { isReadOnly } from '../../store/state/execute.ts'
 import { kvMethods, rangeRequest, type TxnResponse } from '../etcd/messages/kv.ts'
@@ -10,11 +10,11 @@ import { make } from '../protobuf/fields.ts'
 import { type DoneBefore, guarded, readGuarded } from './guard.ts'
 import type { EtcdLink } from './link.ts'
 import * as lostAnswer from './lost-answer.ts'
-import { refusalOf } from './refusals.ts'
+import { etcdRefusal } from './refusals.ts'
 import { txnRequestOf } from './requests.ts'
 import { holderKey } from './reserved.ts'
 import { txnResultOf } from './results.ts'
-import type { Session } from './session.ts'
+import type { EtcdSession } from './session.ts'
 import * as unchanged from './unchanged.ts'
 
 /** Sessions that may end one after the other while one change is tried. */
@@ -22,10 +22,10 @@ const SESSIONS_MAX = 3
 
 export class Transactions {
   private readonly link: EtcdLink
-  private readonly session: Session
+  private readonly session: EtcdSession
 
   /** @param session - for changes that have no number yet */
-  constructor(link: EtcdLink, session: Session) {
+  constructor(link: EtcdLink, session: EtcdSession) {
     this.link = link
     this.session = session
   }
@@ -59,21 +59,21 @@ export class Transactions {
     const past = txn.compares.filter(unchanged.isAboutPast)
     if (past.length === 0) return txn
     const others = txn.compares.filter(compare => !unchanged.isAboutPast(compare))
-    const found = await this.ranges(unchanged.questionsAbout(past)).catch(insteadOfCompacted('conflict'))
+    const found = await this.ranges(unchanged.comparedReads(past)).catch(insteadOfCompacted('conflict'))
     return { ...txn, compares: [...others, ...unchanged.comparesFrom(past, found)] }
   }
 
   /** @param isCopy - it may have been sent before */
   private async send(change: Change, request: Request | null, isCopy = false): Promise<TxnDone> {
     const requestFor = (isUnsure: boolean) => guarded(change, request, isUnsure || isCopy)
-    const heard = await this.link.ask(kvMethods.txn, requestFor)
-    if (!heard.isDone) throw await this.refused(heard.error, heard.isUnsure && request !== null, request)
-    const found = readGuarded(change, request, heard.answer)
+    const reply = await this.link.ask(kvMethods.txn, requestFor)
+    if (!reply.isDone) throw await this.refused(reply.error, reply.isUnsure && request !== null, request)
+    const found = readGuarded(change, request, reply.answer)
     return found.kind === 'answer' ? doneOf(change.txn, found.response) : this.answerOf(found)
   }
 
   private async answerOf(before: DoneBefore): Promise<TxnDone> {
-    const found = await this.ranges(lostAnswer.questionsAbout(before)).catch(
+    const found = await this.ranges(lostAnswer.lostAnswerReads(before)).catch(
       insteadOfCompacted('answer-lost'),
     )
     return { revision: before.revision, result: lostAnswer.answerFrom(before, found) }
@@ -81,7 +81,7 @@ export class Transactions {
 
   /** That a copy was refused does not say what became of those before it. */
   private async refused(error: GrpcError, isUnsure: boolean, request: Request | null): Promise<Error> {
-    const refusal = refusalOf(error)
+    const refusal = etcdRefusal(error)
     const isLease = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
     if (isLease && request !== null && !(await this.lasts(request.session)))
       return new SessionOver(request.session, isUnsure)
@@ -110,7 +110,7 @@ class SessionOver extends StoreRefusal {
   readonly isUnsure: boolean
 
   constructor(session: bigint, isUnsure: boolean) {
-    super('session-lost' satisfies Refusal)
+    super('session-lost' satisfies RefusalReason)
     this.session = session
     this.isUnsure = isUnsure
   }
@@ -122,7 +122,7 @@ const doneOf = (txn: Txn, response: TxnResponse): TxnDone => ({
 })
 
 const insteadOfCompacted =
-  (reason: Refusal) =>
+  (reason: RefusalReason) =>
   (error: unknown): never => {
     throw error instanceof StoreRefusal && error.reason === 'compacted' ? new StoreRefusal(reason) : error
   }

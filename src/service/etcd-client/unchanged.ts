@@ -17,14 +17,14 @@ import {
 export const isAboutPast = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
 
 /** Reads of the keys that existed then, one for each such comparison. @throws StoreRefusal `etcd-compare` */
-export const questionsAbout = (compares: readonly Compare[]): readonly Operation[] =>
+export const comparedReads = (compares: readonly Compare[]): readonly Operation[] =>
   compares.map(({ key, end, result, number }) => {
     refuseIf(result !== Comparison.LESS || number < 2n, 'etcd-compare')
     const range = { ...EVERYTHING, key, end, revision: number - 1n, keysOnly: true }
     return { kind: OperationKind.RANGE, range }
   })
 
-/** @param found - for {@link questionsAbout} */
+/** @param found - for {@link comparedReads} */
 export const comparesFrom = (compares: readonly Compare[], found: TxnResult): readonly Compare[] =>
   compares.flatMap((compare, i) => {
     const result = found.results[i]

@@ -7,7 +7,7 @@ import {
   type RangeResult,
   type TxnResult,
 } from '../../store/protocol/store-types.ts'
-import type { Change } from '../../store/state/history.ts'
+import type { KeyRevision } from '../../store/state/history.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import {
   EVENT_DELETE,
@@ -72,7 +72,7 @@ function responseOp(result: OperationResult, header: ResponseHeader): ResponseOp
   }
 }
 
-export function eventOf({ now, before }: Change, withPrevious: boolean): EventMessage {
+export function eventOf({ now, before }: KeyRevision, withPrevious: boolean): EventMessage {
   return {
     type: now.changes > 0n ? EVENT_PUT : EVENT_DELETE,
     kv: messageOf(now),

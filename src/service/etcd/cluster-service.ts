@@ -4,7 +4,7 @@ import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { answers, type Served } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { headerOf } from './answers.ts'
-import { asEtcdError, etcdError, refuseIf } from './errors.ts'
+import { asEtcdError, etcdError, failIf } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, type EtcdStore, urlOf } from './etcd-store.ts'
 import { clusterMethods } from './messages/cluster.ts'
 
@@ -13,45 +13,46 @@ const PEER_URL = /^https?:\/\/([^/]+):(\d+)$/
 export function clusterService(store: EtcdStore): Served[] {
   const memberOf = (id: bigint): EtcdMember => {
     const member = store.members.find(one => one.id === id)
-    refuseIf(member === undefined, 'member-not-found')
+    failIf(member === undefined, 'member-not-found')
     return member!
   }
   const membership = (): EtcdMembership => {
     if (store.membership !== null) return store.membership
     throw refusal('one node has this store alone; "putnext cluster found" makes one of several nodes')
   }
-  const told = () => ({ header: headerOf(store, 0n), members: store.members })
+  const memberList = () => ({ header: headerOf(store, 0n), members: store.members })
   return [
-    answers(clusterMethods.list, told),
+    answers(clusterMethods.list, memberList),
     answers(clusterMethods.add, async ({ peerUrls }) => {
-      refuseIf(peerUrls.length === 0 || peerUrls.some(url => !PEER_URL.test(url)), 'member-bad-urls')
+      failIf(peerUrls.length === 0 || peerUrls.some(url => !PEER_URL.test(url)), 'member-bad-urls')
       const place = placeOf(peerUrls[0]!)
       const url = urlOf(place.address, place.port)
       const before = store.members
       await membersChanged(() => membership().add(place), url)
       const member = store.members.findLast(one => one.peerUrls.includes(url)) ?? null
       // A node that lost its disk is another member at the same address.
-      refuseIf(
+      failIf(
         before.some(({ id }) => id === member?.id),
         'member-exists',
       )
-      return { ...told(), member }
+      return { ...memberList(), member }
     }),
     answers(clusterMethods.remove, async ({ id }) => {
       const member = memberOf(id)
-      refuseIf(store.members.length === 1, 'not-enough-members')
+      failIf(store.members.length === 1, 'not-enough-members')
       await membersChanged(() => membership().remove(member))
-      return told()
+      return memberList()
     }),
     answers(clusterMethods.update, ({ id, peerUrls }) => {
       const { peerUrls: before, name } = memberOf(id)
-      if (peerUrls.length === before.length && peerUrls.every(url => before.includes(url))) return told()
+      if (peerUrls.length === before.length && peerUrls.every(url => before.includes(url)))
+        return memberList()
       throw refusal(
         `the address of ${name} is that of its first link: change it there, start the node again, and take it in with "putnext cluster add"`,
       )
     }),
     answers(clusterMethods.promote, ({ id }) => {
-      refuseIf(!memberOf(id).isLearner, 'not-learner')
+      failIf(!memberOf(id).isLearner, 'not-learner')
       // It gets its vote by itself, as soon as it has the log.
       throw etcdError('learner-behind')
     }),

@@ -57,12 +57,12 @@ function observe(
   prefix: string,
   exchange: Exchange<typeof leaderRequest.none, typeof leaderResponse.none>,
 ): void {
-  let told: KeyValue | null = null
+  let reported: KeyValue | null = null
   let last: Promise<void> = Promise.resolve()
   const look = async (): Promise<void> => {
     const { value, revision } = await firstOf(store, prefix)
-    if (value === null || value.modRevision === told?.modRevision) return
-    told = value
+    if (value === null || value.modRevision === reported?.modRevision) return
+    reported = value
     exchange.send({ header: headerOf(store, revision), kv: messageOf(value) })
   }
   const fail = (error: unknown): void => {

@@ -44,7 +44,7 @@ export function etcdError(name: EtcdErrorName): GrpcError {
   return new GrpcError(status, `etcdserver: ${text}`)
 }
 
-export function refuseIf(condition: boolean, name: EtcdErrorName): void {
+export function failIf(condition: boolean, name: EtcdErrorName): void {
   if (condition) throw etcdError(name)
 }
 

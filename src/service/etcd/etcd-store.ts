@@ -9,7 +9,7 @@ import type { LeaseLogged, LeaseTimed } from '../../store/server/leases-by-id.ts
 import type { Store } from '../../store/server/store.ts'
 import type { Watch } from '../../store/server/watches.ts'
 import type { History } from '../../store/state/history.ts'
-import { doneIn, refusalOf, replyOf } from '../../store/state/replies.ts'
+import { doneIn, refusalReply, replyOf } from '../../store/state/replies.ts'
 
 export interface EtcdMember {
   readonly id: bigint
@@ -31,7 +31,7 @@ export interface EtcdMembership {
   lead(member: EtcdMember): Promise<void>
 }
 
-export interface Removal {
+export interface MemberRemoval {
   readonly isRemoved: boolean
   onRemoved: () => void
 }
@@ -49,7 +49,7 @@ export interface EtcdStore {
   /** Null if one node has the store alone. */
   readonly membership: EtcdMembership | null
   /** Whether this member was taken out of its store. Null if one node has the store alone. */
-  readonly removal: Removal | null
+  readonly removal: MemberRemoval | null
   readonly revision: bigint
   readonly compactedRevision: bigint
   /** The last command of its log. */
@@ -80,13 +80,13 @@ const ONLY_MEMBER = 1n
 /** A store of one node as etcd's interface sees it. */
 export class SingleStore implements EtcdStore {
   readonly membership: EtcdMembership | null = null
-  readonly removal: Removal | null = null
+  readonly removal: MemberRemoval | null = null
   protected readonly current: () => Store
   private readonly name: string
   private readonly clientUrls: () => readonly string[]
   /** Changes of one turn share an entry of the log. */
   private readonly change = gathering(
-    change => this.current().change(change).then(replyOf, refusalOf),
+    change => this.current().change(change).then(replyOf, refusalReply),
     async changes => this.current().changeAll(changes),
   )
 

@@ -17,7 +17,7 @@ const SILENCE_MS = 10_000
 export type Speech = 'http1' | 'http2'
 
 /** Waits for the first bytes, and leaves them unread. @returns gives up */
-export function hearFirstWords(tcp: TcpConnection, onHeard: (speech: Speech | null) => void): () => void {
+export function detectProtocol(tcp: TcpConnection, onDetected: (speech: Speech | null) => void): () => void {
   const { clock, timers } = tcp.stream.runtime
   let held: Mblk | null = null
   const settle = (speech: Speech | null): void => {
@@ -32,7 +32,7 @@ export function hearFirstWords(tcp: TcpConnection, onHeard: (speech: Speech | nu
       tcp.bytesRead -= messageBytes(mp!)
       putbq(tcp.stream.top, mp!)
     }
-    onHeard(speech)
+    onDetected(speech)
   }
   const silence = new Timer(() => settle(null))
   timers.arm(silence, after(clock.now(), milliseconds(SILENCE_MS)))

@@ -5,9 +5,9 @@
  */
 
 import type { SocketHost } from '../../rpc/index.ts'
-import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { COOKIE_BYTES, type MembersTold, type Txn, type TxnDone } from '../../store/protocol/store-types.ts'
-import { type LeaseTimed, timeOf } from '../../store/server/leases-by-id.ts'
+import { type LeaseTimed, leaseTime } from '../../store/server/leases-by-id.ts'
 import type { StoreServer } from '../../store/server/server.ts'
 import type { Store } from '../../store/server/store.ts'
 import { isReadOnly } from '../../store/state/execute.ts'
@@ -29,7 +29,7 @@ export interface GroupStoreOptions {
 }
 
 /** Nothing was done, and the leader would do it. */
-const ELSEWHERE: ReadonlySet<string> = new Set<Refusal>(['not-leader', 'reopening'])
+const ELSEWHERE: ReadonlySet<string> = new Set<RefusalReason>(['not-leader', 'reopening'])
 const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 
 export class GroupStore extends SingleStore {
@@ -51,10 +51,10 @@ export class GroupStore extends SingleStore {
     )
     this.options = options
     this.way = new LeaderWay(host, () => {
-      const { address, port, members } = this.told
+      const { address, port, members } = this.memberState
       return { address, port, others: members.map(one => one.address).filter(one => one !== address) }
     })
-    this.removal = new RemovalCheck(host, () => this.told)
+    this.removal = new RemovalCheck(host, () => this.memberState)
     this.catchingUp = new CatchingUp(host.runtime, check => {
       try {
         server.own().onApplied = check
@@ -68,7 +68,7 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  private get told(): MembersTold {
+  private get memberState(): MembersTold {
     return this.options.server.members()!
   }
 
@@ -77,12 +77,12 @@ export class GroupStore extends SingleStore {
   }
 
   override get leader(): bigint | null {
-    return this.told.members.find(({ leads }) => leads)?.id ?? null
+    return this.memberState.members.find(({ leads }) => leads)?.id ?? null
   }
 
   override get members(): readonly EtcdMember[] {
     const { clientUrls, port } = this.options
-    const { self, members } = this.told
+    const { self, members } = this.memberState
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
       ...{ id, name, isLearner: !votes },
       peerUrls: [urlOf(address, peerPort)],
@@ -211,7 +211,7 @@ export class GroupStore extends SingleStore {
     renews: boolean,
   ): Promise<{ readonly ttlMs: number; readonly leftMs: number; readonly revision: bigint } | null> {
     const seen = await this.led(
-      store => timeOf(store, lease, renews),
+      store => leaseTime(store, lease, renews),
       async () => {
         const { refusal, ...time } = await this.way.ask(({ ask }) => ask(api => api.lease({ lease, renews })))
         if (refusal !== '') throw new StoreRefusal(refusal)

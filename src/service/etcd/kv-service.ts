@@ -9,7 +9,7 @@ import {
 import { isReadOnly } from '../../store/state/execute.ts'
 import { answers, type CallContext, type Served } from '../grpc/exchange.ts'
 import { headerOf, messageOf, rangeResponse, txnResponse } from './answers.ts'
-import { asEtcdError, refuseIf } from './errors.ts'
+import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { hasRanges, LargeReads } from './large-reads.ts'
 import { kvMethods, type ResponseHeader } from './messages/kv.ts'
@@ -43,7 +43,7 @@ export function kvService(
     }
   }
   const checkSize = ({ requestBytes }: CallContext): void =>
-    refuseIf(requestBytes > maxRequestBytes, 'too-large')
+    failIf(requestBytes > maxRequestBytes, 'too-large')
   return [
     answers(kvMethods.range, async (request, context) => {
       const txn = single(rangeOperation(request))

@@ -6,7 +6,7 @@ import { type Operation, OperationKind, type Txn, type TxnDone } from '../../sto
 import { readInSteps } from '../../store/state/execute.ts'
 import { rangeInSteps } from '../../store/state/range.ts'
 import type { CallContext } from '../grpc/exchange.ts'
-import { refuseIf } from './errors.ts'
+import { failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import type { DeleteRangeRequest } from './messages/kv.ts'
 import { removeOperation, single } from './requests.ts'
@@ -56,7 +56,7 @@ export class LargeReads {
       const { revision, result } = done
       const [removal] = result.results
       if (removal?.kind !== OperationKind.REMOVE || removal.remove.removed === 0n) return done
-      refuseIf(history.revision < revision, 'timed-out')
+      failIf(history.revision < revision, 'timed-out')
       const range = { ...EVERYTHING, key: request.key, end: request.rangeEnd }
       const { values } = await this.pacer.run(
         rangeInSteps(history, range, revision - 1n),

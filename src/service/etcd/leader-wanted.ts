@@ -3,7 +3,7 @@
  * refuses them, and ends their streams: so their clients go to another one.
  */
 import type { CallHeaders, Exchange, Served } from '../grpc/exchange.ts'
-import { etcdError, refuseIf } from './errors.ts'
+import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 
 /** In election timeouts. A stream that has begun waits so long for the next leader: to begin it again costs more than to refuse a call. */
@@ -40,7 +40,7 @@ export class LeaderWanted {
       return {
         ...served,
         answer: (request, context) => {
-          refuseIf(isWanted(context) && !hasLeader(this.store), 'no-leader')
+          failIf(isWanted(context) && !hasLeader(this.store), 'no-leader')
           return served.answer(request, context)
         },
       }

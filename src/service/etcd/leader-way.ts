@@ -7,8 +7,8 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { pause } from '../../store/client/leader-link.ts'
 import { type StoreConnectOptions, type WayToStore, wayToStore } from '../../store/client/remote.ts'
 import { isTemporary } from '../../store/client/sent-changes.ts'
-import { type Refusal, StoreRefusal } from '../../store/protocol/refusal.ts'
-import { etcdError, refuseIf } from './errors.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { etcdError, failIf } from './errors.ts'
 
 /** As long as etcdctl waits for an answer. */
 export const PATIENCE_MS = 5_000
@@ -18,7 +18,7 @@ const WAITING_MAX = 50_000
 /** Until the leader is asked again that has too much to do for this member. */
 const BUSY_MS = 10
 
-const BUSY: ReadonlySet<string> = new Set<Refusal>(['requests-limit', 'bytes-limit'])
+const BUSY: ReadonlySet<string> = new Set<RefusalReason>(['requests-limit', 'bytes-limit'])
 
 export class LeaderWay {
   private readonly host: SocketHost
@@ -36,7 +36,7 @@ export class LeaderWay {
 
   /** @throws StoreRefusal the leader's refusal; GrpcError there was no leader in time */
   async ask<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
-    refuseIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
+    failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
     if (this.underWay < AT_ONCE) this.underWay++
     else await new Promise<void>(resolve => this.waiting.push(resolve))
     try {

@@ -2,7 +2,7 @@
 import type { LeaseTimed } from '../../store/server/leases-by-id.ts'
 import { answers, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
-import { asEtcdError, refuseIf } from './errors.ts'
+import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { leaseMethods } from './messages/lease.ts'
 
@@ -23,7 +23,7 @@ async function seenOf(store: EtcdStore, id: bigint): Promise<LeaseTimed | null> 
 export function leaseService(store: EtcdStore): Served[] {
   return [
     answers(leaseMethods.grant, async ({ ttl: asked, id }) => {
-      refuseIf(asked > TTL_SECONDS_MAX, 'ttl-too-large')
+      failIf(asked > TTL_SECONDS_MAX, 'ttl-too-large')
       const ttl = asked < TTL_SECONDS_MIN ? TTL_SECONDS_MIN : asked
       try {
         return { id: await store.grant(Number(ttl) * 1_000, id), ttl, header: headerOf(store) }

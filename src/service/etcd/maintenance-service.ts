@@ -5,7 +5,7 @@ import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange
 import { headerOf } from './answers.ts'
 import type { BoltFile } from './bolt-file.ts'
 import { membersChanged } from './cluster-service.ts'
-import { asEtcdError, refuseIf } from './errors.ts'
+import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { maintenanceMethods, type snapshotResponse } from './messages/cluster.ts'
 import { ETCD_VERSION } from './settings.ts'
@@ -46,8 +46,8 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
     })),
     answers(maintenanceMethods.hashKv, async ({ revision: asked }, context) => {
       const { revision, compactedRevision, history } = store
-      refuseIf(asked > 0n && asked <= compactedRevision, 'compacted')
-      refuseIf(asked > revision, 'future')
+      failIf(asked > 0n && asked <= compactedRevision, 'compacted')
+      failIf(asked > revision, 'future')
       return {
         header: headerOf(store),
         hash: await pacer.run(hashOf(history, asked > 0n ? asked : revision), () => context.isGone),
@@ -61,9 +61,9 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
       }
     }),
     answers(maintenanceMethods.moveLeader, async ({ targetId }) => {
-      refuseIf(store.leader !== store.member, 'not-leader')
+      failIf(store.leader !== store.member, 'not-leader')
       const target = store.members.find(({ id }) => id === targetId)
-      refuseIf(target === undefined || target.isLearner, 'bad-transferee')
+      failIf(target === undefined || target.isLearner, 'bad-transferee')
       if (targetId !== store.member) await membersChanged(() => store.membership!.lead(target!))
       return { header: headerOf(store) }
     }),

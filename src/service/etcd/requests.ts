@@ -14,7 +14,7 @@ import {
   VALUE_BYTES,
 } from '../../store/protocol/store-types.ts'
 import { rangeEnd } from '../../store/state/history.ts'
-import { etcdError, refuseIf } from './errors.ts'
+import { etcdError, failIf } from './errors.ts'
 import type {
   Compare,
   DeleteRangeRequest,
@@ -58,9 +58,9 @@ const clamp = <T extends number>(value: number, most: T): T => (value >= 0 && va
 export function putOperation(request: PutRequest): Operation {
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request
   checkKey(key)
-  refuseIf(ignoreValue && value.length > 0, 'value-provided')
-  refuseIf(ignoreLease && lease !== 0n, 'lease-provided')
-  refuseIf(value.length > VALUE_BYTES, 'too-large')
+  failIf(ignoreValue && value.length > 0, 'value-provided')
+  failIf(ignoreLease && lease !== 0n, 'lease-provided')
+  failIf(value.length > VALUE_BYTES, 'too-large')
   const put = { key, value, lease, previous: prevKv, keepValue: ignoreValue, keepLease: ignoreLease }
   return { kind: OperationKind.PUT, put }
 }
@@ -71,8 +71,8 @@ export function removeOperation({ key, rangeEnd: end, prevKv }: DeleteRangeReque
 }
 
 function checkKey(key: string): void {
-  refuseIf(key === '', 'empty-key')
-  refuseIf(key.length > KEY_BYTES, 'too-large')
+  failIf(key === '', 'empty-key')
+  failIf(key.length > KEY_BYTES, 'too-large')
 }
 
 /** @param maxOperations - of each list, in transactions within it too */
@@ -85,7 +85,7 @@ export function txnOf(request: TxnRequest, maxOperations: number): Txn {
 
 function toTxn({ compare, success, failure }: TxnRequest, most: number): Txn {
   const count = Math.max(compare.length, success.length, failure.length)
-  refuseIf(count > most, 'too-many-operations')
+  failIf(count > most, 'too-many-operations')
   for (const { key } of compare) checkKey(key)
   // Nested operations share the remainder of the limit.
   const toOperation = (one: RequestOp): Operation => operationOf(one, most - count)
@@ -153,5 +153,5 @@ function checkTwice(operations: readonly Operation[]): Touched {
 
 function checkPut({ puts, removed }: Touched, put: string): void {
   const isRemoved = removed.some(({ key, end }) => put >= key && (end === null || put < end))
-  refuseIf(puts.has(put) || isRemoved, 'duplicate-key')
+  failIf(puts.has(put) || isRemoved, 'duplicate-key')
 }

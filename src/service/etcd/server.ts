@@ -10,13 +10,13 @@ import { type TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { ELECTION_MS } from '../../store/server/replica.ts'
 import type { Served } from '../grpc/exchange.ts'
 import { GrpcServer } from '../grpc/server.ts'
-import { ServiceLimit, type TellLimit } from '../service-limit.ts'
+import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import { authService } from './auth-service.ts'
 import { clusterService } from './cluster-service.ts'
 import { electionService } from './election-service.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
-import { hearFirstWords } from './first-words.ts'
+import { detectProtocol } from './first-words.ts'
 import { createGateway } from './gateway.ts'
 import { kvService } from './kv-service.ts'
 import { LeaderWanted } from './leader-wanted.ts'
@@ -38,7 +38,7 @@ export interface EtcdServerOptions {
   /** For a replicated store: time without a leader after which the members elect a new one. */
   readonly electionMs?: number | undefined
   /** Told when it is full. */
-  readonly tellLimit: TellLimit
+  readonly reportLimit: LimitReporter
 }
 
 /** Bytes by which a message may exceed the request limit: etcd refuses such requests itself, with its own error. */
@@ -58,7 +58,7 @@ export class EtcdServer {
   private readonly leaderWanted: LeaderWanted
 
   private constructor(host: SocketHost, store: EtcdStore, options: EtcdServerOptions) {
-    const { port, address, maxRequestBytes = REQUEST_BYTES_MAX, tellLimit } = options
+    const { port, address, maxRequestBytes = REQUEST_BYTES_MAX, reportLimit } = options
     this.store = store
     const every = repeating(host)
     this.leaderWanted = new LeaderWanted(store, act => every(options.electionMs ?? ELECTION_MS, act))
@@ -74,7 +74,7 @@ export class EtcdServer {
     })
     if (store.removal !== null) store.removal.onRemoved = () => this.removed()
     const text = `${CONNECTIONS_MAX} connections to port ${port} are open, which is the most; others are refused`
-    this.limit = new ServiceLimit(tellLimit, 'etcd.full', text)
+    this.limit = new ServiceLimit(reportLimit, 'etcd.full', text)
     this.listener = TcpListener.open(host.runtime, { port, ...(address === undefined ? {} : { address }) })
     this.listener.onConnection = () => {
       for (let tcp = this.listener.accept(); tcp !== null; tcp = this.listener.accept()) this.take(tcp)
@@ -121,7 +121,7 @@ export class EtcdServer {
       return tcp.abort()
     }
     tcp.set({ noDelay: true, keepAlive: true })
-    const giveUp = hearFirstWords(tcp, speech => {
+    const giveUp = detectProtocol(tcp, speech => {
       this.silent.delete(giveUp)
       if (speech === 'http2' && this.isRemoved) tcp.abort()
       else if (speech === 'http2') this.grpc.serve(tcp)

@@ -36,15 +36,15 @@ export async function startEtcd(
   const place = kernelAddressOf(config) ?? config.address ?? address
   const { port } = config
   const clientUrls = config.clientUrls ?? [urlOf(place, port)]
-  const tellLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)
+  const reportLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)
   if (!store.isReplicated) {
     const seen = new SingleStore(
       () => store.current(),
       name,
       () => clientUrls,
     )
-    return EtcdServer.start(host, seen, { ...config, tellLimit })
+    return EtcdServer.start(host, seen, { ...config, reportLimit })
   }
   const seen = new GroupStore({ host, server: store, name, clientUrls, port })
-  return EtcdServer.start(host, seen, { ...config, electionMs, tellLimit })
+  return EtcdServer.start(host, seen, { ...config, electionMs, reportLimit })
 }

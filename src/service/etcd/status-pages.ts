@@ -1,6 +1,6 @@
 /** etcd's HTTP pages other than calls: its version, health checks and metrics. */
 import type { Txn } from '../../store/protocol/store-types.ts'
-import { asEtcdError, refuseIf } from './errors.ts'
+import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { hasLeader } from './leader-wanted.ts'
 import { CLUSTER_VERSION, ETCD_VERSION } from './settings.ts'
@@ -31,7 +31,7 @@ const CHECKS = {
   data_corruption: (store: EtcdStore) => store.read(NO_TXN),
   serializable_read: (store: EtcdStore) => store.read(NO_TXN),
   linearizable_read: (store: EtcdStore) => {
-    refuseIf(!hasLeader(store), 'no-leader')
+    failIf(!hasLeader(store), 'no-leader')
     return store.txn(NO_TXN)
   },
 } as const

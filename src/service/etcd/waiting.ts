@@ -21,7 +21,7 @@ import { done } from './kv-service.ts'
 const TTL_MS = 60_000
 const NOTHING = new Uint8Array(0)
 
-export interface Place {
+export interface QueuePosition {
   readonly key: string
   /** Since which revision it stands there. */
   readonly revision: bigint
@@ -39,7 +39,7 @@ export async function waitInRow(
   name: string,
   { lease: given, value = NOTHING }: { readonly lease: bigint; readonly value?: Uint8Array },
   context: CallContext,
-): Promise<Place> {
+): Promise<QueuePosition> {
   const lease = given === 0n ? await store.grant(TTL_MS, 0n) : given
   const prefix = `${name}/`
   const key = `${prefix}${lease.toString(16)}`

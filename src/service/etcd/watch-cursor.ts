@@ -6,7 +6,7 @@ import type { Budget, Steps } from '../../base/steps.ts'
 import { refuseCompacted, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { weightOf } from '../../store/protocol/weight.ts'
 import { rangeTest } from '../../store/server/watches.ts'
-import type { Change } from '../../store/state/history.ts'
+import type { KeyRevision } from '../../store/state/history.ts'
 import { eventOf, headerOf } from './answers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -42,7 +42,7 @@ class Events {
     this.fragmentBytes = request.fragment ? fragmentBytes : Number.POSITIVE_INFINITY
   }
 
-  add(change: Change): void {
+  add(change: KeyRevision): void {
     const { filters, prevKv } = this.request
     const { now, before } = change
     if (filters.includes(now.changes > 0n ? FILTER_PUT : FILTER_DELETE)) return
@@ -108,7 +108,7 @@ export class WatchCursor {
     return isDue
   }
 
-  private changed(revision: bigint, changes: readonly Change[]): void {
+  private changed(revision: bigint, changes: readonly KeyRevision[]): void {
     if (!this.isLive || revision < this.next) return
     if (this.listener.isBehind()) return this.fallBehind(revision)
     this.next = revision + 1n

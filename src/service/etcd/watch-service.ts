@@ -47,7 +47,7 @@ class WatchCall {
   /** Progress requests that wait until all watches have caught up. */
   private progressRequests = 0
   private nextId = 0n
-  private stopTelling: (() => void) | null = null
+  private stopReporting: (() => void) | null = null
 
   constructor(store: EtcdStore, exchange: Exchange<WatchRequest, WatchResponse>, limits: WatchLimits) {
     this.store = store
@@ -104,7 +104,7 @@ class WatchCall {
       onEnd: error => this.end(error),
     })
     this.watches.set(watchId, watch)
-    if (request.progressNotify) this.tellProgress()
+    if (request.progressNotify) this.sendProgress()
     watch.begin()
   }
 
@@ -132,8 +132,8 @@ class WatchCall {
     this.send({ watchId, canceled: true })
   }
 
-  private tellProgress(): void {
-    this.stopTelling ??= this.limits.every(PROGRESS_MS, () => {
+  private sendProgress(): void {
+    this.stopReporting ??= this.limits.every(PROGRESS_MS, () => {
       for (const [watchId, watch] of this.watches) if (watch.isProgressDue()) this.send({ watchId })
     })
   }
@@ -170,7 +170,7 @@ class WatchCall {
   }
 
   private stop(): void {
-    this.stopTelling?.()
+    this.stopReporting?.()
     for (const watch of this.watches.values()) watch.end()
     this.watches.clear()
     this.late.clear()

@@ -56,7 +56,7 @@ export const files = declareService({
     const service = await startFileService(network, {
       ...given,
       directory: path(given.directory),
-      tellLimit: warn,
+      reportLimit: warn,
     })
     return {
       get counters() {

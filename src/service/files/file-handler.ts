@@ -8,9 +8,9 @@ import { pipeline } from 'node:stream/promises'
 import { checkConditions, rangeStillHolds, type Validators, validatorsOf } from './conditions.ts'
 import { contentTypeOf } from './content-type.ts'
 import { listingPage, readListing } from './listing.ts'
-import { type ByteRange, contentRange, readRange } from './ranges.ts'
+import { type ByteRange, contentRange, readRangeHeader } from './ranges.ts'
 import { directoryLocation, isHidden, readRequestPath } from './request-path.ts'
-import type { Opened, ServedDirectory } from './served-directory.ts'
+import type { OpenResult, ServedDirectory } from './served-directory.ts'
 
 interface FileHandlerOptions {
   /** Show a directory that has no index page. */
@@ -80,7 +80,7 @@ export class FileHandler {
     request: IncomingMessage,
     response: ServerResponse,
     path: { readonly names: readonly string[]; readonly directory: boolean },
-    opened: Extract<Opened, { kind: 'directory' }>,
+    opened: Extract<OpenResult, { kind: 'directory' }>,
   ): Promise<void> {
     const { names } = path
     try {
@@ -135,7 +135,7 @@ async function sendFile(
   request: IncomingMessage,
   response: ServerResponse,
   name: string,
-  { handle, stats }: Extract<Opened, { kind: 'file' }>,
+  { handle, stats }: Extract<OpenResult, { kind: 'file' }>,
 ): Promise<void> {
   try {
     const own = validatorsOf(stats.size, stats.mtimeMs, Date.now())
@@ -166,10 +166,14 @@ async function sendFile(
 }
 
 /** RFC 9110 §14.2: only a GET has ranges. */
-function rangeOf(request: IncomingMessage, own: Validators, size: number): ReturnType<typeof readRange> {
+function rangeOf(
+  request: IncomingMessage,
+  own: Validators,
+  size: number,
+): ReturnType<typeof readRangeHeader> {
   const { range, 'if-range': ifRange } = request.headers
   if (request.method !== 'GET' || Array.isArray(ifRange)) return { kind: 'whole' }
-  return readRange(rangeStillHolds(ifRange, own) ? range : undefined, size)
+  return readRangeHeader(rangeStillHolds(ifRange, own) ? range : undefined, size)
 }
 
 /** Several ranges: multipart/byteranges, RFC 9110 §14.6. */

@@ -72,7 +72,7 @@ export function createFileServer(options: FileServerOptions): Server {
 function logRequest(
   request: IncomingMessage,
   response: ServerResponse,
-  tell: (entry: RequestEntry) => void,
+  report: (entry: RequestEntry) => void,
 ): void {
   const { socket, method = '', url = '' } = request
   const began = performance.now()
@@ -81,7 +81,7 @@ function logRequest(
   const address = (socket.remoteAddress ?? '').replace(MAPPED, '')
   const remote = socket.remotePort === undefined ? address : `${address}#${socket.remotePort}`
   response.on('close', () =>
-    tell({
+    report({
       remote,
       method,
       target: url.slice(0, TARGET_SHOWN_MAX),

@@ -28,7 +28,7 @@ beforeEach(async () => {
     directory,
     port: 80,
     connectionsMax: 2,
-    tellLimit: (name, text) => told.push(`${name}: ${text}`),
+    reportLimit: (name, text) => told.push(`${name}: ${text}`),
   })
 })
 

@@ -1,7 +1,7 @@
 /** The HTTP file server on a node's own stack. */
 import type { Socket } from 'node:net'
 import type { ListenOptions, StreamNetwork, StreamSocket } from '../../socket/stream-listener.ts'
-import { ServiceLimit, type TellLimit } from '../service-limit.ts'
+import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import { createFileServer, type FileServerOptions } from './file-server.ts'
 import { endWithStatus } from './request-turns.ts'
 import { realDirectory } from './served-directory.ts'
@@ -25,7 +25,7 @@ export interface FileServiceOptions extends FileServerOptions {
   readonly port: number
   readonly address?: string | undefined
   /** Told when it is full. */
-  readonly tellLimit: TellLimit
+  readonly reportLimit: LimitReporter
   readonly connectionsMax?: number
 }
 
@@ -37,7 +37,7 @@ export async function startFileService(
   network: StreamNetwork,
   options: FileServiceOptions,
 ): Promise<FileService> {
-  const { port, address, tellLimit, connectionsMax = CONNECTIONS_MAX, ...served } = options
+  const { port, address, reportLimit, connectionsMax = CONNECTIONS_MAX, ...served } = options
   const server = createFileServer(served)
   const place: ListenOptions = { port, ...(address === undefined ? {} : { address }) }
   const listener = await network.listenStreams(place)
@@ -46,7 +46,7 @@ export async function startFileService(
   const open = new Set<StreamSocket>()
   const refusals = new Set<StreamSocket>()
   const places = `${connectionsMax} connections to port ${listener.port} are open, which is the most; others are refused`
-  const limit = new ServiceLimit(tellLimit, 'files.full', places)
+  const limit = new ServiceLimit(reportLimit, 'files.full', places)
   let accepted = 0
   listener.onConnection = socket => {
     const isFull = open.size >= connectionsMax

@@ -23,7 +23,7 @@ const SPEC = /^([0-9]*)-([0-9]*)$/
  * @param header - undefined without one
  * @param size - of the file, in bytes
  */
-export function readRange(header: string | undefined, size: number): RangeAnswer {
+export function readRangeHeader(header: string | undefined, size: number): RangeAnswer {
   const set = header === undefined ? null : /^bytes[ \t]*=(.*)$/i.exec(header)
   // RFC 9110 §14.2: a unit or a syntax that is not understood is ignored.
   if (set === null) return WHOLE

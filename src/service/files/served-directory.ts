@@ -12,14 +12,14 @@ import { isHidden } from './request-path.ts'
 export type SymlinkPolicy = 'none' | 'inside' | 'all'
 
 /** The result of opening a name. `refused`: it exists but may not be read, or is neither a file nor a directory. */
-export type Opened =
+export type OpenResult =
   | { readonly kind: 'file'; readonly handle: FileHandle; readonly stats: Stats }
   | { readonly kind: 'directory'; readonly directory: Dir; readonly path: string }
   | { readonly kind: 'missing' }
   | { readonly kind: 'refused' }
 
-const MISSING: Opened = { kind: 'missing' }
-const REFUSED: Opened = { kind: 'refused' }
+const MISSING: OpenResult = { kind: 'missing' }
+const REFUSED: OpenResult = { kind: 'refused' }
 /** A FIFO does not make us wait for its writer. */
 const FLAGS = constants.O_RDONLY | constants.O_NONBLOCK
 const REFUSALS = new Set(['EACCES', 'EPERM', 'EMFILE', 'ENFILE', 'EIO'])
@@ -38,7 +38,7 @@ export class ServedDirectory {
   }
 
   /** Opens a path; the caller closes what it gets. Never throws. @param names - decoded, without `..` */
-  async open(names: readonly string[]): Promise<Opened> {
+  async open(names: readonly string[]): Promise<OpenResult> {
     const path = join(this.root, ...names)
     try {
       const kind = await stat(path)
@@ -58,7 +58,7 @@ export class ServedDirectory {
     return real !== null && this.admits(real, join(this.root, ...names))
   }
 
-  private async admit(handle: FileHandle, path: string): Promise<Opened> {
+  private async admit(handle: FileHandle, path: string): Promise<OpenResult> {
     const own = `/proc/self/fd/${handle.fd}`
     const real = await readlink(own).catch(() => realpath(path))
     if (!this.admits(real, path)) return MISSING

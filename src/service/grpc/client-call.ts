@@ -2,9 +2,9 @@
 import type { HeaderField } from '../http2/header-table.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import { decode } from '../protobuf/decode.ts'
-import type { Described } from './exchange.ts'
+import type { GrpcMethod } from './exchange.ts'
 import { framed, MessageReader } from './message-reader.ts'
-import { decodeMessage, GRPC_STATUSES, GrpcError } from './status.ts'
+import { decodeStatusText, GRPC_STATUSES, GrpcError } from './status.ts'
 
 export interface ClientProgram<A> {
   onAnswer(answer: A): void
@@ -14,12 +14,12 @@ export interface ClientProgram<A> {
 
 export class ClientCall<Q, A extends object> {
   private readonly stream: Http2Stream
-  private readonly method: Described<Q, A>
+  private readonly method: GrpcMethod<Q, A>
   private readonly program: ClientProgram<A>
   private readonly reader: MessageReader
   private isOver = false
 
-  constructor(stream: Http2Stream, method: Described<Q, A>, program: ClientProgram<A>, maxBytes: number) {
+  constructor(stream: Http2Stream, method: GrpcMethod<Q, A>, program: ClientProgram<A>, maxBytes: number) {
     this.stream = stream
     this.method = method
     this.program = program
@@ -51,7 +51,7 @@ export class ClientCall<Q, A extends object> {
     const status = header.get('grpc-status')
     if (status !== undefined) {
       const name = GRPC_STATUSES[Number(status)] ?? 'UNKNOWN'
-      this.end(name === 'OK' ? null : new GrpcError(name, decodeMessage(header.get('grpc-message') ?? '')))
+      this.end(name === 'OK' ? null : new GrpcError(name, decodeStatusText(header.get('grpc-message') ?? '')))
     } else if (isEnd || (header.get(':status') ?? '200') !== '200')
       this.end(new GrpcError('UNAVAILABLE', `the server answers with HTTP status ${header.get(':status')}`))
   }

@@ -5,7 +5,7 @@ import { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
 import { ClientCall, type ClientProgram } from './client-call.ts'
-import type { Described } from './exchange.ts'
+import type { GrpcMethod } from './exchange.ts'
 import { GrpcError } from './status.ts'
 
 export interface GrpcClientOptions {
@@ -84,7 +84,7 @@ export class GrpcClient {
   }
 
   /** @throws GrpcError */
-  call<Q, A extends object>(method: Described<Q, A>, request: Partial<Q>): Promise<A> {
+  call<Q, A extends object>(method: GrpcMethod<Q, A>, request: Partial<Q>): Promise<A> {
     return new Promise((resolve, reject) => {
       let answer: A | null = null
       const call = this.open(method, {
@@ -102,7 +102,7 @@ export class GrpcClient {
   }
 
   /** Begins a call with many messages. @throws GrpcError `UNAVAILABLE` */
-  open<Q, A extends object>(method: Described<Q, A>, program: ClientProgram<A>): ClientCall<Q, A> {
+  open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientProgram<A>): ClientCall<Q, A> {
     if (this.connection.http2.isShortOfIds && this.ended === null) this.renew()
     const { http2 } = this.connection
     if (!http2.hasRoom) throw new GrpcError('UNAVAILABLE', this.ended ?? 'the server takes no more calls now')

@@ -38,7 +38,7 @@ export interface CallContext extends CallHeaders {
 }
 
 /** A method. */
-export interface Described<Q, A> {
+export interface GrpcMethod<Q, A> {
   readonly path: string
   readonly request: MessageType<Q>
   readonly response: MessageType<A>
@@ -50,22 +50,24 @@ export interface Described<Q, A> {
 export type Served =
   | {
       readonly kind: 'one'
-      readonly method: Described<unknown, unknown>
+      readonly method: GrpcMethod<unknown, unknown>
       /** @throws GrpcError */
       readonly answer: (request: unknown, context: CallContext) => unknown
     }
   | {
       readonly kind: 'many'
-      readonly method: Described<unknown, unknown>
+      readonly method: GrpcMethod<unknown, unknown>
       readonly begin: (exchange: Exchange<unknown, unknown>) => void
     }
 
 type Answer<A> = Partial<A> | Promise<Partial<A>>
 
 export const answers = <Q, A>(
-  method: Described<Q, A>,
+  method: GrpcMethod<Q, A>,
   answer: (request: Q, context: CallContext) => Answer<A>,
 ): Served => ({ kind: 'one', method, answer }) as Served
 
-export const exchanges = <Q, A>(method: Described<Q, A>, begin: (exchange: Exchange<Q, A>) => void): Served =>
-  ({ kind: 'many', method, begin }) as Served
+export const exchanges = <Q, A>(
+  method: GrpcMethod<Q, A>,
+  begin: (exchange: Exchange<Q, A>) => void,
+): Served => ({ kind: 'many', method, begin }) as Served

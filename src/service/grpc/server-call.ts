@@ -2,14 +2,14 @@
 import type { Pacer, Steps } from '../../base/steps.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
-import { fieldOf } from '../http2/malformed.ts'
+import { http2Field } from '../http2/malformed.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import { decode } from '../protobuf/decode.ts'
 import { encodeInSteps } from '../protobuf/in-steps.ts'
 import { AnswerQueue, type AnswerSink } from './answer-queue.ts'
 import type { CallContext, Exchange, Served } from './exchange.ts'
 import { framed, frameHead, MessageReader } from './message-reader.ts'
-import { encodeMessage, GrpcError, statusNumber } from './status.ts'
+import { encodeStatusText, GrpcError, statusNumber } from './status.ts'
 
 const ANSWER: readonly HeaderField[] = [
   [':status', '200'],
@@ -20,7 +20,7 @@ const DONE = encodeHeaders([['grpc-status', '0']])
 /** With more bytes than this queued, a call that sends many responses is asked to pause. */
 const BEHIND_BYTES = 64 * 1024
 
-export class ServerCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
+export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
   onGone: () => void = () => {}
@@ -58,7 +58,7 @@ export class ServerCall implements Exchange<unknown, unknown>, CallContext, Answ
   }
 
   header(name: string): string {
-    return fieldOf(this.headers, name)
+    return http2Field(this.headers, name)
   }
 
   get isBehind(): boolean {
@@ -146,7 +146,7 @@ export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders
       encodeHeaders([
         ...(hasHeaders ? [] : ANSWER),
         ['grpc-status', String(error === null ? 0 : statusNumber(error.status))],
-        ['grpc-message', encodeMessage(error?.message ?? '')],
+        ['grpc-message', encodeStatusText(error?.message ?? '')],
       ]),
       true,
     )

@@ -3,11 +3,11 @@ import { Pacer } from '../../base/steps.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
-import { fieldOf } from '../http2/malformed.ts'
+import { http2Field } from '../http2/malformed.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import type { Served } from './exchange.ts'
-import { endCall, ServerCall } from './server-call.ts'
+import { endCall, GrpcServerCall } from './server-call.ts'
 import { GrpcError } from './status.ts'
 
 export interface GrpcServerOptions {
@@ -50,21 +50,21 @@ export class GrpcServer {
   }
 
   private begin(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean, pacer: Pacer): void {
-    const path = fieldOf(fields, ':path')
-    const isGrpc = /^application\/grpc($|[+;])/.test(fieldOf(fields, 'content-type'))
-    if (!isGrpc || fieldOf(fields, ':method') !== 'POST') {
+    const path = http2Field(fields, ':path')
+    const isGrpc = /^application\/grpc($|[+;])/.test(http2Field(fields, 'content-type'))
+    if (!isGrpc || http2Field(fields, ':method') !== 'POST') {
       stream.sendHeaders(isGrpc ? WRONG_METHOD : WRONG_TYPE, true)
       return stream.reset('NO_ERROR')
     }
     const served = this.methods.get(path)
     if (served === undefined) return endCall(stream, this.unknown(path))
-    const encoding = fieldOf(fields, 'grpc-encoding')
+    const encoding = http2Field(fields, 'grpc-encoding')
     if (encoding !== '' && encoding !== 'identity')
       return endCall(
         stream,
         new GrpcError('UNIMPLEMENTED', `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`),
       )
-    const call = new ServerCall(stream, served, fields, this.options.maxBytes, pacer)
+    const call = new GrpcServerCall(stream, served, fields, this.options.maxBytes, pacer)
     if (isEnd) call.requestsEnd()
   }
 

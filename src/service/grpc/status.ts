@@ -27,7 +27,7 @@ export class GrpcError extends Error {
 export const statusNumber = (status: GrpcStatus): number => GRPC_STATUSES.indexOf(status)
 
 /** A text as it stands in a header. */
-export function encodeMessage(text: string): string {
+export function encodeStatusText(text: string): string {
   let encoded = ''
   for (const byte of Buffer.from(text))
     encoded +=
@@ -38,7 +38,7 @@ export function encodeMessage(text: string): string {
   return encoded.replace(/^ | $/g, '%20')
 }
 
-export function decodeMessage(header: string): string {
+export function decodeStatusText(header: string): string {
   const bytes = header.replace(/%([\dA-Fa-f]{2})/g, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),
   )

@@ -5,12 +5,12 @@
  */
 import { ClosedStreams } from './closed-streams.ts'
 import { FloodLimit } from './flood-limit.ts'
-import { dependsOnItself, type Frame, FrameReader, PRIORITY_BYTES, unpadded } from './frame-reader.ts'
+import { dependsOnItself, type Frame, Http2FrameReader, PRIORITY_BYTES, unpadded } from './frame-reader.ts'
 import { HeaderBlock } from './header-block.ts'
 import { HeaderDecoder } from './header-decoder.ts'
 import type { HeaderField } from './header-table.ts'
-import { contentLengthOf, fieldOf, isMalformed } from './malformed.ts'
-import type { Output } from './output.ts'
+import { contentLengthOf, http2Field, isMalformed } from './malformed.ts'
+import type { FrameOutput } from './output.ts'
 import * as h2 from './protocol.ts'
 import { faultIf, type Http2ErrorName, Http2Fault } from './protocol.ts'
 import { Sender } from './sender.ts'
@@ -40,10 +40,10 @@ const SERVER_RENEWAL_ID = 0x7f00_0000
 const WAITING_BYTES = 256 * 1024
 
 export class Http2Connection implements StreamCarrier {
-  readonly output: Output
+  readonly output: FrameOutput
   private readonly isClient: boolean
   private readonly program: Http2Program
-  private readonly reader = new FrameReader(frame => this.frame(frame))
+  private readonly reader = new Http2FrameReader(frame => this.frame(frame))
   private readonly headers = new HeaderDecoder(HEADER_BYTES_MAX)
   private readonly streams = new Map<number, Http2Stream>()
   private readonly closedStreams = new ClosedStreams()
@@ -120,7 +120,7 @@ export class Http2Connection implements StreamCarrier {
       if (!(error instanceof Http2Fault)) throw error
       this.end(error.errorName, error.message)
     }
-    this.told()
+    this.afterEvent()
   }
 
   private preface(bytes: Buffer): Buffer {
@@ -307,7 +307,7 @@ export class Http2Connection implements StreamCarrier {
   private checkFields(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean): boolean {
     if (stream.hasHead) return isEnd && !isMalformed(fields, 'trailers') && stream.countContent(0, true)
     if (isMalformed(fields, this.isClient ? 'response' : 'request')) return false
-    if (this.isClient && fieldOf(fields, ':status')[0] === '1') return !isEnd
+    if (this.isClient && http2Field(fields, ':status')[0] === '1') return !isEnd
     stream.hasHead = true
     // Responses to HEAD, and with status 304, name the length of content that they do not have.
     if (!(this.isClient && isEnd)) stream.contentLeft = contentLengthOf(fields)
@@ -394,20 +394,20 @@ export class Http2Connection implements StreamCarrier {
     this.flood.renew(this.streams.size)
     this.sender.headers(stream.id, block, isEnd)
     this.look(stream)
-    this.told()
+    this.afterEvent()
   }
 
   pump(stream: Http2Stream): void {
     this.flood.renew(this.streams.size)
     this.sender.add(stream)
-    this.told()
+    this.afterEvent()
   }
 
   reset(stream: Http2Stream, reason: Http2ErrorName): void {
     this.putReset(stream.id, reason)
     this.drop(stream)
     stream.over(reason)
-    this.told()
+    this.afterEvent()
   }
 
   private putReset(id: number, reason: Http2ErrorName): void {
@@ -451,7 +451,7 @@ export class Http2Connection implements StreamCarrier {
     this.sender.remove(stream)
   }
 
-  private told(): void {
+  private afterEvent(): void {
     if (this.output.size > 0) this.program.onOutput()
   }
 }

@@ -10,7 +10,7 @@ export interface Frame {
   readonly payload: Buffer
 }
 
-export class FrameReader {
+export class Http2FrameReader {
   /** The beginning of a frame whose rest has not come. */
   private readonly held = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + FRAME_BYTES)
   private heldBytes = 0
@@ -26,7 +26,7 @@ export class FrameReader {
     while (bytes.length - at >= FRAME_HEAD_BYTES) {
       const end = at + FRAME_HEAD_BYTES + sizeAt(bytes, at)
       if (end > bytes.length) break
-      this.tell(bytes, at, end)
+      this.emitFrame(bytes, at, end)
       at = end
     }
     this.heldBytes += bytes.copy(this.held, this.heldBytes, at)
@@ -41,7 +41,7 @@ export class FrameReader {
     at += this.hold(bytes, at, end)
     if (this.heldBytes === end) {
       this.heldBytes = 0
-      this.tell(this.held, 0, end)
+      this.emitFrame(this.held, 0, end)
     }
     return at
   }
@@ -52,7 +52,7 @@ export class FrameReader {
     return taken
   }
 
-  private tell(bytes: Buffer, at: number, end: number): void {
+  private emitFrame(bytes: Buffer, at: number, end: number): void {
     this.onFrame({
       type: bytes[at + 3]!,
       flags: bytes[at + 4]!,

@@ -1,5 +1,5 @@
 /** Reads compressed headers (RFC 7541). The blocks of a connection have to come in order: each may change what the next ones refer to. */
-import { type HeaderField, HeaderTable, sizeOf, TABLE_BYTES } from './header-table.ts'
+import { fieldSize, type HeaderField, HeaderTable, TABLE_BYTES } from './header-table.ts'
 import { readHuffman } from './huffman.ts'
 import { faultIf } from './protocol.ts'
 
@@ -26,7 +26,7 @@ export class HeaderDecoder {
     while (this.at < block.length) {
       const field = this.next(bytes > 0)
       if (field === null) continue
-      bytes += sizeOf(field)
+      bytes += fieldSize(field)
       // Decode an overlong list to its end anyway, to keep the table in sync with the peer's.
       if (bytes <= this.maxBytes) fields.push(field)
     }

@@ -21,7 +21,7 @@ const ENTRY_BYTES = 32
 /** Table size that a peer may use, in bytes; we never ask for another size. */
 export const TABLE_BYTES = 4_096
 
-export const sizeOf = ([name, value]: HeaderField): number => ENTRY_BYTES + name.length + value.length
+export const fieldSize = ([name, value]: HeaderField): number => ENTRY_BYTES + name.length + value.length
 
 /** The dynamic table: fields from a peer's earlier headers. */
 export class HeaderTable {
@@ -37,7 +37,7 @@ export class HeaderTable {
   }
 
   add(field: HeaderField): void {
-    this.bytes += sizeOf(field)
+    this.bytes += fieldSize(field)
     this.fields.push(field)
     this.evict()
   }
@@ -50,7 +50,7 @@ export class HeaderTable {
 
   private evict(): void {
     let gone = 0
-    for (; this.bytes > this.maxBytes; gone++) this.bytes -= sizeOf(this.fields[gone]!)
+    for (; this.bytes > this.maxBytes; gone++) this.bytes -= fieldSize(this.fields[gone]!)
     if (gone > 0) this.fields.splice(0, gone)
   }
 }

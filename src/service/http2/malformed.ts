@@ -25,7 +25,7 @@ const PSEUDO_FIELDS: Readonly<Record<FieldSection, readonly string[]>> = {
 }
 
 /** @returns the first field of this name; empty if there is none */
-export function fieldOf(fields: readonly HeaderField[], name: string): string {
+export function http2Field(fields: readonly HeaderField[], name: string): string {
   for (const field of fields) if (field[0] === name) return field[1]
   return ''
 }
@@ -53,15 +53,15 @@ export function isMalformed(fields: readonly HeaderField[], section: FieldSectio
     }
   }
   if (section === 'request') return !hasTarget(fields)
-  return section === 'response' && !STATUS.test(fieldOf(fields, ':status'))
+  return section === 'response' && !STATUS.test(http2Field(fields, ':status'))
 }
 
 /** §8.3.1, and §8.5 for CONNECT. */
 function hasTarget(fields: readonly HeaderField[]): boolean {
-  const method = fieldOf(fields, ':method')
-  const scheme = fieldOf(fields, ':scheme')
-  const path = fieldOf(fields, ':path')
-  if (method === 'CONNECT') return scheme === '' && path === '' && fieldOf(fields, ':authority') !== ''
+  const method = http2Field(fields, ':method')
+  const scheme = http2Field(fields, ':scheme')
+  const path = http2Field(fields, ':path')
+  if (method === 'CONNECT') return scheme === '' && path === '' && http2Field(fields, ':authority') !== ''
   if (method === '' || scheme === '' || path === '') return false
   if (scheme !== 'http' && scheme !== 'https') return true
   return path[0] === '/' || (path === '*' && method === 'OPTIONS')
@@ -69,6 +69,6 @@ function hasTarget(fields: readonly HeaderField[]): boolean {
 
 /** @param fields - not malformed @returns -1 if they name no length */
 export function contentLengthOf(fields: readonly HeaderField[]): number {
-  const length = fieldOf(fields, 'content-length')
+  const length = http2Field(fields, 'content-length')
   return length === '' ? -1 : Number(length)
 }

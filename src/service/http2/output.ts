@@ -5,7 +5,7 @@ const FIRST_BYTES = 16 * 1024
 /** With more, memory is given back when all is sent. */
 const KEPT_BYTES = 256 * 1024
 
-export class Output {
+export class FrameOutput {
   private buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
   private start = 0
   private end = 0

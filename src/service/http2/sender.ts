@@ -1,7 +1,7 @@
 /** Sends a connection's data as far as the peer's windows allow: one frame of each stream in turn (RFC 9113 §5.2). */
 import { EMPTY_TABLE } from './header-encoder.ts'
 import { TABLE_BYTES } from './header-table.ts'
-import { Output } from './output.ts'
+import { FrameOutput } from './output.ts'
 import {
   CONTINUATION,
   DATA,
@@ -19,7 +19,7 @@ import type { Http2Stream } from './stream.ts'
 const OUTPUT_BYTES = 256 * 1024
 
 export class Sender {
-  readonly output = new Output()
+  readonly output = new FrameOutput()
   /** Largest frame, from the peer's settings. */
   frameBytes = FRAME_BYTES
   /** The connection's send window: bytes that the peer accepts across all streams. */

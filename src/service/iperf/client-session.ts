@@ -22,13 +22,13 @@ import type { SessionHost } from './server-session.ts'
 
 /** The additional operations that the client needs from its host. */
 export interface ClientHost extends SessionHost {
-  /** Connect all connections of the test; each begins with the cookie. Then {@link ClientSession.connected}. */
+  /** Connect all connections of the test; each begins with the cookie. Then {@link IperfClientSession.connected}. */
   openStreams(): void
 }
 
 type ClientState = 'begin' | 'streams' | 'waiting' | 'running' | 'ending' | 'results' | 'display' | 'over'
 
-export class ClientSession {
+export class IperfClientSession {
   state: ClientState = 'begin'
   parameters: TestParameters
   private readonly host: ClientHost

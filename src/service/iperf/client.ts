@@ -2,10 +2,10 @@
 import { StackError } from '../../base/errors.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { BulkConnection, BulkNetwork, BulkSettings } from './bulk.ts'
-import { type ClientHost, ClientSession } from './client-session.ts'
+import { type ClientHost, IperfClientSession } from './client-session.ts'
 import { ControlLink } from './control-link.ts'
 import { DatagramConnection } from './datagram-connection.ts'
-import type { TellLine } from './lines.ts'
+import type { LineReporter } from './lines.ts'
 import type { StreamPlan, TestParameters } from './parameters.ts'
 import { makeCookie, streamNumber } from './protocol.ts'
 import { endLine } from './report.ts'
@@ -22,7 +22,7 @@ export interface ClientOptions {
   readonly intervalSeconds: number
   /** For the server to answer in each step. */
   readonly timeoutMs: number
-  readonly tell: TellLine
+  readonly report: LineReporter
 }
 
 /**
@@ -46,7 +46,7 @@ export function runClient(options: ClientOptions, signal: AbortSignal): Promise<
 class ClientRun implements ClientHost {
   private readonly options: ClientOptions
   private readonly finish: (error: Error | null) => void
-  private readonly session: ClientSession
+  private readonly session: IperfClientSession
   private readonly cookie: Uint8Array
   private readonly settings: BulkSettings
   private readonly control: BulkConnection
@@ -69,7 +69,7 @@ class ClientRun implements ClientHost {
       windowBytes: parameters.windowBytes,
     }
     this.cookie = makeCookie(network.random(64))
-    this.session = new ClientSession(this, this.cookie, parameters)
+    this.session = new IperfClientSession(this, this.cookie, parameters)
     this.control = this.connect({ noDelay: true, maxSegment: 0, windowBytes: 0 }, () => {
       this.link = new ControlLink(
         this.control,
@@ -148,7 +148,7 @@ class ClientRun implements ClientHost {
   }
 
   begin(parameters: TestParameters): void {
-    const { network, intervalSeconds, tell } = this.options
+    const { network, intervalSeconds, report } = this.options
     this.calm()
     this.traffic = new Traffic({
       parameters,
@@ -156,7 +156,7 @@ class ClientRun implements ClientHost {
       streams: this.streams,
       network,
       intervalSeconds,
-      tell,
+      report,
       onUsedUp: () => {
         this.session.testOver()
         this.wait('no results')
@@ -179,7 +179,7 @@ class ClientRun implements ClientHost {
     if (this.link === null) this.control.abort()
     else this.link.close()
     if (outcome.kind === 'done') {
-      this.options.tell(endLine(this.streams, outcome.own, outcome.remote))
+      this.options.report(endLine(this.streams, outcome.own, outcome.remote))
       return this.finish(null)
     }
     if (this.stopped) return this.finish(null)

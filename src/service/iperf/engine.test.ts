@@ -22,7 +22,7 @@ beforeEach(async () => {
     port: 0,
     address: '127.0.0.1',
     intervalSeconds: 0.1,
-    tell: line => told.push(line),
+    report: line => told.push(line),
   })
 })
 
@@ -49,7 +49,7 @@ function run(changes: Partial<TestParameters>, options: Partial<ClientOptions> =
       parameters: parameters(changes),
       intervalSeconds: 0.1,
       timeoutMs: 60_000,
-      tell: line => lines.push(line),
+      report: line => lines.push(line),
       ...options,
     },
     signal ?? new AbortController().signal,
@@ -153,7 +153,7 @@ describe('service/iperf: server and client', () => {
       port: 0,
       address: '127.0.0.1',
       intervalSeconds: 1,
-      tell: () => {},
+      report: () => {},
     })
     // It has a client already that says nothing, so the next one gets no answer but the refusal.
     silent.close()

@@ -72,4 +72,4 @@ export type IperfLine =
   /** A test that came to nothing; a server goes on. */
   | { readonly kind: 'failed'; readonly reason: string }
 
-export type TellLine = (line: IperfLine) => void
+export type LineReporter = (line: IperfLine) => void

@@ -1,7 +1,7 @@
 /** Serves tests to any client, one at a time. */
 
 import { after, type Instant, milliseconds, seconds } from '../../base/time.ts'
-import { ServiceLimit, type TellLimit } from '../service-limit.ts'
+import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import type {
   BulkConnection,
   BulkListener,
@@ -12,7 +12,7 @@ import type {
 } from './bulk.ts'
 import { ControlLink } from './control-link.ts'
 import { DatagramConnection } from './datagram-connection.ts'
-import type { TellLine } from './lines.ts'
+import type { LineReporter } from './lines.ts'
 import type { TestParameters } from './parameters.ts'
 import { ACCESS_DENIED, COOKIE_BYTES } from './protocol.ts'
 import { endLine } from './report.ts'
@@ -29,16 +29,16 @@ const GRACE = seconds(30)
 const STALL = seconds(120)
 const WATCH_EVERY = seconds(1)
 
-export interface ServerOptions {
+export interface IperfServerOptions {
   readonly network: BulkNetwork
   readonly port: number
   readonly address?: string
   readonly intervalSeconds: number
   /** One test, and it closes. */
   readonly once?: boolean
-  readonly tell: TellLine
+  readonly report: LineReporter
   /** Told when too many connect that do not say what they are. */
-  readonly tellLimit?: TellLimit
+  readonly reportLimit?: LimitReporter
   /** Called when it has closed. */
   readonly onClosed?: () => void
 }
@@ -46,7 +46,7 @@ export interface ServerOptions {
 export class IperfServer {
   readonly address: string
   readonly port: number
-  private readonly options: ServerOptions
+  private readonly options: IperfServerOptions
   private readonly listener: BulkListener
   /** Connections that owe their cookie, and what calls off their end. */
   private readonly greeting = new Map<BulkConnection, () => void>()
@@ -56,7 +56,7 @@ export class IperfServer {
   private test: ServedTest | null = null
   private closed = false
 
-  private constructor(options: ServerOptions, listener: BulkListener) {
+  private constructor(options: IperfServerOptions, listener: BulkListener) {
     this.options = options
     this.listener = listener
     this.address = listener.address
@@ -64,17 +64,17 @@ export class IperfServer {
     const text = `${GREETING_MAX} connections to port ${this.port} have not said what they are, which is the most; others are reset`
     const { time } = options.network
     this.limit = new ServiceLimit(
-      options.tellLimit ?? (() => {}),
+      options.reportLimit ?? (() => {}),
       'iperf.full',
       text,
       () => time.now() / 1_000,
     )
     listener.onConnection = connection => this.greet(connection)
-    options.tell({ kind: 'listening', address: this.address, port: this.port })
+    options.report({ kind: 'listening', address: this.address, port: this.port })
   }
 
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS` */
-  static async start(options: ServerOptions): Promise<IperfServer> {
+  static async start(options: IperfServerOptions): Promise<IperfServer> {
     return new IperfServer(options, await options.network.listen(options.port, options.address))
   }
 
@@ -154,7 +154,7 @@ export class IperfServer {
 }
 
 class ServedTest implements SessionHost {
-  private readonly options: ServerOptions
+  private readonly options: IperfServerOptions
   private readonly session: ServerSession
   private readonly link: ControlLink
   private readonly streams: TrafficStream[] = []
@@ -167,13 +167,13 @@ class ServedTest implements SessionHost {
   /** When the current step has to be done; null while data flows. */
   private deadline: Instant | null
 
-  constructor(options: ServerOptions, control: BulkConnection, cookie: Uint8Array, onOver: () => void) {
+  constructor(options: IperfServerOptions, control: BulkConnection, cookie: Uint8Array, onOver: () => void) {
     this.options = options
     this.onOver = onOver
     this.time = options.network.time
     this.deadline = after(this.time.now(), STEP)
     this.watch = this.time.after(WATCH_EVERY, () => this.look())
-    options.tell({ kind: 'accepted', ...control.remote })
+    options.report({ kind: 'accepted', ...control.remote })
     this.session = new ServerSession(this, cookie)
     this.link = new ControlLink(
       control,
@@ -228,14 +228,14 @@ class ServedTest implements SessionHost {
   }
 
   begin(parameters: TestParameters): void {
-    const { network, intervalSeconds, tell } = this.options
+    const { network, intervalSeconds, report } = this.options
     this.deadline = null
     this.traffic = new Traffic({
       parameters,
       streams: this.streams,
       network,
       intervalSeconds,
-      tell,
+      report,
       onUsedUp: null,
       onFailed: reason => this.session.streamFailed(reason),
     })
@@ -255,8 +255,8 @@ class ServedTest implements SessionHost {
     } else for (const { connection } of this.streams) connection.abort()
     this.datagrams?.close()
     this.link.close()
-    if (outcome.kind === 'done') this.options.tell(endLine(this.streams, outcome.own, outcome.remote))
-    else this.options.tell({ kind: 'failed', reason: outcome.reason })
+    if (outcome.kind === 'done') this.options.report(endLine(this.streams, outcome.own, outcome.remote))
+    else this.options.report({ kind: 'failed', reason: outcome.reason })
     this.onOver()
   }
 

@@ -7,7 +7,7 @@ import {
   REVERSE_RECORDED,
   type Step,
 } from '../../../test/support/iperf/recordings.ts'
-import { type ClientHost, ClientSession } from './client-session.ts'
+import { type ClientHost, IperfClientSession } from './client-session.ts'
 import { readParameters, type TestParameters, wireParameters } from './parameters.ts'
 import {
   ACCESS_DENIED,
@@ -249,7 +249,7 @@ describe('service/iperf: the server with a recorded client', () => {
 /** Plays the client against a recorded server. */
 function askRecorded(steps: readonly Step[], parameters: TestParameters, cut: number): Host {
   const host = new Host()
-  const session = new ClientSession(host, bytesOf(steps[0]![1]), parameters)
+  const session = new IperfClientSession(host, bytesOf(steps[0]![1]), parameters)
   session.begin()
   for (const [from, text] of steps.slice(1)) {
     if (host.opened > 0 && session.state === 'streams') session.connected()
@@ -284,7 +284,7 @@ describe('service/iperf: the client with a recorded server', () => {
     ['a state that is none', [99], 'state 99'],
   ])('%s', (_what, bytes, reason) => {
     const host = new Host()
-    const session = new ClientSession(host, new Uint8Array(COOKIE_BYTES), parameters)
+    const session = new IperfClientSession(host, new Uint8Array(COOKIE_BYTES), parameters)
     session.begin()
     session.controlIn(Uint8Array.from(bytes))
     expect(host.outcome).toMatchObject({ kind: 'failed', reason: expect.stringContaining(reason) as string })
@@ -292,7 +292,7 @@ describe('service/iperf: the client with a recorded server', () => {
 
   it('an interruption is told to the server', () => {
     const host = new Host()
-    const session = new ClientSession(host, new Uint8Array(COOKIE_BYTES), parameters)
+    const session = new IperfClientSession(host, new Uint8Array(COOKIE_BYTES), parameters)
     session.begin()
     session.terminate('interrupted')
     expect(host.sent.endsWith('\f')).toBe(true)

@@ -11,7 +11,7 @@ import {
 import type { ProcessorUsage } from '../../streams/runtime.ts'
 import type { BulkConnection, BulkNetwork, BulkTime } from './bulk.ts'
 import type { DatagramFigures } from './datagram-header.ts'
-import type { CpuUse, IntervalStream, TellLine } from './lines.ts'
+import type { CpuUse, IntervalStream, LineReporter } from './lines.ts'
 import type { StreamPlan, TestParameters } from './parameters.ts'
 import type { SideResults } from './results.ts'
 
@@ -66,7 +66,7 @@ interface TrafficOptions {
   readonly streams: readonly TrafficStream[]
   readonly network: BulkNetwork
   readonly intervalSeconds: number
-  readonly tell: TellLine
+  readonly report: LineReporter
   /** At the client, which ends the test: called when time, bytes or blocks are used up. Null at the server. */
   readonly onUsedUp: (() => void) | null
   readonly onFailed: (reason: string) => void
@@ -119,8 +119,8 @@ export class Traffic {
 
   /** Lets data flow; `onUsedUp` may be called before this returns. */
   begin(): void {
-    const { parameters, segmentBytes, streams, onUsedUp, tell } = this.options
-    tell({
+    const { parameters, segmentBytes, streams, onUsedUp, report } = this.options
+    report({
       kind: 'start',
       role: onUsedUp === null ? 'server' : 'client',
       parameters,
@@ -208,7 +208,7 @@ export class Traffic {
     if (!this.running) return
     const now = this.time.now()
     const end = this.partEnd()
-    if (now >= after(this.intervalAt, seconds(this.options.intervalSeconds))) this.tellInterval(now)
+    if (now >= after(this.intervalAt, seconds(this.options.intervalSeconds))) this.reportInterval(now)
     if (end !== null && now >= end) {
       if (this.omitting) this.beginCounting(now)
       else this.usedUp()
@@ -218,7 +218,7 @@ export class Traffic {
 
   /** Called when the omitted warm-up period is over. */
   private beginCounting(now: Instant): void {
-    if (now > this.intervalAt) this.tellLastInterval(now)
+    if (now > this.intervalAt) this.reportLastInterval(now)
     this.omitting = false
     this.countedAt = now
     this.intervalAt = now
@@ -239,13 +239,13 @@ export class Traffic {
     this.options.onUsedUp?.()
   }
 
-  private tellLastInterval(now: Instant): void {
+  private reportLastInterval(now: Instant): void {
     const part = between(this.intervalAt, now) / 1_000_000 / this.options.intervalSeconds
-    const told = this.intervalAt > this.countedAt
-    if (!told || part >= LAST_INTERVAL_PART) this.tellInterval(now)
+    const reported = this.intervalAt > this.countedAt
+    if (!reported || part >= LAST_INTERVAL_PART) this.reportInterval(now)
   }
 
-  private tellInterval(now: Instant): void {
+  private reportInterval(now: Instant): void {
     const since = this.omitting ? this.beganAt : this.countedAt
     const streams = this.flows.map((flow): IntervalStream => {
       const figures = flow.sending ? flow.connection.figures() : null
@@ -256,7 +256,7 @@ export class Traffic {
       flow.intervalRetransmits = 0
       return { number, sending, bytes, retransmits, figures, datagrams: intervalDatagrams(flow) }
     })
-    this.options.tell({
+    this.options.report({
       kind: 'interval',
       start: between(since, this.intervalAt) / 1_000_000,
       end: between(since, now) / 1_000_000,
@@ -283,7 +283,7 @@ export class Traffic {
   }
 
   private stopAndMeasure(now: Instant): SideResults {
-    this.tellLastInterval(now)
+    this.reportLastInterval(now)
     this.stop()
     const elapsed = between(this.countedAt, now)
     const counted = between(this.countedAt, this.intervalAt) || elapsed

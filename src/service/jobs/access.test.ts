@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { addressOf, isOwnHost, mayRun } from './access.ts'
+import { isOwnHost, mayRun, peerAddress } from './access.ts'
 
 describe('service/jobs/access', () => {
   it('those of the cluster may, and who is named by address or prefix', () => {
@@ -12,7 +12,7 @@ describe('service/jobs/access', () => {
   })
 
   it('the address of a peer', () => {
-    expect(['10.0.0.1:700', '[fd77::2]:700', '[::ffff:10.0.0.1]:7'].map(addressOf)).toEqual([
+    expect(['10.0.0.1:700', '[fd77::2]:700', '[::ffff:10.0.0.1]:7'].map(peerAddress)).toEqual([
       '10.0.0.1',
       'fd77::2',
       '10.0.0.1',

@@ -16,7 +16,7 @@ export function mayRun(submitters: readonly string[], submitter: string): boolea
 }
 
 /** @param peer - address and port, as `10.0.0.1:700` or `[::1]:700` @returns the address */
-export function addressOf(peer: string): string {
+export function peerAddress(peer: string): string {
   const host = peer.slice(0, peer.lastIndexOf(':')).replace(/^\[|\]$/g, '')
   return host.replace(/^::ffff:(?=\d+\.)/, '')
 }

@@ -3,14 +3,14 @@ import { textOfKey } from '../../cluster/names.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
-import { isOver } from './job.ts'
+import { hasJobEnded } from './job.ts'
 import { jobXdr, offerXdr } from './jobs-codecs.ts'
 import type { Job, Offer } from './jobs-types.ts'
 
 /** In order, as text. */
 const ID_DIGITS = 12
 
-export class Board {
+export class JobBoard {
   readonly keys: { readonly prefix: string; readonly last: string }
   revision = 0n
   readonly jobs = new Map<number, Job>()
@@ -45,7 +45,7 @@ export class Board {
   /** Number of jobs that are waiting or running. */
   get openCount(): number {
     let count = 0
-    for (const job of this.jobs.values()) if (!isOver(job)) count++
+    for (const job of this.jobs.values()) if (!hasJobEnded(job)) count++
     return count
   }
 

@@ -6,7 +6,7 @@ import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import { isOwnHost } from './access.ts'
-import { isOver } from './job.ts'
+import { hasJobEnded } from './job.ts'
 import { JobsV1Client } from './jobs-client.ts'
 import { jobsV1Procedures } from './jobs-procedures.ts'
 import {
@@ -209,7 +209,7 @@ export class Jobs {
     for (;;) {
       signal?.throwIfAborted()
       const known = accepted(await this.api.show({ id, waitMs: WAIT_MS_MAX }, waiting(signal))).job
-      if (isOver(known.job)) return known
+      if (hasJobEnded(known.job)) return known
     }
   }
 
@@ -220,20 +220,24 @@ export class Jobs {
    */
   async cancel(id: number): Promise<KnownJob> {
     const known = await this.show(id)
-    if (!isOver(known.job)) accepted(await this.api.cancel(BigInt(id)))
+    if (!hasJobEnded(known.job)) accepted(await this.api.cancel(BigInt(id)))
     return known
   }
 
   /**
    * Reads the output of a job's programs.
-   * @param told - called with each part, in the order of its stream; the next part waits until it has returned
+   * @param onOutput - called with each part, in the order of its stream; the next part waits until it has returned
    */
-  async output(id: number, told: (printed: Printed) => unknown, options: OutputOptions = {}): Promise<void> {
+  async output(
+    id: number,
+    onOutput: (printed: Printed) => unknown,
+    options: OutputOptions = {},
+  ): Promise<void> {
     checkOptions('output()', options, ['task', 'follow', 'signal'])
     const { job } = await this.show(id)
     const tasks = options.task === undefined ? [...job.tasks.keys()] : [options.task]
     const streams = tasks.flatMap(task => [Stream.STDOUT, Stream.STDERR].map(stream => ({ task, stream })))
-    await Promise.all(streams.map(each => this.follow(id, each, told, options)))
+    await Promise.all(streams.map(each => this.follow(id, each, onOutput, options)))
   }
 
   /** Starts of its tasks before the last ones whose output is still there: programs that failed, or whose node died. */
@@ -243,10 +247,10 @@ export class Jobs {
 
   /**
    * Reads the output of one start.
-   * @param told - as for {@link output}
+   * @param onOutput - as for {@link output}
    */
-  async outputOf(id: number, start: Start, told: (printed: Printed) => unknown): Promise<void> {
-    for (const stream of [Stream.STDOUT, Stream.STDERR]) await this.restOf(id, start, stream, 0, told)
+  async outputOf(id: number, start: Start, onOutput: (printed: Printed) => unknown): Promise<void> {
+    for (const stream of [Stream.STDOUT, Stream.STDERR]) await this.restOf(id, start, stream, 0, onOutput)
   }
 
   private async restOf(
@@ -254,14 +258,14 @@ export class Jobs {
     { task, node, number }: Start,
     stream: Stream,
     from: number,
-    told: (printed: Printed) => unknown,
+    onOutput: (printed: Printed) => unknown,
   ): Promise<void> {
     for (let offset = from; ; ) {
       const output = { id, task, number, stream, offset, waitMs: 0, reader: 0 }
       const { piece } = accepted(await this.api.earlierOutput({ node, output }))
       const { bytes } = piece
       if (bytes.length === 0) return
-      await told({ task, number, stream: NAMES[stream], bytes, missing: piece.offset - offset })
+      await onOutput({ task, number, stream: NAMES[stream], bytes, missing: piece.offset - offset })
       offset = piece.offset + bytes.length
     }
   }
@@ -269,7 +273,7 @@ export class Jobs {
   private async follow(
     id: number,
     { task, stream }: { readonly task: number; readonly stream: Stream },
-    told: (printed: Printed) => unknown,
+    onOutput: (printed: Printed) => unknown,
     { follow = false, signal }: OutputOptions,
   ): Promise<void> {
     const waitMs = follow ? WAIT_MS_MAX : 0
@@ -297,8 +301,8 @@ export class Jobs {
       // A program waits for a follower only as long as the follower keeps polling.
       const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
       try {
-        if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, told)
-        if (bytes.length > 0) await told({ task, number, stream: NAMES[stream], bytes, missing })
+        if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, onOutput)
+        if (bytes.length > 0) await onOutput({ task, number, stream: NAMES[stream], bytes, missing })
       } finally {
         clearInterval(asking)
       }
@@ -311,11 +315,11 @@ export class Jobs {
     id: number,
     { task, stream, number, offset }: Pick<OutputQuestion, 'task' | 'stream' | 'number' | 'offset'>,
     now: bigint,
-    told: (printed: Printed) => unknown,
+    onOutput: (printed: Printed) => unknown,
   ): Promise<void> {
     for (const start of await this.earlier(id))
       if (start.task === task && start.number >= number && start.number < now)
-        await this.restOf(id, start, stream, start.number === number ? offset : 0, told)
+        await this.restOf(id, start, stream, start.number === number ? offset : 0, onOutput)
   }
 }
 

@@ -187,17 +187,17 @@ export const readPiece = (
 
 /**
  * @param path - null for an empty digest
- * @param told - called with the number of bytes read so far
+ * @param onProgress - called with the number of bytes read so far
  * @returns the SHA-256 of a file, open for further updates
  */
-export async function digestOf(path: string | null, told?: (bytes: number) => void): Promise<Digest> {
+export async function digestOf(path: string | null, onProgress?: (bytes: number) => void): Promise<Digest> {
   const digest = createHash('sha256')
   if (path === null) return digest
   let read = 0
   for await (const bytes of createReadStream(path, { highWaterMark: PIECE_BYTES })) {
     digest.update(bytes as Uint8Array)
     read += (bytes as Uint8Array).length
-    told?.(read)
+    onProgress?.(read)
   }
   return digest
 }

@@ -9,7 +9,7 @@ import { Timer } from '../../base/timers.ts'
 import { Again, pause } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import { Mirror } from '../../cluster/mirror.ts'
-import { keysOf } from '../../cluster/names.ts'
+import { clusterKeys } from '../../cluster/names.ts'
 import type { Piece } from '../../cluster/piece.ts'
 import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
@@ -17,8 +17,8 @@ import type { StoreClient } from '../../store/client/client.ts'
 import type { Transaction } from '../../store/client/transaction.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
 import { Comparison, type Operation, OperationKind } from '../../store/protocol/store-types.ts'
-import { Board } from './board.ts'
-import { cancelled, holds, isOver, newJob, type TaskEnd, taskEnded, taskReturned } from './job.ts'
+import { JobBoard } from './board.ts'
+import { cancelled, hasJobEnded, holds, newJob, type TaskEnd, taskEnded, taskReturned } from './job.ts'
 import { jobXdr, offerXdr, orderXdr } from './jobs-codecs.ts'
 import { type Job, type Offer, type Order, TaskState } from './jobs-types.ts'
 import { OPEN_JOBS_MAX, ORDER_BYTES_MAX } from './limits.ts'
@@ -83,7 +83,7 @@ const CLOSE_MS = 1_000
 const CHANGES_MAX = 64
 
 export class JobNode {
-  readonly board: Board
+  readonly board: JobBoard
   private readonly options: JobNodeOptions
   private readonly xdr = new XdrBytes()
   private readonly mirror: Mirror
@@ -100,7 +100,7 @@ export class JobNode {
   constructor(options: JobNodeOptions) {
     const { cluster, store, time } = options
     this.options = options
-    this.board = new Board(cluster, this.xdr)
+    this.board = new JobBoard(cluster, this.xdr)
     this.mirror = new Mirror(store, time, this.board)
     this.offering = new Again(time, () => this.offer())
     this.deciding = new Again(time, () => this.decide())
@@ -241,7 +241,7 @@ export class JobNode {
   /** Succeeds only if the job has not changed since, and its former nodes are gone. */
   private operationOf({ id, job, gone }: JobChange): Operation {
     const key = this.board.jobKey(id)
-    const { here } = keysOf(this.options.cluster)
+    const { here } = clusterKeys(this.options.cluster)
     const compares = [
       unchanged(key, this.board.revisions.get(id)!),
       ...gone.map(({ name, incarnation }) => ({
@@ -306,7 +306,9 @@ export class JobNode {
 
   /** Its programs are asked to end. Harmless if it is over. */
   cancel(id: number, why: string): Promise<void> {
-    return this.change(this.options.store, id, job => (isOver(job) ? null : cancelled(job, why, this.nowMs)))
+    return this.change(this.options.store, id, job =>
+      hasJobEnded(job) ? null : cancelled(job, why, this.nowMs),
+    )
   }
 
   /** Gives back what it runs, when that has stopped. The member has to leave after this. */

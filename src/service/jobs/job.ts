@@ -19,7 +19,7 @@ export function newJob(order: Order, submitter: string, nowMs: number, isFollowe
   }
 }
 
-export const isOver = ({ endedMs }: Job): boolean => endedMs !== 0
+export const hasJobEnded = ({ endedMs }: Job): boolean => endedMs !== 0
 
 /** How a program ended. */
 export interface TaskEnd {
@@ -109,7 +109,7 @@ export function exitCodeOf({ tasks }: Job): number {
 
 /** For people. */
 export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | 'failed' | 'cancelled' {
-  if (isOver(job)) {
+  if (hasJobEnded(job)) {
     // Also one whose program ended well when it was asked to.
     if (job.cancelled !== '') return 'cancelled'
     return exitCodeOf(job) === 0 ? 'done' : 'failed'

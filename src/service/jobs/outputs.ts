@@ -12,7 +12,7 @@ export interface Start {
   readonly number: bigint
 }
 
-export interface Printed {
+export interface OutputChunk {
   /** Larger than the one that was asked for if that is not kept any more. */
   readonly offset: number
   readonly bytes: Uint8Array
@@ -78,7 +78,7 @@ export class Outputs {
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */
-  async read(start: Start, stream: Stream, from: number): Promise<Printed> {
+  async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
     const place = this.place(start)
     // The end is looked at first: what came before that is there then.
     const isEnded = await stat(join(place, ENDED)).then(

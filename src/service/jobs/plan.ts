@@ -4,7 +4,7 @@
  */
 import { counted } from '../../base/counted.ts'
 import { mayRun } from './access.ts'
-import { isOver, taskLost, taskPlaced } from './job.ts'
+import { hasJobEnded, taskLost, taskPlaced } from './job.ts'
 import { type Job, type Offer, type Order, TaskState } from './jobs-types.ts'
 import { ENDED_JOBS_MAX } from './limits.ts'
 
@@ -49,10 +49,10 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
   }
   const open: [id: number, job: Job][] = []
   for (const [id, known] of [...jobs].sort(([a], [b]) => a - b)) {
-    if (isOver(known)) continue
+    if (hasJobEnded(known)) continue
     const { job, gone } = withoutLost(known, present, nowMs)
     if (gone.length > 0) changes.set(id, { id, job, gone })
-    if (isOver(job)) continue
+    if (hasJobEnded(job)) continue
     open.push([id, job])
     for (const { state, incarnation } of job.tasks)
       if (state === TaskState.RUNNING) take(rooms.get(incarnation), job.order)
@@ -64,7 +64,7 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
     // Later jobs wait, or a large job would starve. A job that this cluster can never run blocks no others.
     else if (lacking(job.order, job.submitter, rooms.values()) === null) break
   }
-  const ended = [...jobs].filter(([, job]) => isOver(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)
+  const ended = [...jobs].filter(([, job]) => hasJobEnded(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)
   for (const [id] of ended.slice(0, Math.max(0, ended.length - ENDED_JOBS_MAX)))
     changes.set(id, { id, job: null, gone: [] })
   return [...changes.values()]

@@ -9,7 +9,7 @@ interface Refused {
 }
 
 /** Converts an error to a procedure's reply. */
-export function refused(error: unknown): Refused {
+export function refusalFor(error: unknown): Refused {
   if (!(error instanceof StackError)) {
     const message = shortened(`${(error as Error)?.message ?? error}`)
     return { isDone: false, refusal: { code: 'ERR_HOST', message, hint: '' } }

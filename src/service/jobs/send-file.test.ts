@@ -8,7 +8,7 @@ import { JobFiles } from './files.ts'
 import type { JobsV1Client } from './jobs-client.ts'
 import { type FilePiece, type FilePlace, PIECE_BYTES } from './jobs-types.ts'
 import { PIECES_UNDER_WAY } from './limits.ts'
-import { refused } from './refusals.ts'
+import { refusalFor } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 
 const SIZE = 20 * PIECE_BYTES + 17
@@ -20,7 +20,7 @@ describe('service/jobs/send-file', () => {
   /** Bytes of files in calls. */
   let sent = 0
   const answer = (next: Promise<number>) =>
-    next.then(now => ({ isDone: true as const, next: BigInt(now) }), refused)
+    next.then(now => ({ isDone: true as const, next: BigInt(now) }), refusalFor)
   const api = {
     put: async (piece: FilePiece) => {
       sent += piece.bytes.length

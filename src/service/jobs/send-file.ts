@@ -26,7 +26,7 @@ export async function sendFile(
   path: string,
   api: JobsV1Client,
   isHere: boolean,
-  told: (sending: Sending) => void,
+  onProgress: (sending: Sending) => void,
 ): Promise<File> {
   const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
     const code = error.code === 'ENOENT' ? 'ERR_NOT_FOUND' : 'ERR_ACCESS'
@@ -40,11 +40,11 @@ export async function sendFile(
     })
   const { size, mode } = found
   checkSize(size)
-  const digest = await digestOf(path, bytes => told({ path, step: 'read', bytes, size }))
+  const digest = await digestOf(path, bytes => onProgress({ path, step: 'read', bytes, size }))
   const hash = digest.digest()
   const nothing = new Uint8Array(0)
   let next = Number(accepted(await api.put({ hash, size, offset: 0, bytes: nothing })).next)
-  const sent = (bytes: number): void => told({ path, step: 'sent', bytes, size })
+  const sent = (bytes: number): void => onProgress({ path, step: 'sent', bytes, size })
   if (next === size) sent(size)
   if (isHere && size - next > PIECE_BYTES)
     next = await haveFound(api, { hash, size, path: resolve(path) }, sent)
@@ -57,11 +57,15 @@ export async function sendFile(
 }
 
 /** @returns how much the node has: not all if it sees other files than we do, or may not read this one */
-async function haveFound(api: JobsV1Client, file: FilePlace, told: (bytes: number) => void): Promise<number> {
+async function haveFound(
+  api: JobsV1Client,
+  file: FilePlace,
+  onProgress: (bytes: number) => void,
+): Promise<number> {
   for (let next = 0; ; ) {
     const answer = await api.find(file)
     const now = answer.isDone ? Number(answer.next) : 0
-    told(now)
+    onProgress(now)
     if (now <= next || now === file.size) return now
     next = now
   }
@@ -72,7 +76,7 @@ async function sendPieces(
   api: JobsV1Client,
   { path, hash, size }: FilePlace,
   from: number,
-  told: (bytes: number) => void,
+  onProgress: (bytes: number) => void,
 ): Promise<number> {
   const underWay: { readonly end: number; readonly kept: ReturnType<JobsV1Client['put']> }[] = []
   let offset = from
@@ -92,7 +96,7 @@ async function sendPieces(
       }
       const { end, kept } = underWay.shift()!
       const next = Number(accepted(await kept).next)
-      told(next)
+      onProgress(next)
       // Another client is sending the same file, or the node has started over.
       if (next !== end || next === size) return next
     }

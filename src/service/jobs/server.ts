@@ -5,10 +5,10 @@ import type { Member } from '../../cluster/member.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { StoreClient } from '../../store/client/client.ts'
-import { addressOf, isOwnHost, mayRun } from './access.ts'
+import { isOwnHost, mayRun, peerAddress } from './access.ts'
 import { checkOrder } from './check-order.ts'
 import { JobFiles } from './files.ts'
-import { isOver } from './job.ts'
+import { hasJobEnded } from './job.ts'
 import { JobNode, type TaskRunner } from './job-node.ts'
 import { jobsV1Service } from './jobs-server.ts'
 import {
@@ -31,7 +31,7 @@ import { WAIT_MS_MAX } from './limits.ts'
 import { Outputs } from './outputs.ts'
 import { JobPeers } from './peers.ts'
 import { lacking } from './plan.ts'
-import { accepted, refused } from './refusals.ts'
+import { accepted, refusalFor } from './refusals.ts'
 
 export interface JobServerOptions {
   readonly cluster: string
@@ -117,7 +117,7 @@ export class JobServer {
       try {
         return { isDone: true as const, ...(await act(await this.admit(context))) }
       } catch (error) {
-        return refused(error)
+        return refusalFor(error)
       }
     }
     this.server.add(
@@ -155,7 +155,7 @@ export class JobServer {
 
   /** @returns the submitter: an address, or '' for the cluster itself @throws StackError `ERR_PERMISSION` */
   private async admit(context: RpcContext): Promise<string> {
-    const address = addressOf(context.peer)
+    const address = peerAddress(context.peer)
     for (;;) {
       const submitter = this.submitterAt(address)
       if (submitter !== null) return submitter
@@ -238,19 +238,19 @@ export class JobServer {
   private async list(last: number): Promise<KnownJob[]> {
     await this.known()
     const { jobs, bytes } = this.jobs.board
-    const told: KnownJob[] = []
+    const known: KnownJob[] = []
     let left = LIST_BYTES
     for (const [id, job] of [...jobs].sort(([a], [b]) => a - b)) {
       if (id <= last) continue
       left -= bytes.get(id)!
-      if (left < 0 && told.length > 0) break
-      told.push(this.told(id, job))
+      if (left < 0 && known.length > 0) break
+      known.push(this.summary(id, job))
     }
-    return told
+    return known
   }
 
-  private told(id: number, job: Job): KnownJob {
-    const waits = !isOver(job) && job.tasks.some(({ state }) => state === TaskState.WAITING)
+  private summary(id: number, job: Job): KnownJob {
+    const waits = !hasJobEnded(job) && job.tasks.some(({ state }) => state === TaskState.WAITING)
     const rooms = [...this.others, ...this.own].map(offer => ({ offer }))
     const waitsFor = waits ? (lacking(job.order, job.submitter, rooms) ?? 'its turn') : ''
     return { id, job, waitsFor }
@@ -266,7 +266,7 @@ export class JobServer {
     // A job submitted at another node may not be known here yet.
     for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
       const job = await this.find(id)
-      if (isOver(job) || left <= 0) return this.told(id, job)
+      if (hasJobEnded(job) || left <= 0) return this.summary(id, job)
       await this.wait(LOOK_MS)
     }
   }
@@ -297,13 +297,13 @@ export class JobServer {
         piece = { ...printed, number, isEnd: printed.isEnd && isOver }
       } else if (node !== '') {
         const there = this.others.find(one => one === this.jobs.board.offers.get(node))
-        const told =
+        const known =
           there === undefined
             ? null
             : await this.peers
                 .ask(there, peer => peer.output({ ...question, waitMs: left }))
                 .catch(() => null)
-        if (told !== null) return accepted(told).piece
+        if (known !== null) return accepted(known).piece
         // While it runs, the cluster may not have noticed yet that the node is gone.
         if (isOver)
           throw new StackError(
@@ -360,7 +360,7 @@ export class JobServer {
     const { board } = this.jobs
     while (!this.isClosed) {
       if (this.jobs.isKnown) {
-        const open = [...board.jobs.values()].filter(job => !isOver(job))
+        const open = [...board.jobs.values()].filter(job => !hasJobEnded(job))
         const needed = open.flatMap(({ order }) =>
           order.files.map(({ hash }) => Buffer.from(hash).toString('hex')),
         )

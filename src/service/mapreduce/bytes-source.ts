@@ -1,5 +1,5 @@
 /** Where tasks read and write: files, or memory in simulations. Calls return at once, because tasks run on threads of their own. */
-export interface Source {
+export interface BytesSource {
   readonly size: number
   /** @returns bytes read; 0 at the end */
   read(into: Uint8Array, position: number): number
@@ -11,14 +11,14 @@ export interface Sink {
 }
 
 /** Part of something that holds several. */
-export class PartSource implements Source {
+export class PartSource implements BytesSource {
   readonly size: number
-  private readonly whole: Source
+  private readonly whole: BytesSource
   private readonly start: number
   private readonly onRead: (bytes: number) => void
 
   /** @param onRead - called with the number of bytes read */
-  constructor(whole: Source, start: number, size: number, onRead: (bytes: number) => void = () => {}) {
+  constructor(whole: BytesSource, start: number, size: number, onRead: (bytes: number) => void = () => {}) {
     this.whole = whole
     this.start = start
     this.size = size
@@ -38,7 +38,7 @@ export class PartSource implements Source {
   }
 }
 
-export class MemorySource implements Source {
+export class MemorySource implements BytesSource {
   private readonly bytes: Uint8Array
 
   constructor(bytes: Uint8Array) {

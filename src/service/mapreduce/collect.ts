@@ -2,12 +2,12 @@
 import { currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type ReduceFunction } from './functions.ts'
 import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from './limits.ts'
-import { type Fold, type FoldNumber, foldTwo, notNumber, numberOf } from './numbers.ts'
+import { type Fold, type FoldNumber, foldNumber, foldTwo, notNumber } from './numbers.ts'
 import { RecordFailure } from './record-failure.ts'
 import { Records, type RunWriter } from './records.ts'
-import { Table } from './table.ts'
-import { decode, encode } from './text.ts'
-import { checkKey, LineWriter, textOf, type Value } from './writer.ts'
+import { FoldTable } from './table.ts'
+import { decodeText, encode } from './text.ts'
+import { checkKey, emittedText, LineWriter, type Value } from './writer.ts'
 
 const TAB = 9
 
@@ -27,7 +27,7 @@ export function makeEmit(
   bytes: Emit['bytes'] = (all, from, to, value) => text(all.subarray(from, to), value),
 ): Emit {
   const emit = (key: string | number | Uint8Array, value?: Value): void =>
-    text(typeof key === 'string' || key instanceof Uint8Array ? key : textOf(key), value)
+    text(typeof key === 'string' || key instanceof Uint8Array ? key : emittedText(key), value)
   return Object.assign(emit, { bytes })
 }
 
@@ -39,7 +39,7 @@ interface Cell {
 /** Combines at once: a key is held once, however often it is emitted. */
 export class FoldCollector implements Collector {
   readonly emit: Emit
-  private readonly table: Table
+  private readonly table: FoldTable
   /** Cells for keys that came as strings, or with a value that the table would round. */
   private readonly cells = new Map<string, Cell>()
   private readonly fold: Fold
@@ -50,11 +50,11 @@ export class FoldCollector implements Collector {
     this.runs = runs
     this.fold = fold
     this.partitions = partitions
-    this.table = new Table(fold)
+    this.table = new FoldTable(fold)
     this.emit = makeEmit(
       (key, value) =>
         typeof key === 'string'
-          ? this.addText(key, numberOf(fold, value))
+          ? this.addText(key, foldNumber(fold, value))
           : this.addBytes(key, 0, key.length, value),
       (bytes, from, to, value) => {
         // Nearly all values are small whole numbers, which need no check.
@@ -76,9 +76,9 @@ export class FoldCollector implements Collector {
   }
 
   private addBytes(bytes: Uint8Array, from: number, to: number, value: Value): void {
-    const number = numberOf(this.fold, value)
+    const number = foldNumber(this.fold, value)
     if (typeof number === 'string')
-      this.addText(decode(Buffer.from(bytes.subarray(from, to)), 0, to - from), number)
+      this.addText(decodeText(Buffer.from(bytes.subarray(from, to)), 0, to - from), number)
     else if (this.table.add(bytes, from, to, number)) this.relieve()
   }
 
@@ -111,7 +111,7 @@ export class FoldCollector implements Collector {
       const lines = part.next(partition)
       lines.copy(keys, from, to)
       lines.tab()
-      lines.number(numberOf(this.fold, value))
+      lines.number(foldNumber(this.fold, value))
       lines.end()
       runs.heat(keys, from, to, times)
     })
@@ -230,7 +230,7 @@ export const combineBy = (reduce: ReduceFunction): Combine => ({
     let values: string[] = []
     const end = (): void => {
       if (key === null) return
-      const text = decode(key, 0, key.length)
+      const text = decodeText(key, 0, key.length)
       currentRecord.begin(-1, key, 0, key.length)
       try {
         checkGiven(reduce(text, values, emit), 'combine')
@@ -245,7 +245,7 @@ export const combineBy = (reduce: ReduceFunction): Combine => ({
         end()
         key = bytes.subarray(from, keyTo)
       }
-      values.push(decode(bytes, keyTo + 1, to - 1))
+      values.push(decodeText(bytes, keyTo + 1, to - 1))
     })
     end()
   },

@@ -3,7 +3,7 @@
  * report its record itself.
  */
 import { RecordFailure } from './record-failure.ts'
-import { decode } from './text.ts'
+import { decodeText } from './text.ts'
 
 /** Numbers at the start of the memory: records begun so far, the position, bytes of text (-1: no function runs), bytes of the range's text. */
 const [COUNT, POSITION, SIZE, RANGE_SIZE] = [0, 1, 2, 3]
@@ -57,7 +57,7 @@ export class CurrentRecord {
     const size = this.numbers[SIZE]!
     return size < 0
       ? this.range.toString('utf8', 0, this.numbers[RANGE_SIZE]) || null
-      : new RecordFailure(this.numbers[POSITION]!, decode(this.text, 0, size), 'it does not end')
+      : new RecordFailure(this.numbers[POSITION]!, decodeText(this.text, 0, size), 'it does not end')
   }
 }
 

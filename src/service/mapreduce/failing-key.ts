@@ -1,8 +1,8 @@
 /** Finds the key at which a program fails, by halves. */
-import type { Source } from './bytes-source.ts'
-import { Merge, type Run } from './merge.ts'
+import type { BytesSource } from './bytes-source.ts'
+import { Merge, type SortedRun } from './merge.ts'
 import { Key } from './reducer.ts'
-import { decode } from './text.ts'
+import { decodeText } from './text.ts'
 
 /** Some of the keys that runs have, by their numbers in order. */
 class SomeKeys extends Merge {
@@ -11,14 +11,14 @@ class SomeKeys extends Merge {
   /** Index of the key whose records are being read. */
   private index = -1
 
-  constructor(sources: readonly Source[], from: number, to: number) {
+  constructor(sources: readonly BytesSource[], from: number, to: number) {
     super(sources)
     this.to = to
     this.look()
     while (this.index < from && super.first !== null) this.next()
   }
 
-  override get first(): Run | null {
+  override get first(): SortedRun | null {
     return this.index < this.to ? super.first : null
   }
 
@@ -44,7 +44,7 @@ class SomeKeys extends Merge {
  * @returns null if it fails for no key alone, or without any
  */
 export async function findFailingKey(
-  sources: () => readonly Source[],
+  sources: () => readonly BytesSource[],
   fails: (merge: Merge) => Promise<boolean>,
 ): Promise<string | null> {
   if (await fails(new SomeKeys(sources(), 0, 0))) return null
@@ -57,5 +57,5 @@ export async function findFailingKey(
   }
   const first = new SomeKeys(sources(), from, to).first
   if (first === null || !(await fails(new SomeKeys(sources(), from, to)))) return null
-  return decode(first.bytes, first.from, first.keyTo)
+  return decodeText(first.bytes, first.from, first.keyTo)
 }

@@ -42,7 +42,7 @@ export function checkGiven(given: unknown, step: string): void {
 }
 
 /** How one of map, combine and reduce is done. */
-export type Step =
+export type JobStep =
   | { readonly kind: 'module'; readonly path: string }
   | { readonly kind: 'program'; readonly command: string }
   | { readonly kind: 'fold'; readonly fold: Fold }
@@ -56,7 +56,7 @@ export const foldOf = (text: unknown): Fold | null => FOLDS.find(fold => fold ==
 export const isFold = (text: unknown): text is Fold => foldOf(text) !== null
 
 /** Parses a step given on the command line. */
-export function stepOf(text: string): Step {
+export function stepOf(text: string): JobStep {
   if (isFold(text)) return { kind: 'fold', fold: text }
   // A program may have a module as its argument: "node map.mjs".
   if (MODULE.test(text) && !/\s/.test(text)) return { kind: 'module', path: text }

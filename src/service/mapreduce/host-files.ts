@@ -1,8 +1,8 @@
 /** Files of the host for tasks, which run on threads of their own. */
 import { closeSync, fstatSync, fsyncSync, openSync, readSync, writeSync } from 'node:fs'
-import type { Sink, Source } from './bytes-source.ts'
+import type { BytesSource, Sink } from './bytes-source.ts'
 
-export class FileSource implements Source {
+export class HostFileSource implements BytesSource {
   readonly size: number
   private readonly descriptor: number
 

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { readdirSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
-import { FileSource } from './host-files.ts'
+import { HostFileSource } from './host-files.ts'
 import { wideEncodingOf } from './lines.ts'
 import { type InputFile, isPacked } from './splits.ts'
 
@@ -67,7 +67,7 @@ export function kindOf(file: InputFile): 'text' | 'not-utf-8' | 'binary' {
   const sample = Buffer.alloc(SAMPLE_BYTES)
   let bytes: Buffer
   try {
-    const source = new FileSource(file.path)
+    const source = new HostFileSource(file.path)
     bytes = sample.subarray(0, source.read(sample, 0))
     source.close()
   } catch {

@@ -2,7 +2,7 @@
  * Lines of a part of a file. As for Hadoop, LF, CR and CRLF end a line, and a line belongs to the part before it if the parts meet where it begins.
  */
 import { StackError } from '../../base/errors.ts'
-import type { Source } from './bytes-source.ts'
+import type { BytesSource } from './bytes-source.ts'
 import { LINE_BYTES_MAX } from './limits.ts'
 
 const LF = 10
@@ -21,11 +21,11 @@ export interface Lines {
 }
 
 /** Where a part that is cut here begins. */
-const lineFrom = (source: Source, position: number): number =>
+const lineFrom = (source: BytesSource, position: number): number =>
   position <= 0 ? 0 : position >= source.size ? source.size : nextLine(source, position)
 
 /** Behind the next end of a line. */
-export function nextLine(source: Source, position: number): number {
+export function nextLine(source: BytesSource, position: number): number {
   const look = Buffer.allocUnsafe(LOOK_BYTES)
   for (let at = position; at < source.size; ) {
     const size = source.read(look, at)
@@ -53,7 +53,7 @@ export const afterEnd = (bytes: Uint8Array, end: number, to: number): number =>
   bytes[end] === CR && end + 1 < to && bytes[end + 1] === LF ? end + 2 : end + 1
 
 /** Where the lines of a part begin and end. */
-export const boundsOf = (source: Source, start: number, end: number): [from: number, to: number] => [
+export const boundsOf = (source: BytesSource, start: number, end: number): [from: number, to: number] => [
   lineFrom(source, start),
   lineFrom(source, end),
 ]
@@ -63,7 +63,7 @@ export const boundsOf = (source: Source, start: number, end: number): [from: num
  * @param position - where a line begins
  * @throws StackError `ERR_MSG_TOO_LONG` for a line that is too long, `ERR_BAD_ARGUMENT` for UTF-16 and UTF-32
  */
-export function* linesOf(source: Source, position: number, stop: number): Generator<Lines> {
+export function* linesOf(source: BytesSource, position: number, stop: number): Generator<Lines> {
   let buffer = Buffer.allocUnsafe(CHUNK_BYTES)
   /** Bytes at the start of the buffer that were read before: a line that has not ended yet. */
   let kept = 0
@@ -114,7 +114,7 @@ function refuseWide(start: Buffer): void {
 const markBytes = (bytes: Buffer, to: number): number =>
   to >= 3 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
 
-function fill(source: Source, into: Uint8Array, position: number): number {
+function fill(source: BytesSource, into: Uint8Array, position: number): number {
   let size = 0
   while (size < into.length) {
     const count = source.read(into.subarray(size), position + size)
@@ -134,14 +134,14 @@ function lastEnd(bytes: Buffer, size: number): number {
 /** Calls back with each line, without its line ending. */
 export function eachLine(
   { bytes, from, to }: Lines,
-  told: (from: number, to: number, next: number) => void,
+  onLine: (from: number, to: number, next: number) => void,
 ): void {
   const hasCr = bytes.subarray(from, to).includes(CR)
   for (let at = from; at < to; ) {
     let end = hasCr ? endOfLine(bytes, at, to) : bytes.indexOf(LF, at)
     if (end < 0 || end >= to) end = to
     const next = end === to ? to : afterEnd(bytes, end, to)
-    told(at, end, next)
+    onLine(at, end, next)
     at = next
   }
 }

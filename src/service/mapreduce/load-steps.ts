@@ -9,7 +9,7 @@ import { functionMapper } from './mapper.ts'
 import { type JobSpec, type Step, StepKind } from './mapreduce-types.ts'
 import { programCombine, programMapper, programReducer } from './program-steps.ts'
 import { foldReducer, functionReducer, keepAll } from './reducer.ts'
-import type { Steps } from './task.ts'
+import type { JobSteps } from './task.ts'
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT` */
 export async function loadSteps({
@@ -17,7 +17,7 @@ export async function loadSteps({
   combine,
   reduce,
   folder,
-}: Pick<JobSpec, 'map' | 'combine' | 'reduce' | 'folder'>): Promise<Steps> {
+}: Pick<JobSpec, 'map' | 'combine' | 'reduce' | 'folder'>): Promise<JobSteps> {
   const mapping = await functionsOf(map)
   const reducing = reduce.what === map.what ? mapping : await functionsOf(reduce)
   const combining = combine.what === reduce.what ? reducing : await functionsOf(combine)

@@ -1,13 +1,13 @@
 /** Runs what users give as map, over the lines of a part of a file. */
-import type { Source } from './bytes-source.ts'
+import type { BytesSource } from './bytes-source.ts'
 import { bytesGiven, currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type Functions, type Origin } from './functions.ts'
 import { eachLine, type Lines, linesOf, nextLine } from './lines.ts'
 import { RecordFailure } from './record-failure.ts'
-import { decode } from './text.ts'
+import { decodeText } from './text.ts'
 
 /** Takes what a map or reduce step gives. */
-export interface Taker {
+export interface RecordSink {
   readonly emit: Emit
   /** A line that a program has written. */
   line(bytes: Buffer, from: number, to: number): void
@@ -16,7 +16,7 @@ export interface Taker {
 /** @param skip - positions of lines that are left out */
 export type Mapper = (
   batches: Iterable<Lines>,
-  taker: Taker,
+  taker: RecordSink,
   origin: Origin,
   skip: ReadonlySet<number>,
 ) => void | Promise<void>
@@ -60,7 +60,7 @@ function failingLine(
     try {
       act({ from, to: next })
     } catch (error) {
-      found = new RecordFailure(batch.position + from, decode(batch.bytes, from, to), error)
+      found = new RecordFailure(batch.position + from, decodeText(batch.bytes, from, to), error)
     }
   })
   return found
@@ -77,7 +77,7 @@ function mapLines(
     const { bytes, position } = batch
     eachLine(batch, (from, to) => {
       if (skip.size > 0 && skip.has(position + from)) return
-      const line = decode(bytes, from, to)
+      const line = decodeText(bytes, from, to)
       currentRecord.begin(position + from, bytes, from, to)
       try {
         const given = map(line, emit, origin)
@@ -96,7 +96,7 @@ function mapLines(
  * @returns its position; null if it fails for no line alone, or without any, as `grep` does
  */
 export async function findFailing(
-  source: Source,
+  source: BytesSource,
   from: number,
   to: number,
   fails: (batches: Iterable<Lines>) => Promise<boolean>,
@@ -113,6 +113,6 @@ export async function findFailing(
   if (!(await fails(linesOf(source, start, stop)))) return null
   const [line] = linesOf(source, start, stop)
   let text = ''
-  if (line !== undefined) eachLine(line, (begin, end) => (text ||= decode(line.bytes, begin, end)))
+  if (line !== undefined) eachLine(line, (begin, end) => (text ||= decodeText(line.bytes, begin, end)))
   return { position: start, text }
 }

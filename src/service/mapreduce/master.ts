@@ -17,7 +17,7 @@ import {
   OrderState,
   type Report,
 } from './mapreduce-types.ts'
-import { type Attempt, NOT_MADE, Plan } from './plan.ts'
+import { JobPlan, NOT_MADE, type TaskAttempt } from './plan.ts'
 import { splitsOf } from './splits.ts'
 import { Tally } from './tally.ts'
 import type { MasterPlace } from './worker.ts'
@@ -25,7 +25,7 @@ import { Workers } from './workers.ts'
 
 const LOOK_MS = 200
 /** Interval between two progress reports to watchers, in ms. */
-const TELL_MS = 300
+const REPORT_MS = 300
 /** How long the store keeps a finished job for its submitter, in ms. */
 const KEPT_MS = 600_000
 
@@ -54,15 +54,15 @@ class JobMaster {
   private readonly given: MasterPlace
   private readonly spec: JobSpec
   private readonly xdr = new XdrBytes()
-  private readonly plan: Plan
+  private readonly plan: JobPlan
   private readonly tally: Tally
   private readonly workers: Workers
   private readonly isEnding: boolean
   private readonly stored: KeyValue
   /** The latest report of each running attempt: it names the record at which the attempt is stuck. */
-  private readonly reports = new WeakMap<Attempt, Report>()
+  private readonly reports = new WeakMap<TaskAttempt, Report>()
   private wake: () => void = () => {}
-  private toldMs = Number.NEGATIVE_INFINITY
+  private reportedMs = Number.NEGATIVE_INFINITY
 
   constructor(piece: Piece, given: MasterPlace, stored: KeyValue, known: JobState | null) {
     const spec = this.xdr.decode(jobSpecXdr, stored.value)
@@ -79,7 +79,7 @@ class JobMaster {
       skipped: known?.skipped ?? [],
       running: known?.running ?? [],
     }
-    this.plan = new Plan(piece.number, counts, { tries, skips, timeoutMs }, made)
+    this.plan = new JobPlan(piece.number, counts, { tries, skips, timeoutMs }, made)
     this.tally = new Tally(splits, spec.reduces)
     this.workers = new Workers(given)
     this.isEnding = known?.phase === JobPhase.ENDING
@@ -100,23 +100,23 @@ class JobMaster {
       }
       piece.check()
       if (plan.problem !== null) {
-        await this.tell(JobPhase.FAILED)
+        await this.publishPhase(JobPhase.FAILED)
         await place.discard(draft)
       } else {
         // From here on every master makes the same outputs appear.
-        await this.tell(JobPhase.ENDING)
+        await this.publishPhase(JobPhase.ENDING)
         const tasks = spec.reduces === 0 ? plan.maps : plan.reduces
         const parts = tasks.map(
           ({ index, made }) => [draftPart(index, made!.attempt), partName(index)] as const,
         )
         try {
           await place.publish(draft, spec.output, parts)
-          await this.tell(JobPhase.DONE)
+          await this.publishPhase(JobPhase.DONE)
         } catch (error) {
           piece.check()
           if (error instanceof Cancelled) throw error
           plan.problem = this.unwritten(error)
-          await this.tell(JobPhase.FAILED)
+          await this.publishPhase(JobPhase.FAILED)
           await place.discard(draft)
         }
       }
@@ -176,15 +176,15 @@ class JobMaster {
         this.stop(attempt)
       }
       for (const attempt of plan.begin(this.nowMs, seats)) void this.follow(attempt)
-      if (this.nowMs - this.toldMs >= TELL_MS)
-        await this.tell(plan.isMapped ? JobPhase.REDUCING : JobPhase.MAPPING)
+      if (this.nowMs - this.reportedMs >= REPORT_MS)
+        await this.publishPhase(plan.isMapped ? JobPhase.REDUCING : JobPhase.MAPPING)
       if (plan.problem === null && !plan.isDone)
         await Promise.race([woken, pause(this.given.host.runtime, LOOK_MS)])
     }
   }
 
   /** Asks a worker how a task goes, until it is over. */
-  private async follow(attempt: Attempt): Promise<void> {
+  private async follow(attempt: TaskAttempt): Promise<void> {
     const { plan, workers, piece } = this
     const { task, worker } = attempt
     let order = this.orderOf(attempt)
@@ -214,7 +214,7 @@ class JobMaster {
     this.wake()
   }
 
-  private over(attempt: Attempt, report: Report): void {
+  private over(attempt: TaskAttempt, report: Report): void {
     const { plan, tally } = this
     const { task, worker } = attempt
     if (report.state === OrderState.OVER) {
@@ -238,7 +238,7 @@ class JobMaster {
     } else this.fail(attempt, report.problem, report)
   }
 
-  private fail(attempt: Attempt, reason: string, report: Report | null = null): void {
+  private fail(attempt: TaskAttempt, reason: string, report: Report | null = null): void {
     const { files, maps } = this.spec
     const { isMap, index } = attempt.task
     const bad = report?.bad[0] ?? null
@@ -256,11 +256,11 @@ class JobMaster {
     this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
 
-  private stop({ name, worker }: Attempt): void {
+  private stop({ name, worker }: TaskAttempt): void {
     void this.workers.forgetAt(worker.name, { job: this.piece.name, secret: this.spec.secret, attempt: name })
   }
 
-  private orderOf({ name, task, isLast }: Attempt): Order {
+  private orderOf({ name, task, isLast }: TaskAttempt): Order {
     const { plan, piece, spec } = this
     return {
       ...{ job: piece.name, secret: spec.secret, number: piece.number, attempt: name, begins: true, isLast },
@@ -270,9 +270,9 @@ class JobMaster {
     }
   }
 
-  private async tell(phase: JobPhase): Promise<void> {
+  private async publishPhase(phase: JobPhase): Promise<void> {
     const { plan, piece, given } = this
-    this.toldMs = this.nowMs
+    this.reportedMs = this.nowMs
     const state: JobState = {
       phase,
       master: given.name,

@@ -1,6 +1,6 @@
 /** Reads sorted runs as one: by key, and records of one key in the order of the runs. */
 import { StackError } from '../../base/errors.ts'
-import type { Source } from './bytes-source.ts'
+import type { BytesSource } from './bytes-source.ts'
 import { compareKeys } from './keys.ts'
 
 const TAB = 9
@@ -9,7 +9,7 @@ const WINDOW_BYTES = 65_536
 const FIRST_BYTES = 6
 
 /** The record of a run that is next. Its bytes are valid until the run goes on. */
-export class Run {
+export class SortedRun {
   bytes = Buffer.allocUnsafe(WINDOW_BYTES)
   from = 0
   keyTo = 0
@@ -18,11 +18,11 @@ export class Run {
   /** The first bytes of the key as a number, which decides most comparisons. */
   first = 0
   readonly order: number
-  private readonly source: Source
+  private readonly source: BytesSource
   private filled = 0
   private position = 0
 
-  constructor(source: Source, order: number) {
+  constructor(source: BytesSource, order: number) {
     this.source = source
     this.order = order
   }
@@ -70,11 +70,11 @@ export class Run {
 
 export class Merge {
   /** A heap: the first one has the record that is next. */
-  private readonly runs: Run[] = []
+  private readonly runs: SortedRun[] = []
 
-  constructor(sources: readonly Source[]) {
+  constructor(sources: readonly BytesSource[]) {
     for (const [order, source] of sources.entries()) {
-      const run = new Run(source, order)
+      const run = new SortedRun(source, order)
       if (!run.next()) continue
       this.runs.push(run)
       for (let at = this.runs.length - 1; at > 0; ) {
@@ -87,7 +87,7 @@ export class Merge {
   }
 
   /** The run whose record is next; null at the end. */
-  get first(): Run | null {
+  get first(): SortedRun | null {
     return this.runs[0] ?? null
   }
 

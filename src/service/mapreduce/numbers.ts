@@ -21,7 +21,7 @@ export const notNumber = (fold: Fold, text: string): StackError =>
   )
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function numberOf(fold: Fold, value: Value): FoldNumber {
+export function foldNumber(fold: Fold, value: Value): FoldNumber {
   if (typeof value === 'number' && (fold === 'sum' ? Number.isSafeInteger(value) : Number.isFinite(value)))
     return value
   return parseNumber(fold, value)
@@ -45,7 +45,7 @@ function parseNumber(fold: Fold, value: Value): FoldNumber {
   )
 }
 
-/** A sum that has grown too large stays so, and {@link numberOf} refuses it: it must not shrink back with an error in it. */
+/** A sum that has grown too large stays so, and {@link foldNumber} refuses it: it must not shrink back with an error in it. */
 export const add = (sum: number, value: number): number =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER ? sum + value : sum
 

@@ -7,7 +7,7 @@ import { checkLine, LineWriter } from './writer.ts'
 const TAB = 9
 const FULL_BYTES = 1_048_576
 
-export class Output {
+export class TaskOutput {
   readonly emit: Emit
   records = 0
   size = 0

@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, fstatSync, openSync, rmSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
-import { FileSource } from './host-files.ts'
+import { HostFileSource } from './host-files.ts'
 
 /** Between two looks at how much is there. */
-const TELL_MS = 1_000
+const REPORT_MS = 1_000
 
 /**
  * @param place - a directory with enough space; the file there has no name, and is removed with the source
@@ -17,23 +17,23 @@ export async function unpacked(
   path: string,
   place: string,
   onProgress: (bytes: number) => void = () => {},
-): Promise<FileSource> {
+): Promise<HostFileSource> {
   const input = openSync(path, 'r')
   const output = openSync(place, 'wx+')
   rmSync(place)
-  let told = 0
-  const telling = setInterval(() => {
+  let reported = 0
+  const reporting = setInterval(() => {
     const { size } = fstatSync(output)
-    if (size > told) onProgress(size - told)
-    told = size
-  }, TELL_MS)
+    if (size > reported) onProgress(size - reported)
+    reported = size
+  }, REPORT_MS)
   try {
     const program = spawn('gzip', ['-dc'], { stdio: [input, output, 'pipe'] })
     let problem = ''
     program.stderr!.on('data', text => void (problem += text))
     const [code] = (await once(program, 'close')) as [number | null]
     if (code !== 0) throw new StackError('ERR_DAMAGED', `${path} cannot be unpacked: ${problem.trim()}`)
-    return new FileSource(output)
+    return new HostFileSource(output)
   } catch (error) {
     closeSync(output)
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
@@ -41,7 +41,7 @@ export async function unpacked(
       cause: error,
     })
   } finally {
-    clearInterval(telling)
+    clearInterval(reporting)
     closeSync(input)
   }
 }

@@ -8,7 +8,7 @@ export interface WorkerSeat {
   readonly slots: number
 }
 
-export interface Attempt {
+export interface TaskAttempt {
   readonly name: string
   readonly task: Task
   readonly worker: WorkerSeat
@@ -24,7 +24,7 @@ export interface Task {
   readonly isMap: boolean
   readonly index: number
   made: Made | null
-  readonly running: Set<Attempt>
+  readonly running: Set<TaskAttempt>
   failures: number
   /** Workers at which it failed: it waits for others, if there are any. */
   readonly failedAt: Set<string>
@@ -49,11 +49,18 @@ export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
 
 const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =>
   Array.from({ length: count }, (_, index) => ({
-    ...{ isMap, index, running: new Set<Attempt>(), failures: 0, failedAt: new Set<string>(), before: '' },
+    ...{
+      isMap,
+      index,
+      running: new Set<TaskAttempt>(),
+      failures: 0,
+      failedAt: new Set<string>(),
+      before: '',
+    },
     made: made[index] === undefined || made[index].attempt === '' ? null : made[index],
   }))
 
-export class Plan {
+export class JobPlan {
   readonly maps: readonly Task[]
   readonly reduces: readonly Task[]
   readonly skipped: BadRecord[]
@@ -97,17 +104,17 @@ export class Plan {
     return this.reduces.length === 0 ? this.isMapped : this.reduces.every(({ made }) => made !== null)
   }
 
-  get running(): Attempt[] {
+  get running(): TaskAttempt[] {
     return [...this.maps, ...this.reduces].flatMap(({ running }) => [...running])
   }
 
   /** Attempts that begin now. */
-  begin(nowMs: number, workers: readonly WorkerSeat[]): Attempt[] {
+  begin(nowMs: number, workers: readonly WorkerSeat[]): TaskAttempt[] {
     if (this.problem !== null || this.isDone) return []
     const free = new Map(workers.map(worker => [worker.name, worker.slots]))
     for (const { worker } of this.running) free.set(worker.name, (free.get(worker.name) ?? 0) - 1)
     const tasks = this.isMapped ? this.reduces : this.maps
-    const begun: Attempt[] = []
+    const begun: TaskAttempt[] = []
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
       // One whose disk is full fails at once, is free again, and would get all tries.
@@ -121,7 +128,7 @@ export class Plan {
         )
       if (worker === undefined) return
       free.set(worker.name, free.get(worker.name)! - 1)
-      const attempt: Attempt = {
+      const attempt: TaskAttempt = {
         ...{ name: `${this.number}-${++this.count}`, task, worker, beganMs: nowMs, isBackup },
         ...{ isLast: task.failures === this.limits.tries - 1, progress: 0, progressMs: nowMs },
       }
@@ -148,11 +155,11 @@ export class Plan {
   }
 
   /** Attempts that do nothing any more: hung programs, or lines that were cut. */
-  hung(nowMs: number): Attempt[] {
+  hung(nowMs: number): TaskAttempt[] {
     return this.running.filter(({ progressMs }) => nowMs - progressMs >= this.limits.timeoutMs)
   }
 
-  progress(attempt: Attempt, progress: number, nowMs: number): void {
+  progress(attempt: TaskAttempt, progress: number, nowMs: number): void {
     if (progress === attempt.progress) return
     attempt.progress = progress
     attempt.progressMs = nowMs
@@ -162,7 +169,7 @@ export class Plan {
    * @param name - the name under which its worker keeps the output
    * @returns the attempts that are no longer needed; null if another attempt finished first
    */
-  done(attempt: Attempt, name: string, nowMs: number): Attempt[] | null {
+  done(attempt: TaskAttempt, name: string, nowMs: number): TaskAttempt[] | null {
     const { task, worker } = attempt
     task.running.delete(attempt)
     if (task.made !== null) return null
@@ -172,12 +179,12 @@ export class Plan {
   }
 
   /** It did not fail by itself: its worker died, or could not be reached. */
-  lost(attempt: Attempt): void {
+  lost(attempt: TaskAttempt): void {
     attempt.task.running.delete(attempt)
   }
 
   /** @param bad - the record at which it failed, if that is known */
-  failed(attempt: Attempt, problem: string, bad: BadRecord | null): void {
+  failed(attempt: TaskAttempt, problem: string, bad: BadRecord | null): void {
     const { task, worker } = attempt
     task.running.delete(attempt)
     if (task.made !== null) return

@@ -5,9 +5,9 @@ import type { Origin } from './functions.ts'
 import { eachLine, type Lines } from './lines.ts'
 import type { Mapper } from './mapper.ts'
 import type { Merge } from './merge.ts'
-import { runProgram } from './program.ts'
+import { runStepProgram } from './program.ts'
 import type { Reducer } from './reducer.ts'
-import { decode, printable } from './text.ts'
+import { decodeText, printable } from './text.ts'
 import { LineWriter } from './writer.ts'
 
 const CR = 13
@@ -38,8 +38,8 @@ export const programMapper =
   }
 
 /** The range that was noted for the program ends with it. */
-const runStep: typeof runProgram = (place, input) =>
-  runProgram(place, input).finally(() => currentRecord.setRange(''))
+const runStep: typeof runStepProgram = (place, input) =>
+  runStepProgram(place, input).finally(() => currentRecord.setRange(''))
 
 /** A program may hold back any of its input, so the range begins with the first line. */
 function* notingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lines> {
@@ -66,7 +66,9 @@ function* notingKeys(program: string, chunks: Iterable<Buffer>): Generator<Buffe
 function keyAt(lines: Buffer, from: number): string {
   const shown = lines.subarray(from, from + KEY_SHOWN + 1)
   const end = shown.findIndex(byte => byte === TAB || byte === LF)
-  return JSON.stringify(printable(end < 0 ? `${decode(shown, 0, KEY_SHOWN)}...` : decode(shown, 0, end)))
+  return JSON.stringify(
+    printable(end < 0 ? `${decodeText(shown, 0, KEY_SHOWN)}...` : decodeText(shown, 0, end)),
+  )
 }
 
 function* withFirst(first: Buffer, rest: Iterable<Buffer>): Generator<Buffer> {
@@ -108,7 +110,8 @@ function* mergedLines(merge: Merge, skip: ReadonlySet<string>): Generator<Buffer
   const writer = new LineWriter()
   for (let run = merge.first; run !== null; run = merge.first) {
     const { bytes, from, keyTo, to } = run
-    if (skip.size === 0 || !skip.has(printable(decode(bytes, from, keyTo)))) writer.copy(bytes, from, to + 1)
+    if (skip.size === 0 || !skip.has(printable(decodeText(bytes, from, keyTo))))
+      writer.copy(bytes, from, to + 1)
     merge.next()
     if (writer.size < CHUNK_BYTES) continue
     yield writer.bytes.subarray(0, writer.size)

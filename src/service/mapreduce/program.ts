@@ -12,7 +12,7 @@ const CR = 13
 /** Bytes kept from the end of a program's standard error. */
 const ERROR_BYTES = 2_000
 
-export interface ProgramPlace {
+export interface StepProgram {
   readonly command: string
   /** Where it runs. */
   readonly folder: string
@@ -23,12 +23,12 @@ export interface ProgramPlace {
 
 /** Process groups of the programs that run for this thread. */
 const groups = new Set<number>()
-let told = (_group: number, _isRunning: boolean): void => {}
+let onGroup = (_group: number, _isRunning: boolean): void => {}
 let isEnding = false
 
 /** Tells of each program, and of its end: they outlive the thread. */
-export function listenPrograms(listener: typeof told): void {
-  told = listener
+export function listenPrograms(listener: typeof onGroup): void {
+  onGroup = listener
 }
 
 /** No more programs begin. */
@@ -54,8 +54,8 @@ export function isProgram(path: string): boolean {
  * @param input - each is written before the next is asked for
  * @throws StackError `ERR_NOT_FOUND` there is no such program; `ERR_HOST` it failed
  */
-export async function runProgram(
-  { command, folder, environment, line }: ProgramPlace,
+export async function runStepProgram(
+  { command, folder, environment, line }: StepProgram,
   input: Iterable<Buffer>,
 ): Promise<void> {
   if (isEnding) throw new StackError('ERR_HOST', `${command} is not needed any more`)
@@ -70,10 +70,10 @@ export async function runProgram(
   const group = child.pid
   if (group !== undefined) {
     groups.add(group)
-    told(group, true)
+    onGroup(group, true)
     child.once('exit', () => {
       groups.delete(group)
-      told(group, false)
+      onGroup(group, false)
     })
   }
   const lines = new LineReader(line)
@@ -116,10 +116,10 @@ export async function runProgram(
 class LineReader {
   /** Pieces of an incomplete line. */
   private parts: Buffer[] = []
-  private readonly told: ProgramPlace['line']
+  private readonly onGroup: StepProgram['line']
 
-  constructor(told: ProgramPlace['line']) {
-    this.told = told
+  constructor(onGroup: StepProgram['line']) {
+    this.onGroup = onGroup
   }
 
   read(more: Buffer): void {
@@ -132,7 +132,7 @@ class LineReader {
       const end = endOfLine(bytes, at, bytes.length)
       // A CR may be half of a CRLF.
       if (end < 0 || (bytes[end] === CR && end + 1 === bytes.length)) break
-      this.told(bytes, at, end)
+      this.onGroup(bytes, at, end)
       at = afterEnd(bytes, end, bytes.length)
     }
     this.parts = at === bytes.length ? [] : [bytes.subarray(at)]
@@ -140,6 +140,6 @@ class LineReader {
 
   end(): void {
     const rest = Buffer.concat(this.parts)
-    if (rest.length > 0) this.told(rest, 0, rest.at(-1) === CR ? rest.length - 1 : rest.length)
+    if (rest.length > 0) this.onGroup(rest, 0, rest.at(-1) === CR ? rest.length - 1 : rest.length)
   }
 }

@@ -17,7 +17,7 @@ export class RecordFailure extends Error {
 const TEXT_SHOWN = 400
 
 /** For people, as in `reduce 1 fails at key "x"`. */
-export const placeOf = ({ position, text }: RecordFailure, file = ''): string =>
+export const recordPosition = ({ position, text }: RecordFailure, file = ''): string =>
   position < 0
     ? ` at key ${JSON.stringify(text)}`
     : ` at byte ${position}${file === '' ? '' : ` of ${file}`}, ${JSON.stringify(text)}`

@@ -3,7 +3,7 @@ import type { Sink } from './bytes-source.ts'
 import { KeyOrder } from './key-order.ts'
 import { compareKeys, partitionOf } from './keys.ts'
 import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from './limits.ts'
-import { decode, printable } from './text.ts'
+import { decodeText, printable } from './text.ts'
 import { checkLine, LineWriter, type Value } from './writer.ts'
 
 const TAB = 9
@@ -81,12 +81,12 @@ export class Records {
   }
 
   /** Calls back with each record: by output, then by key, and those of one key in the order in which they came. */
-  each(told: (partition: number, from: number, keyTo: number, to: number) => void): void {
+  each(onRecord: (partition: number, from: number, keyTo: number, to: number) => void): void {
     const { words } = this
     this.order ??= this.sorted()
     for (const record of this.order) {
       const word = record * WORDS
-      told(words[word + 3]!, words[word]!, words[word + 1]!, words[word + 2]!)
+      onRecord(words[word + 3]!, words[word]!, words[word + 1]!, words[word + 2]!)
     }
   }
 
@@ -128,6 +128,6 @@ export class RunWriter {
 
   heat(bytes: Buffer, from: number, to: number, records: number): void {
     if (records <= this.hottest.records) return
-    this.hottest = { key: printable(decode(bytes, from, Math.min(to, from + SHOWN_BYTES))), records }
+    this.hottest = { key: printable(decodeText(bytes, from, Math.min(to, from + SHOWN_BYTES))), records }
   }
 }

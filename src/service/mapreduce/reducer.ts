@@ -3,14 +3,14 @@
 import { currentRecord } from './current-record.ts'
 import { checkGiven, type ReduceFunction } from './functions.ts'
 import { compareKeys } from './keys.ts'
-import type { Merge, Run } from './merge.ts'
-import { type Fold, type FoldNumber, foldTwo, numberOf } from './numbers.ts'
-import type { Output } from './output.ts'
+import type { Merge, SortedRun } from './merge.ts'
+import { type Fold, type FoldNumber, foldNumber, foldTwo } from './numbers.ts'
+import type { TaskOutput } from './output.ts'
 import { RecordFailure } from './record-failure.ts'
-import { decode, printable } from './text.ts'
+import { decodeText, printable } from './text.ts'
 
 /** @param skip - keys that are left out */
-export type Reducer = (merge: Merge, output: Output, skip: ReadonlySet<string>) => void | Promise<void>
+export type Reducer = (merge: Merge, output: TaskOutput, skip: ReadonlySet<string>) => void | Promise<void>
 
 /** Records as they are. */
 export const keepAll: Reducer = (merge, output) => {
@@ -25,22 +25,22 @@ export class Key {
   private bytes = Buffer.allocUnsafe(256)
   private size = 0
 
-  set({ bytes, from, keyTo }: Run): void {
+  set({ bytes, from, keyTo }: SortedRun): void {
     this.size = keyTo - from
     if (this.size > this.bytes.length) this.bytes = Buffer.allocUnsafe(this.size * 2)
     bytes.copy(this.bytes, 0, from, keyTo)
   }
 
-  is(run: Run | null): run is Run {
+  is(run: SortedRun | null): run is SortedRun {
     return run !== null && compareKeys(run.bytes, run.from, run.keyTo, this.bytes, 0, this.size) === 0
   }
 
-  write({ lines }: Output): void {
+  write({ lines }: TaskOutput): void {
     lines.copy(this.bytes, 0, this.size)
   }
 
   toString(): string {
-    return decode(this.bytes, 0, this.size)
+    return decodeText(this.bytes, 0, this.size)
   }
 }
 
@@ -58,7 +58,7 @@ export const foldReducer =
           result = foldTwo(fold, result, numberIn(fold, run))
           merge.next()
         }
-        numberOf(fold, result)
+        foldNumber(fold, result)
       } catch (error) {
         throw new RecordFailure(-1, key.toString(), error)
       }
@@ -70,8 +70,8 @@ export const foldReducer =
     }
   }
 
-const numberIn = (fold: Fold, { bytes, keyTo, to }: Run): FoldNumber =>
-  digitsOf(bytes, keyTo + 1, to) ?? numberOf(fold, bytes.toString('latin1', keyTo + 1, to))
+const numberIn = (fold: Fold, { bytes, keyTo, to }: SortedRun): FoldNumber =>
+  digitsOf(bytes, keyTo + 1, to) ?? foldNumber(fold, bytes.toString('latin1', keyTo + 1, to))
 
 /** Fast path for nearly all values: parses up to 15 digits. */
 function digitsOf(bytes: Buffer, from: number, to: number): number | null {
@@ -109,7 +109,7 @@ export const functionReducer =
 /** Read as they are asked for: those of one key may be more than the memory holds. */
 function* valuesOf(merge: Merge, key: Key): Generator<string> {
   for (let run = merge.first; key.is(run); run = merge.first) {
-    const value = decode(run.bytes, run.keyTo + 1, run.to)
+    const value = decodeText(run.bytes, run.keyTo + 1, run.to)
     merge.next()
     yield value
   }

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../base/errors.ts'
 import { pieceXdr } from '../../cluster/member-codecs.ts'
-import { keysOf } from '../../cluster/names.ts'
+import { clusterKeys } from '../../cluster/names.ts'
 import { put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -27,7 +27,7 @@ export async function submitJob(
     )
   splitsOf(spec.files, spec.maps)
   const xdr = new XdrBytes()
-  const work = keysOf(cluster).work(`${GROUP}/${job}`)
+  const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
   const { result } = await store.txn({
     compares: [unchanged(work, 0n), unchanged(specKey(cluster, job), 0n)],
     success: [
@@ -56,9 +56,9 @@ export async function* watchJob(store: StoreClient, cluster: string, job: string
   }
   if (range.values.length === 0) throw cancelled(job)
   for await (const { changes } of store.watch(Buffer.from(keys, 'latin1'), revision + 1n)) {
-    const told = changes.find(({ now }) => now.key === ofState && now.createRevision > 0n)
-    if (told !== undefined) {
-      const state = xdr.decode(jobStateXdr, told.now.value)
+    const reported = changes.find(({ now }) => now.key === ofState && now.createRevision > 0n)
+    if (reported !== undefined) {
+      const state = xdr.decode(jobStateXdr, reported.now.value)
       yield state
       if (isOver(state)) return
     } else if (changes.some(({ now }) => now.createRevision === 0n)) throw cancelled(job)
@@ -72,7 +72,7 @@ export const isOver = ({ phase }: JobState): boolean => phase === JobPhase.DONE 
 /** Removes what the store has of a job. One that runs ends, and gives nothing. */
 export async function removeJob(store: StoreClient, cluster: string, job: string): Promise<void> {
   const xdr = new XdrBytes()
-  const work = Buffer.from(keysOf(cluster).work(`${GROUP}/${job}`), 'latin1')
+  const work = Buffer.from(clusterKeys(cluster).work(`${GROUP}/${job}`), 'latin1')
   await store.transact(async txn => {
     const piece = await txn.get(work)
     // Its master removes it when it has stopped.

@@ -30,7 +30,7 @@ const MASKS = new Int32Array(3 * (HELD_BYTES + 1)).map((_, at) => {
   return bytes <= 0 ? 0 : -1 << (32 - 8 * bytes)
 })
 
-export class Table {
+export class FoldTable {
   count = 0
   /** Bytes of all keys. */
   used = 0
@@ -140,7 +140,7 @@ export class Table {
   /** Calls back with each key, by output and then by key. */
   each(
     partitions: number,
-    told: (partition: number, from: number, to: number, value: number, times: number) => void,
+    onEntry: (partition: number, from: number, to: number, value: number, times: number) => void,
   ): void {
     const { words, keys, numbers, count } = this
     const found = new Uint32Array(count)
@@ -160,7 +160,7 @@ export class Table {
     for (const record of sorted) {
       const word = found[record]!
       const times = words[word + TIMES]! >>> 0
-      told(outputs[record]!, fromOf(record), toOf(record), numbers[word / 2 + VALUE]!, times)
+      onEntry(outputs[record]!, fromOf(record), toOf(record), numbers[word / 2 + VALUE]!, times)
     }
   }
 

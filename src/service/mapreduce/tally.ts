@@ -1,6 +1,6 @@
 /** The reports of a job's master to users: progress, skew and failures. */
 import { type JobProgress, PROBLEMS, type Report } from './mapreduce-types.ts'
-import type { Plan, Task } from './plan.ts'
+import type { JobPlan, Task } from './plan.ts'
 import type { Split } from './splits.ts'
 
 const TEXT_SHOWN = 1_000
@@ -33,7 +33,7 @@ export class Tally {
     if (this.problems.length > PROBLEMS) this.problems.shift()
   }
 
-  progress({ maps, running, backups, again }: Plan): JobProgress {
+  progress({ maps, running, backups, again }: JobPlan): JobProgress {
     const sums = Array.from({ length: this.reduces }, () => 0)
     for (const parts of this.parts.values()) for (const [part, size] of parts.entries()) sums[part]! += size
     const largestBytes = Math.max(0, ...sums)

@@ -5,8 +5,8 @@ import { type Functions, shellWordIn } from './functions.ts'
 import { eachLine, linesOf } from './lines.ts'
 import { programCombine, programMapper, programReducer } from './program-steps.ts'
 import { splitsOf } from './splits.ts'
-import { type MapResult, runMap, runReduce, type Steps, stepsOf } from './task.ts'
-import { decode, encode } from './text.ts'
+import { type JobSteps, type MapResult, runMap, runReduce, stepsOf } from './task.ts'
+import { decodeText, encode } from './text.ts'
 
 class Memory implements Sink {
   private readonly written: Buffer[] = []
@@ -26,7 +26,7 @@ interface Way {
 }
 
 /** All tasks of a job, one after the other. */
-async function run(steps: Steps, texts: readonly (string | Buffer)[], way: Way = {}): Promise<string[]> {
+async function run(steps: JobSteps, texts: readonly (string | Buffer)[], way: Way = {}): Promise<string[]> {
   const { maps = 1, reduces = 1 } = way
   const inputs = texts.map(text => Buffer.from(text as string))
   const done: { result: MapResult; bytes: Buffer }[] = []
@@ -86,7 +86,7 @@ const general: Functions = {
 }
 const AWK = `awk '{n=split($0,w,/[^A-Za-z]+/);for(i=1;i<=n;i++)if(w[i]!="")print w[i] "\\t1"}'`
 const SUM = `awk -F'\\t' '{if(NR>1&&$1!=k){print k "\\t" s;s=0}k=$1;s+=$2}END{print k "\\t" s}'`
-const programs: Steps = {
+const programs: JobSteps = {
   ...stepsOf({ map: () => {} }),
   isProgram: true,
   isProgramReducer: true,
@@ -133,7 +133,7 @@ describe('mapreduce/task', () => {
   })
 
   it('a program gives the same as with Hadoop: a tab behind a key alone, bytes as they are, sorted as bytes', async () => {
-    const steps: Steps = { ...programs, mapper: programMapper('cat'), reducer: programReducer('cat') }
+    const steps: JobSteps = { ...programs, mapper: programMapper('cat'), reducer: programReducer('cat') }
     const text = Buffer.from('b\t2\n\xff\xfe\t\x00\nb\t1\nkey\na b\t1\na\t1\na\x01\t1\n', 'latin1')
     const sorted = 'a\t1\na\x01\t1\na b\t1\nb\t2\nb\t1\nkey\t\n\xff\xfe\t\x00\n'
     expect(await run(steps, [text])).toEqual([sorted])
@@ -310,7 +310,7 @@ describe('mapreduce/task', () => {
       await expect(run(stepsOf({ map: (_, emit) => emit(key!, value) }), ['x'])).rejects.toThrow(
         'is an object',
       )
-    const emits = (key: string, value: string): Steps => stepsOf({ map: (_, emit) => emit(key, value) })
+    const emits = (key: string, value: string): JobSteps => stepsOf({ map: (_, emit) => emit(key, value) })
     await expect(run(emits('a\tb', ''), ['x'])).rejects.toThrow('key has a tab')
     await expect(run(emits('a', 'b\nc'), ['x'])).rejects.toThrow('line end')
     await expect(run(emits('a', 'b\nc'), ['x'], { reduces: 0 })).rejects.toThrow('line end')
@@ -382,7 +382,7 @@ describe('values and keys stay as they are', () => {
     fc.assert(
       fc.property(fc.array(piece), pieces => {
         const bytes = Buffer.concat(pieces)
-        expect(encode(decode(bytes, 0, bytes.length))).toEqual(bytes)
+        expect(encode(decodeText(bytes, 0, bytes.length))).toEqual(bytes)
       }),
     )
   })

@@ -1,20 +1,20 @@
 /** One task from its input to what it writes. */
-import { PartSource, type Sink, type Source } from './bytes-source.ts'
+import { type BytesSource, PartSource, type Sink } from './bytes-source.ts'
 import { type Collector, type Combine, combineBy, FoldCollector, RecordCollector } from './collect.ts'
 import { findFailingKey } from './failing-key.ts'
 import type { Functions, Origin } from './functions.ts'
 import { isFold } from './functions.ts'
 import { boundsOf, type Lines, linesOf } from './lines.ts'
-import { findFailing, functionMapper, type Mapper, type Taker } from './mapper.ts'
+import { findFailing, functionMapper, type Mapper, type RecordSink } from './mapper.ts'
 import { Merge } from './merge.ts'
 import type { Fold } from './numbers.ts'
-import { Output } from './output.ts'
+import { TaskOutput } from './output.ts'
 import { RecordFailure } from './record-failure.ts'
 import { type RunPart, RunWriter } from './records.ts'
 import { foldReducer, functionReducer, keepAll, type Reducer } from './reducer.ts'
 
 /** The steps of a job, ready to run. */
-export interface Steps {
+export interface JobSteps {
   readonly mapper: Mapper
   /** Its failures name no record. */
   readonly isProgram: boolean
@@ -27,7 +27,7 @@ export interface Steps {
 }
 
 export interface MapOrder {
-  readonly input: Source
+  readonly input: BytesSource
   readonly start: number
   readonly end: number
   readonly origin: Origin
@@ -53,7 +53,7 @@ export interface MapResult {
 }
 
 /** The steps of a module whose functions do all. @param isCombining - whether `reduce` combines, too */
-export function stepsOf(functions: Functions, isCombining = false): Steps {
+export function stepsOf(functions: Functions, isCombining = false): JobSteps {
   const { reduce, combine } = functions
   const own = combine ?? (isCombining && typeof reduce === 'function' ? reduce : undefined)
   return {
@@ -66,14 +66,14 @@ export function stepsOf(functions: Functions, isCombining = false): Steps {
 }
 
 /** @throws RecordFailure, and what a step throws */
-export async function runMap(steps: Steps, order: MapOrder, sink: Sink): Promise<MapResult> {
+export async function runMap(steps: JobSteps, order: MapOrder, sink: Sink): Promise<MapResult> {
   const { input, reduces, skip } = order
   const [from, to] = boundsOf(input, order.start, order.end)
   const skipped = new Set(skip)
   try {
     if (reduces > 0) return await mapToRuns(steps, order, sink, [from, to], skipped)
-    const output = new Output(sink)
-    await steps.mapper(told(linesOf(input, from, to), order), output, order.origin, skipped)
+    const output = new TaskOutput(sink)
+    await steps.mapper(withProgress(linesOf(input, from, to), order), output, order.origin, skipped)
     output.flush()
     return { parts: [], hottest: { key: '', records: 0 }, size: output.size }
   } catch (error) {
@@ -85,7 +85,7 @@ export async function runMap(steps: Steps, order: MapOrder, sink: Sink): Promise
 }
 
 async function mapToRuns(
-  { mapper, fold, combine }: Steps,
+  { mapper, fold, combine }: JobSteps,
   order: MapOrder,
   sink: Sink,
   [from, to]: readonly [number, number],
@@ -95,13 +95,17 @@ async function mapToRuns(
   const { reduces, origin, input } = order
   const collector: Collector =
     fold === null ? new RecordCollector(reduces, combine, runs) : new FoldCollector(fold, reduces, runs)
-  const batches = told(linesOf(input, from, to), order, () => collector.relieve())
+  const batches = withProgress(linesOf(input, from, to), order, () => collector.relieve())
   await mapper(batches, collector, origin, skip)
   await collector.flush()
   return { parts: runs.parts, hottest: runs.hottest, size: runs.size }
 }
 
-function* told(batches: Iterable<Lines>, { onProgress }: MapOrder, then = () => {}): Generator<Lines> {
+function* withProgress(
+  batches: Iterable<Lines>,
+  { onProgress }: MapOrder,
+  then = () => {},
+): Generator<Lines> {
   for (const batch of batches) {
     yield batch
     then()
@@ -109,17 +113,17 @@ function* told(batches: Iterable<Lines>, { onProgress }: MapOrder, then = () => 
   }
 }
 
-const NOBODY: Taker = { emit: Object.assign(() => {}, { bytes: () => {} }), line: () => {} }
+const NO_SINK: RecordSink = { emit: Object.assign(() => {}, { bytes: () => {} }), line: () => {} }
 const NOWHERE: Sink = { write: () => {} }
 
 async function fails(
-  { mapper, fold }: Steps,
+  { mapper, fold }: JobSteps,
   batches: Iterable<Lines>,
   { origin }: MapOrder,
   skip: ReadonlySet<number>,
 ): Promise<boolean> {
   // It refuses what is no number.
-  const taker = fold === null ? NOBODY : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
+  const taker = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
   try {
     await mapper(batches, taker, origin, skip)
     return false
@@ -130,7 +134,7 @@ async function fails(
 
 /** Sorted lines that a map task has made for one output. */
 export interface RunPlace {
-  readonly source: Source
+  readonly source: BytesSource
   readonly offset: number
   readonly size: number
 }
@@ -147,16 +151,16 @@ export interface ReduceResult {
  * @throws RecordFailure, and any exception from a step
  */
 export async function runReduce(
-  { reducer, isProgramReducer }: Steps,
+  { reducer, isProgramReducer }: JobSteps,
   runs: readonly RunPlace[],
   skip: readonly string[],
   sink: Sink,
   isLast = true,
   onProgress?: (bytes: number) => void,
 ): Promise<ReduceResult> {
-  const sources = (): Source[] =>
+  const sources = (): BytesSource[] =>
     runs.map(({ source, offset, size }) => new PartSource(source, offset, size, onProgress))
-  const output = new Output(sink)
+  const output = new TaskOutput(sink)
   const skipped = new Set(skip)
   try {
     await reducer(new Merge(sources()), output, skipped)
@@ -164,7 +168,7 @@ export async function runReduce(
     if (isProgramReducer !== true || !isLast) throw error
     const key = await findFailingKey(sources, async merge => {
       try {
-        await reducer(merge, new Output(NOWHERE), skipped)
+        await reducer(merge, new TaskOutput(NOWHERE), skipped)
         return false
       } catch {
         return true

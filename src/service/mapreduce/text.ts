@@ -9,7 +9,7 @@ const ESCAPE = 0xdc00
 const ESCAPED = /([\udc80-\udcff])/u
 const ALL_ESCAPED = new RegExp(ESCAPED, 'gu')
 
-export function decode(bytes: Buffer, from: number, to: number): string {
+export function decodeText(bytes: Buffer, from: number, to: number): string {
   const text = bytes.toString('utf8', from, to)
   return text.includes('\ufffd') ? decodeWithEscapes(bytes, from, to) : text
 }

@@ -5,7 +5,7 @@
 import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { currentRecord } from './current-record.ts'
-import { FileSink, FileSource } from './host-files.ts'
+import { FileSink, HostFileSource } from './host-files.ts'
 import { loadSteps } from './load-steps.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 import { endPrograms, listenPrograms } from './program.ts'
@@ -54,7 +54,7 @@ export type ThreadAnswer =
       readonly record: { readonly position: number; readonly text: string } | null
     }
 
-const tell = (answer: ThreadAnswer): void => parentPort?.postMessage(answer)
+const post = (answer: ThreadAnswer): void => parentPort?.postMessage(answer)
 
 async function act(task: ThreadTask): Promise<unknown> {
   if (task.kind === 'warm') return warmUp().then(() => null)
@@ -62,20 +62,20 @@ async function act(task: ThreadTask): Promise<unknown> {
   const { spec } = task
   currentRecord.end()
   currentRecord.setRange('')
-  tell({ kind: 'began', memory: currentRecord.memory })
+  post({ kind: 'began', memory: currentRecord.memory })
   const steps = await loadSteps(spec)
   const isDurable = task.kind === 'reduce' || spec.reduces === 0 || task.isShared === true
   const sink = new FileSink(task.into)
-  const sources = new Map<string, FileSource>()
-  const open = (path: string): FileSource => {
+  const sources = new Map<string, HostFileSource>()
+  const open = (path: string): HostFileSource => {
     let source = sources.get(path)
     if (source === undefined) {
-      source = new FileSource(path)
+      source = new HostFileSource(path)
       sources.set(path, source)
     }
     return source
   }
-  const onProgress = (bytes: number): void => tell({ kind: 'progress', bytes })
+  const onProgress = (bytes: number): void => post({ kind: 'progress', bytes })
   try {
     if (task.kind === 'reduce') {
       const runs = task.runs.map(({ name, offset, size }) => ({ source: open(name), offset, size }))
@@ -113,15 +113,15 @@ async function act(task: ThreadTask): Promise<unknown> {
   }
 }
 
-listenPrograms((group, isRunning) => tell({ kind: 'program', group, isRunning }))
+listenPrograms((group, isRunning) => post({ kind: 'program', group, isRunning }))
 
 parentPort?.on('message', (task: ThreadTask) => {
   act(task).then(
-    result => tell({ kind: 'done', result }),
+    result => post({ kind: 'done', result }),
     (error: unknown) => {
       const message = error instanceof Error ? error.message : String(error)
       const record = error instanceof RecordFailure ? { position: error.position, text: error.text } : null
-      tell({ kind: 'failed', message, record })
+      post({ kind: 'failed', message, record })
     },
   )
 })

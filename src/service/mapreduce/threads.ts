@@ -57,7 +57,7 @@ export class Threads {
     const done = new AbortController()
     try {
       const result = await new Promise<unknown>((resolve, reject) => {
-        const told = (answer: ThreadAnswer): void => {
+        const onAnswer = (answer: ThreadAnswer): void => {
           if (answer.kind === 'progress') onProgress(answer.bytes)
           else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
           else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.group)
@@ -67,10 +67,10 @@ export class Threads {
         }
         const ended = (code: number): void =>
           reject(new StackError('ERR_HOST', `a task ended its thread with exit code ${code}`))
-        worker.on('message', told).on('error', reject).on('exit', ended)
+        worker.on('message', onAnswer).on('error', reject).on('exit', ended)
         signal.addEventListener('abort', () => reject(signal.reason), { signal: done.signal })
         done.signal.addEventListener('abort', () =>
-          worker.off('message', told).off('error', reject).off('exit', ended).unref(),
+          worker.off('message', onAnswer).off('error', reject).off('exit', ended).unref(),
         )
         worker.ref()
         worker.postMessage(task)
@@ -78,8 +78,8 @@ export class Threads {
       this.idle.push(worker)
       return result as T
     } catch (error) {
-      const isWell = error instanceof RecordFailure || error instanceof TaskFailure
-      if (isWell && error !== signal.reason) this.idle.push(worker)
+      const isHealthy = error instanceof RecordFailure || error instanceof TaskFailure
+      if (isHealthy && error !== signal.reason) this.idle.push(worker)
       else await end(worker, programs)
       throw error
     } finally {

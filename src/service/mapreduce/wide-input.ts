@@ -1,13 +1,13 @@
 /** Inputs in UTF-16, as Excel's "Unicode Text" and PowerShell's `>` write them. One map task converts and reads all of such a file. */
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
-import type { Source } from './bytes-source.ts'
-import { FileSource } from './host-files.ts'
+import type { BytesSource } from './bytes-source.ts'
+import { HostFileSource } from './host-files.ts'
 import { wideEncodingOf } from './lines.ts'
 
 const CHUNK_BYTES = 1_048_576
 
 /** @returns null unless the byte-order mark says UTF-16 */
-export function utf16Of(source: Source): string | null {
+export function utf16Of(source: BytesSource): string | null {
   const start = Buffer.alloc(4)
   const encoding = wideEncodingOf(start.subarray(0, source.read(start, 0)))
   return encoding?.startsWith('UTF-16') === true ? encoding : null
@@ -18,11 +18,11 @@ export function utf16Of(source: Source): string | null {
  * @throws TypeError for bytes that are not of that encoding
  */
 export function asUtf8(
-  source: Source,
+  source: BytesSource,
   encoding: string,
   place: string,
   onProgress: (bytes: number) => void,
-): FileSource {
+): HostFileSource {
   const decoder = new TextDecoder(encoding, { fatal: true })
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
   const output = openSync(place, 'wx+')
@@ -33,7 +33,7 @@ export function asUtf8(
       writeFileSync(output, decoder.decode(chunk.subarray(0, size), { stream: size > 0 }))
       onProgress(size)
     }
-    return new FileSource(output)
+    return new HostFileSource(output)
   } catch (error) {
     closeSync(output)
     throw error

@@ -35,7 +35,7 @@ const ORPHAN_MS = 10_000
 const FETCHES = 4
 const TEXT_SHOWN = 1_000
 
-export interface WorkerPlace {
+export interface TaskWorkerContext {
   readonly host: SocketHost
   readonly store: StoreClient
   readonly cluster: string
@@ -45,7 +45,7 @@ export interface WorkerPlace {
   readonly port?: number
 }
 
-export interface MasterPlace extends WorkerPlace {
+export interface MasterPlace extends TaskWorkerContext {
   readonly member: Member
 }
 
@@ -101,14 +101,14 @@ class Missing extends Error {
 }
 
 export class MapReduceWorker implements MapreduceV1Service {
-  private readonly given: WorkerPlace
+  private readonly given: TaskWorkerContext
   private readonly xdr = new XdrBytes()
   private readonly jobs = new Map<string, Promise<Job | null>>()
   private readonly shuffle: Shuffle
   private readonly sweeps: Again
   private isClosed = false
 
-  constructor(given: WorkerPlace) {
+  constructor(given: TaskWorkerContext) {
     this.given = given
     this.shuffle = new Shuffle(given)
     this.sweeps = new Again(given.host.runtime, () => this.sweep())

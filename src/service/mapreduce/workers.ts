@@ -66,9 +66,9 @@ export class Workers {
       gone.push(name)
       void close(rpc)
     }
-    for (const [name, { incarnation, address: told }] of members) {
+    for (const [name, { incarnation, address: reported }] of members) {
       // A member without an address is alone in its cluster.
-      const address = told || LOOPBACK
+      const address = reported || LOOPBACK
       let worker = this.known.get(name)
       if (worker === undefined) {
         const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS } as const

@@ -45,7 +45,7 @@ export class LineWriter {
   value(value: Value): void {
     if (value instanceof Uint8Array) this.copy(value, 0, value.length)
     else if (value !== undefined && value !== null)
-      this.text(typeof value === 'string' ? value : textOf(value))
+      this.text(typeof value === 'string' ? value : emittedText(value))
   }
 
   number(number: number | string): void {
@@ -78,7 +78,7 @@ export class LineWriter {
 }
 
 /** @throws StackError for an object, whose text says nothing */
-export function textOf(value: unknown): string {
+export function emittedText(value: unknown): string {
   if (typeof value !== 'object' && typeof value !== 'function') return String(value)
   throw new StackError('ERR_BAD_ARGUMENT', 'an emitted key or value is an object', {
     hint: 'emit JSON.stringify(...) of it',

@@ -3,9 +3,9 @@ import type { Mirrored } from '../../cluster/mirror.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import type { Place } from './moving-types.ts'
-import { readPlace, type ServiceKeys } from './stored.ts'
+import { readStoredPlace, type ServiceKeys } from './stored.ts'
 
-export class Board implements Mirrored {
+export class ServiceBoard implements Mirrored {
   readonly keys: ServiceKeys
   revision = 0n
   /** Where it is to run. */
@@ -40,7 +40,7 @@ export class Board implements Mirrored {
 
   private set({ key, value, createRevision, modRevision }: KeyValue): void {
     const { keys } = this
-    const place = createRevision === 0n ? null : readPlace(this.xdr, value)
+    const place = createRevision === 0n ? null : readStoredPlace(this.xdr, value)
     if (key === keys.running) {
       this.running = place
       if (place?.trouble === '') this.ranOn = place.node
@@ -82,7 +82,7 @@ export class Board implements Mirrored {
 export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
 
 /** @param runs - whether this node runs it */
-export function dutyOf(board: Board, node: string, runs: boolean): Duty {
+export function dutyOf(board: ServiceBoard, node: string, runs: boolean): Duty {
   const { home, running, next } = board
   if (!runs) return running === null && next === node ? 'begin' : 'none'
   if (home === null || home.node === node) return 'none'

@@ -15,11 +15,11 @@ import { KeptLease } from '../../store/lease/lease.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { checkLabel, checkServiceName } from '../naming/instance.ts'
 import { TTL_MS } from '../naming/limits.ts'
-import { Board, dutyOf } from './board.ts'
-import { Instance, type InstancePlace, textOf } from './instance.ts'
+import { dutyOf, ServiceBoard } from './board.ts'
+import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
-import { keysOf, readSessions, readState, storedPlace, storedSessions, storedState } from './stored.ts'
+import { readSessions, readState, serviceKeys, storedPlace, storedSessions, storedState } from './stored.ts'
 
 export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
   readonly store: StoreClient
@@ -49,12 +49,12 @@ export class HostedService {
   private readonly store: StoreClient
   private readonly ttlMs: number
   private readonly xdr = new XdrBytes()
-  private readonly board: Board
+  private readonly board: ServiceBoard
   private readonly mirror: Mirror
   private readonly again: Again
   /** This node can run it as long as this lasts. */
   private seat: KeptLease | null = null
-  private instance: Instance | null = null
+  private instance: ServiceInstance | null = null
   /** It has run here. */
   private proven: ServiceModule | null = null
   private retryAt: Instant | null = null
@@ -72,7 +72,7 @@ export class HostedService {
     this.latest = latest ?? (() => place.module)
     this.store = store
     this.ttlMs = ttlMs
-    this.board = new Board(keysOf(place.name), this.xdr)
+    this.board = new ServiceBoard(serviceKeys(place.name), this.xdr)
     this.mirror = new Mirror(store, this.time, this.board)
     this.again = new Again(this.time, () => {
       this.acting = this.act()
@@ -97,7 +97,7 @@ export class HostedService {
       await this.step()
     } catch (error) {
       // A refusal means that another node changed the state; the mirror will show the change.
-      if (!this.isOver) this.place.onEvent('warn', 'service.waits', `${this.place.name}: ${textOf(error)}`)
+      if (!this.isOver) this.place.onEvent('warn', 'service.waits', `${this.place.name}: ${errorText(error)}`)
       this.again.in(RETRY_MS)
     }
   }
@@ -123,10 +123,10 @@ export class HostedService {
     this.seat = seat
     seat.signal.addEventListener('abort', () => this.lost())
     this.retryAt = null
-    await this.tell('')
+    await this.reportTrouble('')
   }
 
-  private async tell(trouble: string): Promise<void> {
+  private async reportTrouble(trouble: string): Promise<void> {
     const { node } = this.place
     const { grant } = this.seat!
     const value = storedPlace(this.xdr, node, trouble)
@@ -155,18 +155,18 @@ export class HostedService {
         await this.latest()
       } catch (error) {
         // The current instance keeps running meanwhile.
-        return this.refuse(textOf(error))
+        return this.refuse(errorText(error))
       }
     } else if (leftMs > 0) return this.again.in(leftMs)
     this.retryAt = null
-    await this.tell('')
+    await this.reportTrouble('')
   }
 
   private async refuse(why: string): Promise<void> {
     const { board, xdr } = this
     const { keys, homeRevision, running } = board
     this.pauseTrying()
-    await this.tell(why)
+    await this.reportTrouble(why)
     if (running === null) return
     const there = storedPlace(xdr, running.node, why)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
@@ -191,14 +191,14 @@ export class HostedService {
       [put(keys.running, starting, seat.grant.lease), put(keys.home, here)],
     )
     if (!result.succeeded) return
-    let instance: Instance | null = null
+    let instance: ServiceInstance | null = null
     try {
       const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
       const left = state === null ? null : readState(xdr, state.value)
       // No fallback after a move: the user wants the current module, or the reason why it does not start.
       const former = wayBack === null ? this.proven : null
-      const begin = (module: ServiceModule): Promise<Instance> =>
-        Instance.start({ ...place, module }, store, revision, seat, left)
+      const begin = (module: ServiceModule): Promise<ServiceInstance> =>
+        ServiceInstance.start({ ...place, module }, store, revision, seat, left)
       instance = await this.start(begin, former)
       // They say nothing of what runs from now on: an instance that dies leaves none.
       if (sessions !== null) await store.remove(keys.sessions)
@@ -209,15 +209,15 @@ export class HostedService {
       place.onEvent('info', 'service.begun', `${place.name} runs here, as instance ${revision}`)
     } catch (error) {
       void instance?.end()
-      if (!seat.signal.aborted) await this.failed(store, textOf(error), revision, wayBack)
+      if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, wayBack)
     }
   }
 
   /** With the module as it is now. @param former - goes on if that does not start */
   private async start(
-    begin: (module: ServiceModule) => Promise<Instance>,
+    begin: (module: ServiceModule) => Promise<ServiceInstance>,
     former: ServiceModule | null,
-  ): Promise<Instance> {
+  ): Promise<ServiceInstance> {
     let module: ServiceModule | null = null
     try {
       module = await this.latest()
@@ -227,7 +227,7 @@ export class HostedService {
     } catch (error) {
       if (former === null || former === module) throw error
       const { name, onEvent } = this.place
-      onEvent('error', 'service.failed', `${name} goes on with its former module: ${textOf(error)}`)
+      onEvent('error', 'service.failed', `${name} goes on with its former module: ${errorText(error)}`)
       return begin(former)
     }
   }
@@ -248,7 +248,7 @@ export class HostedService {
     place.onEvent('error', 'service.failed', `${place.name} does not start: ${why}`)
     this.failedRevision = begunAt
     this.pauseTrying()
-    await this.tell(why)
+    await this.reportTrouble(why)
     const goBack =
       wayBack === null ? [] : [ifUnchanged(home, begunAt, put(home, storedPlace(xdr, wayBack, why)))]
     await doIf(store, [], [...goBack, remove(running)])
@@ -265,7 +265,7 @@ export class HostedService {
     } catch (error) {
       if (this.instance !== instance) return
       await instance.open(sessions)
-      return this.keep(textOf(error))
+      return this.keep(errorText(error))
     }
     await this.giveUp(instance, state, sessions)
     onEvent('info', 'service.moved', `${name} goes to ${to}`)
@@ -276,7 +276,7 @@ export class HostedService {
    * unknown, so this instance does not resume: the step is retried for as long as no other node can have the service.
    */
   private async giveUp(
-    instance: Instance,
+    instance: ServiceInstance,
     state: State | null,
     sessions: readonly SavedSession[],
   ): Promise<void> {
@@ -327,7 +327,7 @@ export class HostedService {
         const sessions = await instance.shut()
         await this.giveUp(instance, await instance.save(), sessions)
       } catch (error) {
-        place.onEvent('error', 'service.unsaved', `the state of ${place.name} is lost: ${textOf(error)}`)
+        place.onEvent('error', 'service.unsaved', `the state of ${place.name} is lost: ${errorText(error)}`)
         await instance.end()
       }
     // If the store is away, it ends by itself.

@@ -38,7 +38,7 @@ export interface Left {
 /** For calls that run when the service is to move. */
 const GRACE_MS = 5_000
 
-export class Instance {
+export class ServiceInstance {
   readonly number: bigint
   private readonly place: InstancePlace
   private readonly kept: KeptLease
@@ -64,7 +64,7 @@ export class Instance {
     number: bigint,
     kept: KeptLease,
     state: State | null,
-  ): Promise<Instance> {
+  ): Promise<ServiceInstance> {
     const { module, host, names, name } = place
     const { stateVersion = 1 } = module
     if (state !== null && state.stateVersion > stateVersion)
@@ -82,14 +82,14 @@ export class Instance {
       throw new StackError('ERR_BAD_CONFIG', `start() of ${name} returns no services`, {
         hint: 'return { services: [...] }, with what the ...Service() functions of the generated file give',
       })
-    return new Instance(place, number, kept, started)
+    return new ServiceInstance(place, number, kept, started)
   }
 
   /** Takes calls, and can be found. @param sessions - of the clients of the instance before */
   async open(sessions: readonly SavedSession[]): Promise<void> {
     const { host, names, name, node, port, onEvent } = this.place
     const server = new RpcServer(host, {
-      onError: (error, where) => onEvent('warn', 'service.error', `${name}: ${where}: ${textOf(error)}`),
+      onError: (error, where) => onEvent('warn', 'service.error', `${name}: ${where}: ${errorText(error)}`),
     })
     this.server = server
     for (const service of this.started.services) server.add(this.fenced(service))
@@ -163,9 +163,9 @@ export class Instance {
     try {
       await this.started.close?.()
     } catch (error) {
-      onEvent('warn', 'service.error', `${name}: close(): ${textOf(error)}`)
+      onEvent('warn', 'service.error', `${name}: close(): ${errorText(error)}`)
     }
   }
 }
 
-export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+export const errorText = (error: unknown): string => (error instanceof Error ? error.message : String(error))

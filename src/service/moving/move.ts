@@ -4,8 +4,8 @@ import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
-import { Board } from './board.ts'
-import { keysOf, PLACES, storedPlace } from './stored.ts'
+import { ServiceBoard } from './board.ts'
+import { PLACES, serviceKeys, storedPlace } from './stored.ts'
 
 export interface ServiceView {
   readonly name: string
@@ -23,13 +23,13 @@ export async function listServices(store: StoreClient): Promise<ServiceView[]> {
   const names = new Set(range.values.map(({ key }) => key.slice(PLACES.length).split('/')[0]!))
   const xdr = new XdrBytes()
   return [...names].sort().map(name => {
-    const board = new Board(keysOf(name), xdr)
+    const board = new ServiceBoard(serviceKeys(name), xdr)
     board.load(range.values, revision)
     return viewOf(name, board)
   })
 }
 
-const viewOf = (name: string, { running, candidates }: Board): ServiceView => ({
+const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceView => ({
   ...{ name, node: running?.node ?? null, candidates: [...candidates.keys()].sort() },
   troubles: Object.fromEntries([...candidates].filter(([, trouble]) => trouble !== '')),
 })
@@ -41,8 +41,8 @@ const viewOf = (name: string, { running, candidates }: Board): ServiceView => ({
  */
 export async function moveService(store: StoreClient, name: string, node: string): Promise<void> {
   const xdr = new XdrBytes()
-  const keys = keysOf(name)
-  const board = new Board(keys, xdr)
+  const keys = serviceKeys(name)
+  const board = new ServiceBoard(keys, xdr)
   const { revision, range } = await store.look({ key: keys.prefix, end: prefixEnd(keys.prefix) })
   board.load(range.values, revision)
   if (!board.candidates.has(node)) throw noCandidate(name, node, board)
@@ -56,12 +56,12 @@ export async function moveService(store: StoreClient, name: string, node: string
     throw new StackError('ERR_CONFLICT', `somebody else moves ${name}, too`, { hint: 'try again' })
   // Ignore an error that the node reported before this request: its module may have been fixed.
   let why = ''
-  for await (const told of store.watch(keys.prefix, revision + 1n)) {
-    board.apply(told)
-    if (told.revision < asked.revision) continue
+  for await (const reported of store.watch(keys.prefix, revision + 1n)) {
+    board.apply(reported)
+    if (reported.revision < asked.revision) continue
     if (isAt(node, board)) return
     const { candidates, home, next, running } = board
-    if (told.changes.some(({ now }) => now.key === keys.at + node))
+    if (reported.changes.some(({ now }) => now.key === keys.at + node))
       why = (candidates.get(node) ?? `${node} is gone`) || why
     if (home !== null && home.node !== node) {
       why = home.trouble || why
@@ -76,10 +76,10 @@ export async function moveService(store: StoreClient, name: string, node: string
   }
 }
 
-const isAt = (node: string, { home, running }: Board): boolean =>
+const isAt = (node: string, { home, running }: ServiceBoard): boolean =>
   home?.node === node && running?.node === node && running.trouble === ''
 
-function noCandidate(name: string, node: string, { candidates }: Board): StackError {
+function noCandidate(name: string, node: string, { candidates }: ServiceBoard): StackError {
   const others = [...candidates.keys()].sort().join(', ')
   return new StackError(
     'ERR_NOT_FOUND',

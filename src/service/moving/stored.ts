@@ -23,7 +23,7 @@ export interface ServiceKeys {
   readonly sessions: string
 }
 
-export function keysOf(service: string): ServiceKeys {
+export function serviceKeys(service: string): ServiceKeys {
   const prefix = `${PLACES}${service}/`
   const kept = `service-state/${service}/`
   return {
@@ -39,7 +39,7 @@ export const storedPlace = (xdr: XdrBytes, node: string, trouble = ''): Uint8Arr
 const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
 
 /** @returns null if this version cannot read it */
-export function readPlace(xdr: XdrBytes, value: Uint8Array): Place | null {
+export function readStoredPlace(xdr: XdrBytes, value: Uint8Array): Place | null {
   try {
     return xdr.decode(storedPlaceXdr, value).place
   } catch {

@@ -94,7 +94,7 @@ export class NameCache {
     const changed = this.book.load(range.values, revision)
     this.changedKeys = []
     this.onInstances(null)
-    this.tell(changed)
+    this.notifyWatchers(changed)
     this.know()
     return false
   }
@@ -118,7 +118,7 @@ export class NameCache {
       this.changed = new Set()
       this.changedKeys = []
       this.onInstances(changedKeys)
-      this.tell(changed)
+      this.notifyWatchers(changed)
     }
     this.next = { since: next, skip }
     return revisions.length > 0 && skip === 0
@@ -134,7 +134,7 @@ export class NameCache {
     for (const wake of this.waiting) wake()
   }
 
-  private tell(changed: ReadonlySet<string>): void {
+  private notifyWatchers(changed: ReadonlySet<string>): void {
     if (changed.size === 0) return
     for (const listener of [...this.listeners])
       try {

@@ -28,7 +28,7 @@ export interface Instance {
 }
 
 /** The description given when an instance is registered. */
-export type Described = Omit<Instance, 'number'>
+export type InstanceFields = Omit<Instance, 'number'>
 
 const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
@@ -66,7 +66,7 @@ export function checkServiceName(text: unknown): asserts text is string {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkDescribed(given: Described): void {
+export function checkDescribed(given: InstanceFields): void {
   const { service, name, addresses, port, protocol, weight, priority, health, text } = given
   checkServiceName(service)
   if (name === '') refuse(`an instance of ${service} needs a name`, 'as in { name: "w1" }')
@@ -94,7 +94,7 @@ const isWord = (value: unknown): boolean =>
 /** DNS has each as one string of `name=value`. */
 const TEXT_STRING_BYTES = Math.min(255, TEXT_BYTES)
 
-function checkText(text: Described['text']): void {
+function checkText(text: InstanceFields['text']): void {
   const entries = Object.entries(text)
   if (entries.length > TEXTS) refuse(`an instance has at most ${TEXTS} texts, and this one ${entries.length}`)
   for (const [name, value] of entries) {
@@ -105,7 +105,7 @@ function checkText(text: Described['text']): void {
   }
 }
 
-export function storedInstance(xdr: XdrBytes, given: Described): Uint8Array {
+export function storedInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array {
   const { addresses, port, protocol, weight, priority, health, text } = given
   const texts = Object.entries(text).map(([name, value]) => ({ name, value }))
   const entry = {

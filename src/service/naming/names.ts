@@ -4,7 +4,7 @@ import { within } from '../../cluster/again.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { NameCache, type NamesTime } from './cache.ts'
-import { checkDescribed, checkLabel, type Described, type Instance } from './instance.ts'
+import { checkDescribed, checkLabel, type Instance, type InstanceFields } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 import { KeptRegistration, type Registration } from './registration.ts'
 
@@ -19,7 +19,7 @@ export interface NamesOptions {
   readonly onEvent?: (level: 'info' | 'warn', name: string, text: string) => void
 }
 
-export type InstanceOptions = Partial<Omit<Described, 'service' | 'port'>> & { readonly port: number }
+export type InstanceOptions = Partial<Omit<InstanceFields, 'service' | 'port'>> & { readonly port: number }
 
 const OPTIONS = ['name', 'addresses', 'ttlMs', 'onEvent'] as const
 const INSTANCE = ['name', 'addresses', 'port', 'protocol', 'weight', 'priority', 'health', 'text'] as const
@@ -84,7 +84,7 @@ export class Names {
     checkOptions('register()', options, INSTANCE)
     const defaults = { protocol: 'tcp', weight: 1, priority: 0, health: 'well', text: {} } as const
     const { name = this.options.name ?? '', addresses = this.options.addresses?.() ?? [] } = options
-    const described: Described = { ...defaults, ...options, service, name, addresses }
+    const described: InstanceFields = { ...defaults, ...options, service, name, addresses }
     checkDescribed(described)
     const { store, time } = this
     const onEvent = this.event.bind(this)
@@ -123,21 +123,21 @@ export class Names {
    * answer, nothing is reported: see {@link isValid}.
    * @returns a function that ends the watch
    */
-  watch(service: string, told: (instances: readonly Instance[]) => void): () => void {
+  watch(service: string, onChange: (instances: readonly Instance[]) => void): () => void {
     checkLabel(service, 'a service')
-    need(typeof told === 'function', 'watch() needs a function', 'watch("web", instances => { ... })')
+    need(typeof onChange === 'function', 'watch() needs a function', 'watch("web", instances => { ... })')
     let isOver = false
     let last: readonly Instance[] | null = null
-    const tell = (): void => {
+    const notify = (): void => {
       const instances = this.cache.book.of(service)
       if (isOver || instances === last) return
       last = instances
-      told(instances)
+      onChange(instances)
     }
     const stop = this.cache.listen(changed => {
-      if (changed.has(service)) tell()
+      if (changed.has(service)) notify()
     })
-    void this.cache.known.then(tell)
+    void this.cache.known.then(notify)
     return () => {
       isOver = true
       stop()
@@ -145,8 +145,8 @@ export class Names {
   }
 
   /** Tells of all changes, with the services that have changed. @returns ends that */
-  watchAll(told: (changed: ReadonlySet<string>) => void): () => void {
-    return this.cache.listen(told)
+  watchAll(onChange: (changed: ReadonlySet<string>) => void): () => void {
+    return this.cache.listen(onChange)
   }
 
   private forget(made: KeptRegistration): void {

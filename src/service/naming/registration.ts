@@ -7,7 +7,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import { KeptLease, type LeaseTime } from '../../store/lease/lease.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { keyOfInstance } from './book.ts'
-import { checkDescribed, type Described, type Instance, storedInstance } from './instance.ts'
+import { checkDescribed, type Instance, type InstanceFields, storedInstance } from './instance.ts'
 
 export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'>>
 
@@ -42,7 +42,7 @@ export class KeptRegistration implements Registration {
   /** In the store. */
   readonly key: string
   private readonly over = new AbortController()
-  private described: Described
+  private described: InstanceFields
   private kept: KeptLease | null = null
   private number = 0n
   /** Store revision at which this was last written. */
@@ -50,14 +50,14 @@ export class KeptRegistration implements Registration {
   /** Serializes the writes to the store. */
   private writing: Promise<unknown> = Promise.resolve()
 
-  private constructor(place: RegistrationPlace, described: Described) {
+  private constructor(place: RegistrationPlace, described: InstanceFields) {
     this.place = place
     this.described = described
     this.key = keyOfInstance(described.service, described.name)
   }
 
   /** Takes a name, also from an earlier life that the store has not given up yet. */
-  static async make(place: RegistrationPlace, described: Described): Promise<KeptRegistration> {
+  static async make(place: RegistrationPlace, described: InstanceFields): Promise<KeptRegistration> {
     const made = new KeptRegistration(place, described)
     for (let attempt = 1; ; attempt++)
       try {

@@ -8,12 +8,12 @@ import { Timer } from '../../base/timers.ts'
 import { RpcError } from '../../rpc/outcome.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { isStatus } from './failure.ts'
-import { versionOf } from './file-stat.ts'
+import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
 import { type Held, HeldFiles } from './held-files.ts'
 import { type KeptChange, KeptChanges, sumOf } from './kept-changes.ts'
 import type { FilesOptions } from './server-link.ts'
-import type { Spot } from './walk.ts'
+import type { FileLocation } from './walk.ts'
 
 const CACHE_BYTES = 64 * 1024 * 1024
 const CACHED_FILES = 4_096
@@ -130,7 +130,7 @@ export class CachedFiles {
     // Look it up again: it may have changed before the leases began.
     const spot = held === null ? before : await this.files.find(path)
     const isSame = held !== null && sameWay(before, spot)
-    const version = versionOf(spot.attributes)
+    const version = fileVersion(spot.attributes)
     const bytes = cached?.version === version ? cached.bytes : await this.files.read(path)
     const now: Cached = { bytes, version, held: isSame ? held : null, checkedAt }
     // A write of this client that ended meanwhile is newer.
@@ -183,7 +183,7 @@ export class CachedFiles {
         if (isAway(error)) await this.pause()
         else {
           await this.changes.done(path, change, change.base)
-          this.tell({ path, copy: null, bytes: change.bytes, error: error as StackError })
+          this.report({ path, copy: null, bytes: change.bytes, error: error as StackError })
         }
       }
     }
@@ -217,21 +217,21 @@ export class CachedFiles {
     this.forget(path)
     const copy = `${path}.conflict-${(this.files.runtime.identity.int32() >>> 0).toString(16).padStart(8, '0')}`
     await this.files.write(copy, bytes)
-    this.tell({ path, copy, bytes, error: null })
+    this.report({ path, copy, bytes, error: null })
     // A change written meanwhile is based on the same version, so it conflicts, too.
     return base
   }
 
   private async versionAt(path: string): Promise<string | null> {
     try {
-      return versionOf((await this.files.find(path)).attributes)
+      return fileVersion((await this.files.find(path)).attributes)
     } catch (error) {
       if (isStatus(error, 'NFS3ERR_NOENT')) return null
       throw error
     }
   }
 
-  private tell(conflict: Conflict): void {
+  private report(conflict: Conflict): void {
     this.options.onConflict(conflict)
   }
 
@@ -274,7 +274,7 @@ export class CachedFiles {
   }
 }
 
-function sameWay(a: Spot, b: Spot): boolean {
+function sameWay(a: FileLocation, b: FileLocation): boolean {
   if (b.way === null || a.way?.length !== b.way.length) return false
   return b.way.every(({ data }, at) => Buffer.compare(data, a.way![at]!.data) === 0)
 }

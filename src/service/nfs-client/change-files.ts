@@ -38,8 +38,8 @@ export class ChangeFiles {
 
   /** Makes the folder if it is not there. @throws StackError why it cannot be used */
   static async open(folder: string, server: string): Promise<ChangeFiles> {
-    await told(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
-    return new ChangeFiles(folder, server, await told(folder, OwnerMark.set(folder)))
+    await explained(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
+    return new ChangeFiles(folder, server, await explained(folder, OwnerMark.set(folder)))
   }
 
   /**
@@ -48,7 +48,7 @@ export class ChangeFiles {
    */
   async left(): Promise<StoredChange[]> {
     const changes: StoredChange[] = []
-    for (const name of (await told(this.folder, readdir(this.folder))).sort()) {
+    for (const name of (await explained(this.folder, readdir(this.folder))).sort()) {
       const [, owner = '', draft] = NAME.exec(name) ?? []
       if (owner === '' || (await this.mark.runs(owner))) continue
       const path = join(this.folder, name)
@@ -56,7 +56,7 @@ export class ChangeFiles {
         await rm(path, { force: true })
         continue
       }
-      const change = read(path, await told(path, readFile(path)))
+      const change = read(path, await explained(path, readFile(path)))
       if (change.server !== this.server) continue
       // If two programs start at the same time, only one rename succeeds.
       const isOurs = await rename(path, this.placeOf(change.path)).then(
@@ -93,7 +93,7 @@ export class ChangeFiles {
   }
 
   async remove(path: string): Promise<void> {
-    await told(this.folder, rm(this.placeOf(path), { force: true }))
+    await explained(this.folder, rm(this.placeOf(path), { force: true }))
   }
 
   /** Pending changes stay for the next program. */
@@ -141,7 +141,7 @@ function read(file: string, all: Uint8Array): StoredChange {
 
 const sumOf = (bytes: Uint8Array): string => (crc32c(bytes) >>> 0).toString(16)
 
-const told = <T>(path: string, work: Promise<T>): Promise<T> =>
+const explained = <T>(path: string, work: Promise<T>): Promise<T> =>
   work.catch(error => {
     throw failure(path, error)
   })

@@ -1,7 +1,7 @@
 /** Copies files and whole directories, several files at a time. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { isDraft } from './replacing.ts'
-import type { Item, Piece, SourceTree, TargetTree } from './tree.ts'
+import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
 
 /** Files that are copied at the same time: small ones wait for answers, not for bytes. */
 const AT_ONCE = 8
@@ -143,7 +143,7 @@ export class Copy<S, T> {
       throw error
     }
     this.done.files++
-    this.tell(item.path)
+    this.report(item.path)
   }
 
   private async link(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
@@ -160,18 +160,18 @@ export class Copy<S, T> {
     if (this.preserves) await this.target.preserve(parent, name, { type, mode: mode & PERMISSIONS, times })
   }
 
-  private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<Piece> {
+  private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<FileChunk> {
     for await (const bytes of this.source.bytes(item, this.target.keeps)) {
       this.check()
       yield bytes
       const length = typeof bytes === 'number' ? bytes : bytes.length
       this.done.bytes += length
       own.bytes += length
-      this.tell(item.path)
+      this.report(item.path)
     }
   }
 
-  private tell(path: string): void {
+  private report(path: string): void {
     const { files, bytes } = this.done
     this.onProgress({ files, bytes, path })
   }

@@ -4,7 +4,7 @@ import { RpcError } from '../../rpc/outcome.ts'
 import { Mountstat3 } from '../nfs/protocol/mount3-types.ts'
 import { fromWireName, toWireName } from '../nfs/protocol/names.ts'
 import { FilesError, isStatus } from './failure.ts'
-import { namesOf } from './place.ts'
+import { pathNames } from './place.ts'
 import type { ServerLink } from './server-link.ts'
 import { Volume } from './volume.ts'
 
@@ -38,8 +38,8 @@ export class Exports {
   }
 
   async list(): Promise<readonly ExportInfo[]> {
-    const told = await this.link.askMount(mount => mount.export())
-    this.listed = told.map(({ exDir, exGroups }) => ({
+    const reply = await this.link.askMount(mount => mount.export())
+    this.listed = reply.map(({ exDir, exGroups }) => ({
       path: fromWireName(exDir),
       hosts: exGroups.map(({ grName }) => fromWireName(grName)),
     }))
@@ -48,9 +48,9 @@ export class Exports {
 
   /** @returns the export that a path is in, and the names from there, as on the wire */
   async find(path: string): Promise<{ volume: Volume; names: string[] }> {
-    const names = namesOf(path)
+    const names = pathNames(path)
     const volume = await this.volumeOf(names, path)
-    return { volume, names: names.slice(namesOf(volume.name).length).map(toWireName) }
+    return { volume, names: names.slice(pathNames(volume.name).length).map(toWireName) }
   }
 
   private async volumeOf(names: readonly string[], path: string): Promise<Volume> {
@@ -125,7 +125,7 @@ function bestOf(exports: readonly string[], names: readonly string[]): string | 
   let best: string | null = null
   let most = -1
   for (const path of exports) {
-    const own = namesOf(path)
+    const own = pathNames(path)
     if (own.length <= most || own.length > names.length || own.some((name, at) => name !== names[at]))
       continue
     best = path

@@ -57,6 +57,6 @@ export const isUnwritten = (before: Fattr3, now: Fattr3): boolean =>
   before.mtime.nseconds === now.mtime.nseconds
 
 /** A version string that changes whenever the file's bytes are changed, or another file replaces it. */
-export function versionOf({ fileid, size, mtime, ctime }: Fattr3): string {
+export function fileVersion({ fileid, size, mtime, ctime }: Fattr3): string {
   return `${fileid} ${size} ${mtime.seconds}.${mtime.nseconds} ${ctime.seconds}.${ctime.nseconds}`
 }

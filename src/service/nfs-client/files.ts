@@ -9,14 +9,14 @@ import { fromWireName, toWireName } from '../nfs/protocol/names.ts'
 import { type Fattr3, Ftype3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import { type ExportInfo, Exports } from './exports.ts'
 import { FilesError, isStatus } from './failure.ts'
-import { type FileStat, isUnwritten, statOf, versionOf } from './file-stat.ts'
+import { type FileStat, fileVersion, isUnwritten, statOf } from './file-stat.ts'
 import { type FilesPlace, readPlace } from './place.ts'
 import { readViews } from './reading.ts'
 import { emptyDirectory } from './removing.ts'
 import { type FileSource, replaceFile } from './replacing.ts'
 import { type FilesOptions, ServerLink } from './server-link.ts'
 import type { Volume } from './volume.ts'
-import { type Seat, type Spot, seatOf, walk } from './walk.ts'
+import { type FileLocation, type FileSlot, seatOf, walk } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
 /** Most bytes that {@link Files.read} returns in one piece. */
@@ -156,11 +156,11 @@ export class Files {
     path: string,
     source: FileSource,
     mode: number,
-    isTold: boolean,
+    isReported: boolean,
   ): Promise<Fattr3 | null> {
     const seat = await this.seat(path, true)
     if (path.endsWith('/')) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
-    return replaceFile(seat, source, mode, this.runtime, { isTold })
+    return replaceFile(seat, source, mode, this.runtime, { isTold: isReported })
   }
 
   /** Changes bytes of a file that is there, or adds some. @returns when they are on stable storage */
@@ -251,7 +251,7 @@ export class Files {
     const written = await this.replace(path, bytes, 0o644, true)
     try {
       const { attributes } = await this.find(path)
-      return written !== null && isUnwritten(written, attributes) ? versionOf(attributes) : null
+      return written !== null && isUnwritten(written, attributes) ? fileVersion(attributes) : null
     } catch (error) {
       if (error instanceof FilesError) return null
       throw error
@@ -259,7 +259,7 @@ export class Files {
   }
 
   /** @throws FilesError */
-  find(path: string, follows = true): Promise<Spot> {
+  find(path: string, follows = true): Promise<FileLocation> {
     return this.within(path, async (volume, names) => {
       const spot = await walk(volume, names, path, follows || path.endsWith('/'))
       if (path.endsWith('/') && spot.attributes.type !== Ftype3.NF3DIR)
@@ -269,7 +269,7 @@ export class Files {
   }
 
   /** Where a file is, or is to be. */
-  seat(path: string, follows: boolean): Promise<Seat> {
+  seat(path: string, follows: boolean): Promise<FileSlot> {
     return this.within(path, (volume, names) => seatOf(volume, names, path, follows))
   }
 

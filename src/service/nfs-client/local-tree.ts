@@ -16,14 +16,14 @@ import {
 } from 'node:fs/promises'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { timeOf } from '../nfs/attributes.ts'
+import { nfsTimeOf } from '../nfs/attributes.ts'
 import { betweenHoles, dataAfter } from '../nfs/holes.ts'
 import { alike, fromWireName, isVague, toWireName } from '../nfs/protocol/names.ts'
 import type { Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 import { noFile } from './failure.ts'
 import type { FileType } from './file-stat.ts'
 import { draftName } from './replacing.ts'
-import type { FileLike, Item, Piece, SourceTree, TargetTree } from './tree.ts'
+import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
 
 const CHUNK_BYTES = 1024 * 1024
 /** The smallest hole that file systems keep. */
@@ -51,9 +51,9 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async seat({ place }: Item<string>): Promise<{ parent: Item<string>; name: string }> {
-    const real = (await told(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
+    const real = (await explained(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
     const above = real.replace(/[^/]+$/, '')
-    return { parent: itemOf(above, '', await told(above, stat(raw(above), BIG))), name: nameOf(real) }
+    return { parent: itemOf(above, '', await explained(above, stat(raw(above), BIG))), name: nameOf(real) }
   }
 
   /** A command line has no bytes that are no UTF-8, so a name with such is known by what is left of it. */
@@ -68,29 +68,32 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async list({ place }: Item<string>): Promise<readonly Item<string>[]> {
-    const names = await told(place, readdir(raw(place), { encoding: 'buffer' }))
+    const names = await explained(place, readdir(raw(place), { encoding: 'buffer' }))
     const items: Item<string>[] = []
     for (const bytes of names) {
       const name = bytes.toString('latin1')
       const path = below(place, name)
-      items.push(itemOf(path, name, await told(path, lstat(raw(path), BIG))))
+      items.push(itemOf(path, name, await explained(path, lstat(raw(path), BIG))))
     }
     return items
   }
 
   async readlink({ place }: Item<string>): Promise<string> {
-    return (await told(place, readlink(raw(place), { encoding: 'buffer' }))).toString('latin1')
+    return (await explained(place, readlink(raw(place), { encoding: 'buffer' }))).toString('latin1')
   }
 
-  async *bytes({ place, size, hasHoles }: Item<string>, keeps: boolean): AsyncGenerator<Piece> {
-    const file = await told(place, open(raw(place), 'r'))
+  async *bytes({ place, size, hasHoles }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
+    const file = await explained(place, open(raw(place), 'r'))
     const chunkBytes = Math.max(4_096, Math.min(CHUNK_BYTES, size + 1))
     try {
       let chunk = Buffer.allocUnsafeSlow(chunkBytes)
       for (let offset = 0; ; ) {
         const start = hasHoles ? await dataAfter(file, offset) : offset
         if (start > offset) yield start - offset
-        const { bytesRead } = await told(place, file.read(chunk, 0, chunk.length, hasHoles ? start : null))
+        const { bytesRead } = await explained(
+          place,
+          file.read(chunk, 0, chunk.length, hasHoles ? start : null),
+        )
         if (bytesRead === 0) return
         offset = start + bytesRead
         yield chunk.subarray(0, bytesRead)
@@ -106,7 +109,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     await mkdir(raw(place), mode | 0o700).catch(error => {
       if (error.code !== 'EEXIST') throw failure(place, error)
     })
-    const found = itemOf(place, name, await told(place, lstat(raw(place), BIG)))
+    const found = itemOf(place, name, await explained(place, lstat(raw(place), BIG)))
     // A link here would lead what comes from the server to wherever it says.
     if (found.type !== 'directory')
       throw new StackError('ERR_ALREADY', `${found.path} is there already, and is no directory`, {
@@ -119,7 +122,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     parent: Item<string>,
     name: string,
     { mode, hasHoles }: FileLike,
-    source: AsyncIterable<Piece>,
+    source: AsyncIterable<FileChunk>,
   ): Promise<void> {
     const place = below(parent.place, name)
     await this.replace(parent, place, async draft => {
@@ -157,8 +160,8 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     const place = name === null ? parent.place : below(parent.place, name)
     // A directory keeps the set-group-ID bit that it has inherited.
     const inherited = name === null ? parent.mode & 0o2000 : 0
-    if (type !== 'link') await told(place, chmod(raw(place), mode | inherited))
-    await told(place, lutimes(raw(place), secondsOf(times.atime), secondsOf(times.mtime)))
+    if (type !== 'link') await explained(place, chmod(raw(place), mode | inherited))
+    await explained(place, lutimes(raw(place), secondsOf(times.atime), secondsOf(times.mtime)))
   }
 
   private async replace(
@@ -184,7 +187,7 @@ const secondsOf = ({ seconds, nseconds }: Nfstime3): number =>
   seconds + Math.floor(nseconds / 1_000) / 1_000_000 + 0.000_000_4
 
 const statsAt = (place: string): Promise<BigIntStats | null> =>
-  told(place, stat(raw(place), BIG)).catch(error => {
+  explained(place, stat(raw(place), BIG)).catch(error => {
     if (error.code === 'ERR_NOT_FOUND') return null
     throw error
   })
@@ -201,7 +204,7 @@ function itemOf(place: string, name: string, stats: BigIntStats): Item<string> {
     size: Number(size),
     hasHoles: blocks * 512n < size,
     mode: Number(mode) & 0o7777,
-    times: { atime: timeOf(stats.atimeNs), mtime: timeOf(stats.mtimeNs) },
+    times: { atime: nfsTimeOf(stats.atimeNs), mtime: nfsTimeOf(stats.mtimeNs) },
     id: `here ${dev} ${ino}`,
     place,
     path: fromWireName(place),
@@ -216,7 +219,7 @@ function typeOf(stats: BigIntStats): FileType {
   return stats.isFIFO() ? 'pipe' : 'device'
 }
 
-const told = <T>(place: string, work: Promise<T>): Promise<T> =>
+const explained = <T>(place: string, work: Promise<T>): Promise<T> =>
   work.catch(error => {
     throw failure(place, error)
   })

@@ -41,7 +41,7 @@ export class PatientCaller implements RpcCaller {
   private readonly callOptions: RpcCallOptions
   private readonly timer = new Timer(() => this.look())
   private outstanding = 0
-  private heardAt = 0
+  private repliedAt = 0
   private reason: WaitReason | null = null
 
   constructor(caller: RpcCaller, runtime: Runtime, options: PatienceOptions) {
@@ -54,12 +54,12 @@ export class PatientCaller implements RpcCaller {
 
   async call<A, R>(procedure: RpcProcedure<A, R>, argument: A, options?: RpcCallOptions): Promise<R> {
     if (this.outstanding++ === 0) {
-      this.heardAt = this.runtime.clock.now()
+      this.repliedAt = this.runtime.clock.now()
       this.arm()
     }
     try {
       const answer = await this.caller.call(procedure, argument, options ?? this.callOptions)
-      this.heard()
+      this.noteReply()
       return answer
     } finally {
       this.outstanding--
@@ -67,12 +67,12 @@ export class PatientCaller implements RpcCaller {
     }
   }
 
-  private heard(): void {
-    this.heardAt = this.runtime.clock.now()
-    this.tell('away', false)
+  private noteReply(): void {
+    this.repliedAt = this.runtime.clock.now()
+    this.report('away', false)
   }
 
-  private tell(reason: WaitReason, isSo: boolean): void {
+  private report(reason: WaitReason, isSo: boolean): void {
     if ((this.reason === reason) === isSo) return
     this.reason = isSo ? reason : null
     this.options.onWaiting?.(this.reason)
@@ -85,8 +85,8 @@ export class PatientCaller implements RpcCaller {
 
   private look(): void {
     if (this.outstanding === 0) return
-    const silentUs = this.runtime.clock.now() - this.heardAt
-    if (silentUs >= SILENCE_MS * 1_000) this.tell('away', true)
+    const silentUs = this.runtime.clock.now() - this.repliedAt
+    if (silentUs >= SILENCE_MS * 1_000) this.report('away', true)
     this.arm()
   }
 
@@ -111,7 +111,7 @@ export class PatientCaller implements RpcCaller {
           const answer = await act()
           isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
           if (!isPutOff || clock.now() >= end) return { answer, isAgain }
-          if (clock.now() - begun >= SILENCE_MS * 1_000) this.tell('busy', true)
+          if (clock.now() - begun >= SILENCE_MS * 1_000) this.report('busy', true)
         } catch (error) {
           const isLate = clock.now() >= end || this.options.signal?.aborted === true
           if (!isLost(error) || isLate) throw this.explained(error)
@@ -120,7 +120,7 @@ export class PatientCaller implements RpcCaller {
         await this.pause(Math.min(pauseMs, Math.max(1, (end - clock.now()) / 1_000)))
       }
     } finally {
-      this.tell('busy', false)
+      this.report('busy', false)
     }
   }
 

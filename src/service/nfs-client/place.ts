@@ -25,6 +25,6 @@ export function readPlace(text: string): FilesPlace {
 }
 
 /** The names of a path; those that say nothing are left out. */
-export function namesOf(path: string): string[] {
+export function pathNames(path: string): string[] {
   return path.split('/').filter(name => name !== '' && name !== '.')
 }

@@ -8,10 +8,10 @@ import { statOf } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
 import { draftName, replaceFile } from './replacing.ts'
-import type { FileLike, Item, Piece, SourceTree, TargetTree } from './tree.ts'
-import type { Found, Volume } from './volume.ts'
+import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
+import type { FoundFile, Volume } from './volume.ts'
 
-interface RemotePlace extends Found {
+interface RemotePlace extends FoundFile {
   readonly volume: Volume
   /** Its directory, of what was found by its path. */
   readonly dir?: NfsFh3 | null
@@ -88,7 +88,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     { place, path }: Item<RemotePlace>,
     name: string,
     { mode, hasHoles }: FileLike,
-    source: AsyncIterable<Piece>,
+    source: AsyncIterable<FileChunk>,
   ): Promise<void> {
     const { volume, handle: dir } = place
     const seat = { volume, dir, name, path: below(path, name), attributes: null }
@@ -117,7 +117,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 }
 
-function itemOf(volume: Volume, name: string, path: string, found: Found): Item<RemotePlace> {
+function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemotePlace> {
   const { handle, attributes } = found
   const { type, size, mode } = statOf(attributes)
   const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`

@@ -6,9 +6,9 @@ import { betweenHoles } from '../nfs/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import { FilesError, noFile } from './failure.ts'
 import { statOf } from './file-stat.ts'
-import { HOLE_BYTES_MIN, type Piece } from './tree.ts'
+import { type FileChunk, HOLE_BYTES_MIN } from './tree.ts'
 import type { Volume } from './volume.ts'
-import type { Seat } from './walk.ts'
+import type { FileSlot } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
 /** Bytes, at once or piece by piece. */
@@ -35,8 +35,8 @@ export interface ReplaceOptions {
  * @throws FilesError; nothing is left at the server then, if that can be reached
  */
 export async function replaceFile(
-  { volume, dir, name, path, attributes }: Seat,
-  source: FileSource | AsyncIterable<Piece>,
+  { volume, dir, name, path, attributes }: FileSlot,
+  source: FileSource | AsyncIterable<FileChunk>,
   mode: number,
   runtime: Runtime,
   { isTold = false, hasHoles = false }: ReplaceOptions = {},

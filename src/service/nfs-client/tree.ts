@@ -11,7 +11,7 @@ export interface FileTimes {
 }
 
 /** Bytes of a file, or the length of a hole in it. */
-export type Piece = Uint8Array | number
+export type FileChunk = Uint8Array | number
 
 /** One file of a tree. */
 export interface Item<P> {
@@ -39,7 +39,7 @@ export interface SourceTree<P> {
   list(directory: Item<P>): Promise<readonly Item<P>[]>
   readlink(link: Item<P>): Promise<string>
   /** @param keeps - whether the bytes must last beyond the next ones */
-  bytes(file: Item<P>, keeps: boolean): AsyncIterable<Piece>
+  bytes(file: Item<P>, keeps: boolean): AsyncIterable<FileChunk>
 }
 
 export interface TargetTree<P> {
@@ -48,7 +48,7 @@ export interface TargetTree<P> {
   /** Makes a directory, or enters the one that is there. */
   directory(parent: Item<P>, name: string, mode: number): Promise<Item<P>>
   /** Writes a whole file, or nothing. @param like - what it is a copy of: its permissions, and whether it has holes */
-  file(parent: Item<P>, name: string, like: FileLike, source: AsyncIterable<Piece>): Promise<void>
+  file(parent: Item<P>, name: string, like: FileLike, source: AsyncIterable<FileChunk>): Promise<void>
   link(parent: Item<P>, name: string, target: string): Promise<void>
   /** Gives a copy the times and permissions of its original. @param name - null for `parent` itself */
   preserve(

@@ -27,12 +27,12 @@ const NAMES_MAX = 1_000_000
 const LISTINGS_MAX = 4
 const NO_VERIFIER = new Uint8Array(8)
 
-export interface Found {
+export interface FoundFile {
   readonly handle: NfsFh3
   readonly attributes: Fattr3
 }
 
-export interface Listed extends Found {
+export interface Listed extends FoundFile {
   readonly name: string
 }
 
@@ -102,13 +102,13 @@ export class Volume {
     return (await this.ask(path, () => this.nfs.getattr({ object }))).resok.objAttributes
   }
 
-  async lookup(dir: NfsFh3, name: string, path: string): Promise<Found> {
+  async lookup(dir: NfsFh3, name: string, path: string): Promise<FoundFile> {
     const { resok } = await this.ask(path, () => this.nfs.lookup({ what: { dir, name } }))
     return { handle: resok.object, attributes: await this.known(resok.object, resok.objAttributes, path) }
   }
 
-  private async known(handle: NfsFh3, told: PostOpAttr, path: string): Promise<Fattr3> {
-    return told.attributesFollow ? told.attributes : this.attributes(handle, path)
+  private async known(handle: NfsFh3, postOp: PostOpAttr, path: string): Promise<Fattr3> {
+    return postOp.attributesFollow ? postOp.attributes : this.attributes(handle, path)
   }
 
   private async made(
@@ -116,10 +116,10 @@ export class Volume {
     name: string,
     path: string,
     obj?: PostOpFh3,
-    told?: PostOpAttr,
-  ): Promise<Found> {
-    if (obj?.handleFollows !== true || told?.attributesFollow !== true) return this.lookup(dir, name, path)
-    return { handle: obj.handle, attributes: told.attributes }
+    known?: PostOpAttr,
+  ): Promise<FoundFile> {
+    if (obj?.handleFollows !== true || known?.attributesFollow !== true) return this.lookup(dir, name, path)
+    return { handle: obj.handle, attributes: known.attributes }
   }
 
   async readlink(symlink: NfsFh3, path: string): Promise<string> {
@@ -127,7 +127,7 @@ export class Volume {
   }
 
   /** Makes an empty file, or opens the one that is there. @param isNew - it must not be there */
-  async create(dir: NfsFh3, name: string, mode: number, path: string, isNew = false): Promise<Found> {
+  async create(dir: NfsFh3, name: string, mode: number, path: string, isNew = false): Promise<FoundFile> {
     const objAttributes = withMode(mode)
     const how = { mode: isNew ? Createmode3.GUARDED : Createmode3.UNCHECKED, objAttributes }
     const done = await this.change(path, Nfsstat3.NFS3ERR_EXIST, () =>
@@ -136,7 +136,7 @@ export class Volume {
     return this.made(dir, name, path, done?.resok.obj, done?.resok.objAttributes)
   }
 
-  async mkdir(dir: NfsFh3, name: string, mode: number, path: string): Promise<Found> {
+  async mkdir(dir: NfsFh3, name: string, mode: number, path: string): Promise<FoundFile> {
     const attributes = withMode(mode)
     const done = await this.change(path, Nfsstat3.NFS3ERR_EXIST, () =>
       this.nfs.mkdir({ where: { dir, name }, attributes }),
@@ -235,7 +235,12 @@ export class Volume {
   }
 
   /** @returns null if it is gone meanwhile */
-  private async entry(dir: NfsFh3, name: string, path: string, found: Found | null): Promise<Listed | null> {
+  private async entry(
+    dir: NfsFh3,
+    name: string,
+    path: string,
+    found: FoundFile | null,
+  ): Promise<Listed | null> {
     if (found !== null) return { name, ...found }
     try {
       return { name, ...(await this.lookup(dir, name, path)) }
@@ -281,7 +286,7 @@ interface Page {
   readonly entries: readonly {
     readonly name: string
     readonly cookie: bigint
-    readonly found: Found | null
+    readonly found: FoundFile | null
   }[]
   readonly eof: boolean
   readonly cookieverf: Uint8Array

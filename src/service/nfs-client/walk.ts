@@ -3,8 +3,8 @@ import { StackError } from '../../base/errors.ts'
 import { alike, isVague } from '../nfs/protocol/names.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import { FilesError, isStatus } from './failure.ts'
-import { namesOf } from './place.ts'
-import type { Found, Listed, Volume } from './volume.ts'
+import { pathNames } from './place.ts'
+import type { FoundFile, Listed, Volume } from './volume.ts'
 
 /** Symbolic links on one way, as Linux has it. */
 const LINKS_MAX = 40
@@ -14,7 +14,7 @@ const NO_DIRECTORY = {
 }
 
 /** A file, and the directory where it has its name; null for the root of an export. */
-export interface Spot extends Found {
+export interface FileLocation extends FoundFile {
   readonly volume: Volume
   readonly dir: NfsFh3 | null
   readonly name: string
@@ -24,7 +24,7 @@ export interface Spot extends Found {
 }
 
 /** Where a file is, or is to be. */
-export interface Seat {
+export interface FileSlot {
   readonly volume: Volume
   readonly dir: NfsFh3
   readonly name: string
@@ -39,8 +39,8 @@ export async function walk(
   names: readonly string[],
   path: string,
   follows: boolean,
-): Promise<Spot> {
-  const root: Spot = {
+): Promise<FileLocation> {
+  const root: FileLocation = {
     volume,
     dir: null,
     name: '',
@@ -64,7 +64,7 @@ export async function walk(
       const target = await volume.readlink(found.handle, path)
       if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
       if (++links > LINKS_MAX) throw tooManyLinks(path)
-      left.unshift(...namesOf(target))
+      left.unshift(...pathNames(target))
     } else way.push({ volume, dir, path, way: null, ...found })
   }
   return { ...way.at(-1)!, way: links === 0 ? way.map(({ handle }) => handle) : null }
@@ -92,7 +92,7 @@ export async function seatOf(
   path: string,
   follows: boolean,
   links = 0,
-): Promise<Seat> {
+): Promise<FileSlot> {
   try {
     const { dir, name, attributes } = await walk(volume, names, path, follows)
     if (dir !== null) return { volume, dir, name, path, attributes }
@@ -115,7 +115,7 @@ export async function seatOf(
   // A file is made where a link leads that leads to nothing yet, as open(2) does.
   if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
   if (links >= LINKS_MAX) throw tooManyLinks(path)
-  return seatOf(volume, [...above, ...namesOf(target)], path, follows, links + 1)
+  return seatOf(volume, [...above, ...pathNames(target)], path, follows, links + 1)
 }
 
 /** @returns what a symbolic link says; null if there is none of this name */

@@ -23,7 +23,7 @@ const TYPES = new Map<number, Ftype3>([
 ])
 
 /** Times before 1970 have no form on the wire. */
-export function timeOf(ns: bigint): Nfstime3 {
+export function nfsTimeOf(ns: bigint): Nfstime3 {
   if (ns < 0n) return { seconds: 0, nseconds: 0 }
   return { seconds: Number(BigInt.asUintN(32, ns / SECOND_NS)), nseconds: Number(ns % SECOND_NS) }
 }
@@ -50,15 +50,15 @@ export function attributesOf(stats: BigIntStats, fsid: bigint): Fattr3 {
     },
     fsid,
     fileid: stats.ino,
-    atime: timeOf(stats.atimeNs),
-    mtime: timeOf(stats.mtimeNs),
-    ctime: timeOf(stats.ctimeNs),
+    atime: nfsTimeOf(stats.atimeNs),
+    mtime: nfsTimeOf(stats.mtimeNs),
+    ctime: nfsTimeOf(stats.ctimeNs),
   }
 }
 
 export const NO_ATTRIBUTES = { attributesFollow: false } as const
 
-export function after(stats: BigIntStats | null, fsid: bigint): PostOpAttr {
+export function postOpAttr(stats: BigIntStats | null, fsid: bigint): PostOpAttr {
   return stats === null ? NO_ATTRIBUTES : { attributesFollow: true, attributes: attributesOf(stats, fsid) }
 }
 
@@ -66,8 +66,8 @@ export function before(stats: BigIntStats | null): PreOpAttr {
   if (stats === null) return NO_ATTRIBUTES
   const attributes: WccAttr = {
     size: Number(stats.size),
-    mtime: timeOf(stats.mtimeNs),
-    ctime: timeOf(stats.ctimeNs),
+    mtime: nfsTimeOf(stats.mtimeNs),
+    ctime: nfsTimeOf(stats.ctimeNs),
   }
   return { attributesFollow: true, attributes }
 }

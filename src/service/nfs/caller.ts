@@ -10,7 +10,7 @@ const NOBODY_ID = 65_534
 const NOBODY: Identity = Uint32Array.of(NOBODY_ID, NOBODY_ID)
 
 /** A call without AUTH_SYS runs as the user `nobody`. */
-export function callerOf({ sys }: RpcPrincipal, squash: Squash): Identity {
+export function callerIdentity({ sys }: RpcPrincipal, squash: Squash): Identity {
   if (sys === null || squash === 'all') return NOBODY
   const ids = Uint32Array.of(sys.uid, sys.gid, ...sys.gids)
   return squash === 'none' ? ids : ids.map(id => (id === 0 ? NOBODY_ID : id))

@@ -12,7 +12,7 @@ export interface FileUse {
   changes: number
 }
 
-export class Change {
+export class FileChange {
   private readonly use: FileUse
   private readonly before: BigIntStats
   private readonly mark: number

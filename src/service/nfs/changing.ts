@@ -1,17 +1,17 @@
 /** Procedures that change files and names: SETATTR, REMOVE, RMDIR, RENAME (RFC 1813 §3.3.2, §3.3.12 to §3.3.14), on stable storage before they answer. */
 import { fileCalls, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { timeOf } from './attributes.ts'
+import { nfsTimeOf } from './attributes.ts'
 import { type FailedStatus, NfsFailure } from './failure.ts'
 import { syncPlace } from './host-files.ts'
 import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { setAttributes } from './set-attributes.ts'
-import { type Site, type Target, wccOf } from './site.ts'
+import { type CallTarget, type NfsSite, wccOf } from './site.ts'
 
 export function changingProcedures(
-  site: Site,
+  site: NfsSite,
 ): Pick<NfsV3Service, 'setattr' | 'remove' | 'rmdir' | 'rename'> {
   const unlink = (
     { dir, name }: nfs.Diropargs3,
@@ -19,7 +19,7 @@ export function changingProcedures(
     onDots: FailedStatus,
     isDir: boolean,
   ) => {
-    const act = async (directory: Target): Promise<{ dirWcc: nfs.WccData }> => {
+    const act = async (directory: CallTarget): Promise<{ dirWcc: nfs.WccData }> => {
       directory.needName(name, onDots, true)
       directory.begin()
       await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
@@ -41,11 +41,11 @@ export function changingProcedures(
     rmdir: ({ object }, context) =>
       unlink(object, context, object.name === '.' ? Nfsstat3.NFS3ERR_INVAL : Nfsstat3.NFS3ERR_EXIST, true),
     rename: ({ from, to }, context) => {
-      const both = (source: Target | null, target: Target | null) => ({
+      const both = (source: CallTarget | null, target: CallTarget | null) => ({
         fromdirWcc: wccOf(source),
         todirWcc: wccOf(target),
       })
-      const act = (source: Target): Promise<nfs.RENAME3res> =>
+      const act = (source: CallTarget): Promise<nfs.RENAME3res> =>
         site.result(
           to.dir,
           context,
@@ -60,9 +60,12 @@ export function changingProcedures(
   }
 }
 
-async function setattr(file: Target, { newAttributes, guard }: nfs.SETATTR3args): Promise<nfs.SETATTR3resok> {
+async function setattr(
+  file: CallTarget,
+  { newAttributes, guard }: nfs.SETATTR3args,
+): Promise<nfs.SETATTR3resok> {
   await file.locate()
-  const { seconds, nseconds } = timeOf(file.stats().ctimeNs)
+  const { seconds, nseconds } = nfsTimeOf(file.stats().ctimeNs)
   if (guard.check && (guard.objCtime.seconds !== seconds || guard.objCtime.nseconds !== nseconds))
     throw new NfsFailure(Nfsstat3.NFS3ERR_NOT_SYNC)
   file.needChangeable()
@@ -72,7 +75,7 @@ async function setattr(file: Target, { newAttributes, guard }: nfs.SETATTR3args)
   return { objWcc: file.wcc }
 }
 
-async function move(source: Target, from: string, target: Target, to: string): Promise<void> {
+async function move(source: CallTarget, from: string, target: CallTarget, to: string): Promise<void> {
   if (source.exported !== target.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
   const isWithin = source.id === target.id
   source.needName(from, Nfsstat3.NFS3ERR_INVAL, true)

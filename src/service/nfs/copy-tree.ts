@@ -19,7 +19,7 @@ const ACL = 'system.posix_acl_access'
 const SECOND_NS = 1_000_000_000n
 const IS_SUPERUSER = process.getuid?.() === 0
 
-export interface CopyOptions {
+export interface CopyTreeOptions {
   /** An earlier copy, and when that was begun; null if there is none. */
   readonly earlier: { readonly path: string; readonly beganMs: number } | null
   /** Whether a name in the directory itself is left out. */
@@ -29,7 +29,7 @@ export interface CopyOptions {
 }
 
 /** @param to - is not there yet @throws as the calls that it makes; what was copied by then stays */
-export async function copyTree(from: string, to: string, options: CopyOptions): Promise<void> {
+export async function copyTree(from: string, to: string, options: CopyTreeOptions): Promise<void> {
   const { earlier, without, check } = options
   const copier = new Copier(earlier === null ? null : BigInt(Math.floor(earlier.beganMs)) * 1_000_000n, check)
   const before = earlier === null ? null : Buffer.from(earlier.path)
@@ -49,7 +49,7 @@ class Copier {
     from: number,
     to: Buffer,
     earlier: Buffer | null,
-    without: CopyOptions['without'],
+    without: CopyTreeOptions['without'],
   ): Promise<void> {
     const stats = statsOf(from)
     const names = await readdir(itself(from), { encoding: 'latin1' })

@@ -8,11 +8,11 @@ import { StackError } from '../../base/errors.ts'
 import { type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
 import { isOwnUserNamespace } from '../../host/privilege.ts'
 import type { RpcPrincipal } from '../../rpc/principal.ts'
-import { callerOf, canActAsOthers, type Squash } from './caller.ts'
+import { callerIdentity, canActAsOthers, type Squash } from './caller.ts'
 import { isKeySecret, KEY_FILE, keyIn } from './export-key.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
 import type { OpenFile } from './open-file.ts'
-import { Spot } from './spot.ts'
+import { ThreadChoice } from './spot.ts'
 import { Tree } from './tree.ts'
 
 /** The options of an export in a node file. */
@@ -42,8 +42,8 @@ export class Exported {
   readonly id: number
   readonly isReadOnly: boolean
   readonly tree: Tree
-  readonly reads = new Spot()
-  readonly writes = new Spot()
+  readonly reads = new ThreadChoice()
+  readonly writes = new ThreadChoice()
   readonly handles: HandleMaker
   /** False if the process may not take other users' identities: then every call is made as its own user. */
   readonly actsAsCallers: boolean
@@ -105,7 +105,7 @@ export class Exported {
   }
 
   caller(principal: RpcPrincipal): Identity {
-    return this.actsAsCallers ? callerOf(principal, this.squash) : OWN_IDENTITY
+    return this.actsAsCallers ? callerIdentity(principal, this.squash) : OWN_IDENTITY
   }
 
   /** Whether a name in a directory is the server's own: for clients it does not exist. */

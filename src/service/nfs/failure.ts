@@ -49,7 +49,7 @@ const STATUS_OF_ERRNO: Readonly<Record<string, FailedStatus>> = {
 }
 
 /** @returns null if `error` is a fault of this program, which the caller gets as SYSTEM_ERR */
-export function statusOf(error: unknown): FailedStatus | null {
+export function nfsStatusOf(error: unknown): FailedStatus | null {
   if (error instanceof NfsFailure) return error.status
   const code = (error as NodeJS.ErrnoException | null)?.code
   if (typeof code !== 'string' || !/^E[A-Z0-9]+$/.test(code)) return null

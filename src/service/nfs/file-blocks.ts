@@ -8,7 +8,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { NfsFailure } from './failure.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import type { Spot } from './spot.ts'
+import type { ThreadChoice } from './spot.ts'
 
 /** Bytes of a file in one block: whole pages, which the kernel copies fastest. */
 const PIECE_BYTES = 64 * 1024
@@ -28,7 +28,7 @@ export interface ReadBytes {
  */
 export async function readBlocks(
   runtime: Runtime,
-  spot: Spot,
+  spot: ThreadChoice,
   fd: number,
   offset: number,
   count: number,
@@ -45,7 +45,7 @@ export async function readBlocks(
   return { mp: trimmed(head, length), length }
 }
 
-function readInto(spot: Spot, fd: number, pieces: Uint8Array[], offset: number): Promise<number> {
+function readInto(spot: ThreadChoice, fd: number, pieces: Uint8Array[], offset: number): Promise<number> {
   return spot.call(
     () => readvSync(fd, pieces, offset),
     () =>
@@ -115,7 +115,7 @@ function trimmed(mp: Mblk, length: number): Mblk | null {
  * @throws as write(2), if none was written
  */
 export async function writePieces(
-  spot: Spot,
+  spot: ThreadChoice,
   user: Identity,
   fd: number,
   pieces: Uint8Array[],

@@ -13,12 +13,12 @@ import type { LeaseTime } from '../../store/lease/lease.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import type { Exported } from './exported.ts'
 import { NfsFailure } from './failure.ts'
-import { addressOf } from './former-clients.ts'
+import { clientAddress } from './former-clients.ts'
 import { storedCallersXdr, storedLockXdr } from './locks-codecs.ts'
 import { CALLERS, type FileLock } from './locks-types.ts'
 import { toWireName } from './protocol/names.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import type { Changing, FilePath } from './site.ts'
+import type { Changing, ExportPath } from './site.ts'
 
 export const LOCKS = 'nfs-lock/'
 export const LOCK_CALLERS = 'nfs-callers/'
@@ -79,7 +79,7 @@ export class FileLocks implements Mirrored {
    * @param isWhole - whether everything below it has to be unlocked, too
    * @throws NfsFailure NFS3ERR_JUKEBOX if another client has locked it: clients try again later
    */
-  admit(exported: Exported, names: FilePath, isWhole: boolean, context: RpcContext): void {
+  admit(exported: Exported, names: ExportPath, isWhole: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return
     let path = toWireName(exported.name)
     this.admitPath(path, context)
@@ -154,7 +154,7 @@ export class FileLocks implements Mirrored {
 
 function isFrom({ address, machine }: FileLock, { peer, principal }: RpcContext): boolean {
   return (
-    (address === '' || address === addressOf(peer)) &&
+    (address === '' || address === clientAddress(peer)) &&
     (machine === '' || machine === principal.sys?.machineName)
   )
 }

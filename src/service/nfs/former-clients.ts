@@ -38,7 +38,7 @@ export class FormerClients {
    * @param port - of the server, which listens there
    * @param virtualAddress - where clients may have found the last server, which was another node
    */
-  async tell(rpc: RpcServer, port: number, virtualAddress?: string): Promise<void> {
+  async notify(rpc: RpcServer, port: number, virtualAddress?: string): Promise<void> {
     const bytes = await this.former
     if (bytes === null) return
     let clients: readonly string[] = []
@@ -58,7 +58,7 @@ export class FormerClients {
 
   /** Addresses of the clients that have called; the latest come first. */
   get addresses(): string[] {
-    return [...new Set([...this.seen].reverse().map(addressOf))]
+    return [...new Set([...this.seen].reverse().map(clientAddress))]
   }
 
   /** A client calls. @param client - address and port */
@@ -132,5 +132,5 @@ export class FormerClients {
 }
 
 /** @param peer - with its port, as calls name it */
-export const addressOf = (peer: string): string =>
+export const clientAddress = (peer: string): string =>
   peer.replace(/:\d+$/, '').replace(/^\[(?:::ffff:)?(.*)\]$/, '$1')

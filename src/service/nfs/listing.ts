@@ -14,7 +14,7 @@ import { itself } from './host-files.ts'
 import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import { attributesIn, type Site, type Target } from './site.ts'
+import { attributesIn, type CallTarget, type NfsSite } from './site.ts'
 
 /** Most directories whose sorted names are cached for clients that ask for the next part. */
 const LISTINGS_MAX = 16
@@ -43,10 +43,10 @@ interface Listing {
 }
 
 export class Listings {
-  private readonly site: Site
+  private readonly site: NfsSite
   private readonly kept = new Map<string, Listing>()
 
-  constructor(site: Site) {
+  constructor(site: NfsSite) {
     this.site = site
   }
 
@@ -57,7 +57,7 @@ export class Listings {
     // RFC 1813 §3.3.17: `dircount` bounds the names and cookies alone. Some clients give 0.
     const fits = (names: number, bytes: number): boolean =>
       bytes <= maxcount && (names <= dircount || dircount === 0)
-    const act = async (directory: Target): Promise<nfs.READDIRPLUS3resok> => {
+    const act = async (directory: CallTarget): Promise<nfs.READDIRPLUS3resok> => {
       const reply = await this.part(directory, args.cookie, fits, more)
       return { dirAttributes: directory.attributes(), cookieverf: VERIFIER, reply }
     }
@@ -70,7 +70,7 @@ export class Listings {
    * @param more - bytes of an entry beside its name
    */
   private async part(
-    target: Target,
+    target: CallTarget,
     cookie: bigint,
     fits: (names: number, bytes: number) => boolean,
     more: number,
@@ -103,7 +103,7 @@ export class Listings {
     return { entries, eof: end === names.length }
   }
 
-  private async listing(target: Target): Promise<Listing> {
+  private async listing(target: CallTarget): Promise<Listing> {
     const { mtimeNs, ctimeNs } = target.stats()
     const stamp = `${mtimeNs} ${ctimeNs}`
     const key = target.id
@@ -118,7 +118,7 @@ export class Listings {
     return listing
   }
 
-  private async read({ exported, file, fd }: Target): Promise<Named[]> {
+  private async read({ exported, file, fd }: CallTarget): Promise<Named[]> {
     const names = await readdir(itself(fd), { encoding: 'latin1' })
     const named = names
       .filter(name => exported.isListed(file, name))
@@ -133,7 +133,7 @@ export class Listings {
 
 /** @returns null if the file is gone by now, or cannot be reached */
 async function entryOf(
-  directory: Target,
+  directory: CallTarget,
   { name, cookie }: Named,
   isPlus: boolean,
 ): Promise<nfs.Entryplus3 | null> {

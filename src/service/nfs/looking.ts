@@ -23,7 +23,7 @@ import {
   type NfsFh3,
   Nfsstat3,
 } from './protocol/nfs3-types.ts'
-import { attributesIn, type Site, type Target } from './site.ts'
+import { attributesIn, type CallTarget, type NfsSite } from './site.ts'
 
 /** Largest READ or WRITE, in bytes; larger ones would keep others waiting for blocks. */
 const TRANSFER_BYTES_MAX = 1024 * 1024
@@ -44,17 +44,17 @@ export function transferBytesOf(context: RpcContext): number {
 }
 
 /** The text of a symbolic link. @throws NfsFailure NFS3ERR_INVAL for any other file */
-export function targetOf({ file, fd }: Target): Promise<string> {
+export function targetOf({ file, fd }: CallTarget): Promise<string> {
   if (!file.stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
   return fileCalls.readlink(fd).later()
 }
 
 type Procedure = 'getattr' | 'lookup' | 'access' | 'readlink' | 'fsstat' | 'fsinfo' | 'pathconf'
 
-export function lookingProcedures(site: Site): Pick<NfsV3Service, Procedure> {
+export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> {
   /** Adds the file's attributes to a result. */
-  const report = <T>(file: NfsFh3, context: RpcContext, act: (target: Target) => Promise<T> | T) => {
-    const own = (target: Target | null) => ({ objAttributes: attributesIn(target) })
+  const report = <T>(file: NfsFh3, context: RpcContext, act: (target: CallTarget) => Promise<T> | T) => {
+    const own = (target: CallTarget | null) => ({ objAttributes: attributesIn(target) })
     return site.result(file, context, async target => ({ ...(await act(target)), ...own(target) }), own)
   }
   return {
@@ -110,7 +110,7 @@ export function lookingProcedures(site: Site): Pick<NfsV3Service, Procedure> {
 }
 
 /** Asks the kernel which of the wanted rights the caller has. */
-function allowed({ exported, file, fd, caller, isFrozen }: Target, wanted: number): number {
+function allowed({ exported, file, fd, caller, isFrozen }: CallTarget, wanted: number): number {
   const { R_OK, W_OK, X_OK } = constants
   const isDirectory = file.stats.isDirectory()
   const ask = (rights: number, mode: number): number =>

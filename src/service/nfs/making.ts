@@ -11,7 +11,7 @@ import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Createmode3, Ftype3, Nfsstat3, TimeHow } from './protocol/nfs3-types.ts'
 import { NOTHING_SET, setAttributes } from './set-attributes.ts'
-import { attributesIn, type Site, type Target, wccOf } from './site.ts'
+import { attributesIn, type CallTarget, type NfsSite, wccOf } from './site.ts'
 
 const NEW_FILE = constants.O_CREAT | constants.O_EXCL | constants.O_RDONLY
 const SETGID = 0o2000
@@ -28,15 +28,15 @@ const TIME_MASK = 0x7fff_ffff
 type Described = Pick<nfs.CREATE3resok, 'obj' | 'objAttributes'>
 
 export function makingProcedures(
-  site: Site,
+  site: NfsSite,
 ): Pick<NfsV3Service, 'create' | 'mkdir' | 'symlink' | 'mknod' | 'link'> {
   /** @param act - makes the file, or finds the right one there */
   const make = <T>(
     { dir, name }: nfs.Diropargs3,
     context: RpcContext,
-    act: (directory: Target) => Promise<T>,
+    act: (directory: CallTarget) => Promise<T>,
   ) => {
-    const change = async (directory: Target): Promise<T & { dirWcc: nfs.WccData }> => {
+    const change = async (directory: CallTarget): Promise<T & { dirWcc: nfs.WccData }> => {
       directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
       directory.begin()
       const made = await act(directory)
@@ -49,7 +49,7 @@ export function makingProcedures(
     where: nfs.Diropargs3,
     context: RpcContext,
     wanted: nfs.Sattr3,
-    call: (dir: Target) => FileCall,
+    call: (dir: CallTarget) => FileCall,
   ) =>
     make(where, context, async directory => {
       await call(directory).later()
@@ -79,11 +79,11 @@ export function makingProcedures(
       })
     },
     link: ({ file, link: where }, context) => {
-      const both = (source: Target | null, linkdirWcc: nfs.WccData) => ({
+      const both = (source: CallTarget | null, linkdirWcc: nfs.WccData) => ({
         fileAttributes: attributesIn(source),
         linkdirWcc,
       })
-      const act = async (source: Target): Promise<nfs.LINK3res> => {
+      const act = async (source: CallTarget): Promise<nfs.LINK3res> => {
         await source.locate()
         const made = await make(where, context, directory => link(source, directory, where.name))
         if ('resok' in made) return { status: made.status, resok: both(source, made.resok.dirWcc) }
@@ -97,7 +97,7 @@ export function makingProcedures(
   }
 }
 
-async function create(directory: Target, name: string, how: nfs.CREATE3args['how']): Promise<Described> {
+async function create(directory: CallTarget, name: string, how: nfs.CREATE3args['how']): Promise<Described> {
   const wanted = how.mode === Createmode3.EXCLUSIVE ? timesOf(how.verf) : how.objAttributes
   const open = fileCalls.open(directory.caller, directory.fd, name, NEW_FILE, modeOf(wanted, 0o600))
   const fd = await open.later().catch(nullIf('EEXIST'))
@@ -122,14 +122,14 @@ async function create(directory: Target, name: string, how: nfs.CREATE3args['how
   })
 }
 
-async function link(source: Target, directory: Target, name: string): Promise<Described> {
+async function link(source: CallTarget, directory: CallTarget, name: string): Promise<Described> {
   if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
   source.needChangeable()
   await fileCalls.link(source.caller, source.fd, directory.fd, name).later()
   return (await directory.lookUp(name)).during(describe)
 }
 
-function describe(file: Target): Described {
+function describe(file: CallTarget): Described {
   return { obj: { handleFollows: true, handle: file.handle }, objAttributes: file.attributes() }
 }
 
@@ -137,7 +137,12 @@ const modeOf = ({ mode }: nfs.Sattr3, otherwise: number): number =>
   mode.setIt ? mode.mode & 0o7777 : otherwise
 
 /** Gives a new file the attributes that it could not be made with, or removes it. @param made - released */
-function complete(directory: Target, name: string, made: Target, wanted: nfs.Sattr3): Promise<Described> {
+function complete(
+  directory: CallTarget,
+  name: string,
+  made: CallTarget,
+  wanted: nfs.Sattr3,
+): Promise<Described> {
   const { caller, file } = made
   return made.during(async () => {
     try {
@@ -159,7 +164,11 @@ function complete(directory: Target, name: string, made: Target, wanted: nfs.Sat
 }
 
 /** The kernel has applied the umask of this process, unless the directory has a default access control list. */
-async function undoUmask(directory: Target, { caller, fd, file }: Target, wanted: number): Promise<void> {
+async function undoUmask(
+  directory: CallTarget,
+  { caller, fd, file }: CallTarget,
+  wanted: number,
+): Promise<void> {
   const mode = Number(file.stats.mode) & 0o7777
   const missing = wanted & 0o777 & ~mode
   if (missing === 0) return

@@ -5,7 +5,7 @@
 import { AUTH_SYS } from '../../rpc/auth.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Exported } from './exported.ts'
-import { NfsFailure, statusOf } from './failure.ts'
+import { NfsFailure, nfsStatusOf } from './failure.ts'
 import { targetOf } from './looking.ts'
 import type { MountV3Service } from './protocol/mount3-server.ts'
 import {
@@ -17,7 +17,7 @@ import {
 } from './protocol/mount3-types.ts'
 import { toWireName } from './protocol/names.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import { type Site, Target } from './site.ts'
+import { CallTarget, type NfsSite } from './site.ts'
 
 /** Mounts that are remembered; of more, the oldest are forgotten. */
 const MOUNTS_MAX = 1_024
@@ -26,10 +26,10 @@ const LINKS_MAX = 40
 const KNOWN_STATUS = new Set<number>(Object.values(Mountstat3))
 
 export class Mounting implements MountV3Service {
-  private readonly site: Site
+  private readonly site: NfsSite
   private readonly mounts = new Map<string, Mountbody>()
 
-  constructor(site: Site) {
+  constructor(site: NfsSite) {
     this.site = site
   }
 
@@ -41,7 +41,7 @@ export class Mounting implements MountV3Service {
       if (this.mounts.size > MOUNTS_MAX) this.mounts.delete(this.mounts.keys().next().value!)
       return { fhsStatus: Mountstat3.MNT3_OK, mountinfo: { fhandle, authFlavors: [AUTH_SYS] } }
     } catch (error) {
-      const status = statusOf(error)
+      const status = nfsStatusOf(error)
       if (status === null) throw error
       // Both protocols have the same numbers, as far as this one has them.
       const isKnown = KNOWN_STATUS.has(status)
@@ -64,7 +64,7 @@ export class Mounting implements MountV3Service {
       kernel: null,
       hints: [],
     })
-    let target = new Target(this.site, exported, root, context, false)
+    let target = new CallTarget(this.site, exported, root, context, false)
     try {
       let links = 0
       for (let each = names.shift(); each !== undefined; each = names.shift()) {

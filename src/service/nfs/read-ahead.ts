@@ -8,7 +8,7 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type ReadBytes, readBlocks } from './file-blocks.ts'
 import { READING, withFile } from './host-files.ts'
-import type { Target } from './site.ts'
+import type { CallTarget } from './site.ts'
 
 /** Files that something is read ahead of, a piece each; those that were read last. */
 const FILES_MAX = 8
@@ -23,7 +23,7 @@ interface Ahead {
 
 export class ReadAhead {
   private readonly runtime: Runtime
-  /** By {@link Target.id}. */
+  /** By {@link CallTarget.id}. */
   private readonly pieces = new Map<string, Ahead>()
 
   constructor(runtime: Runtime) {
@@ -31,7 +31,7 @@ export class ReadAhead {
   }
 
   /** @returns owned blocks, as `readBlocks` */
-  read(target: Target, offset: number, count: number): Promise<ReadBytes> {
+  read(target: CallTarget, offset: number, count: number): Promise<ReadBytes> {
     const { id, use, exported } = target
     return withFile(target.openContent(READING), async fd => {
       const ahead = this.pieces.get(id)
@@ -72,7 +72,7 @@ export class ReadAhead {
     for (const { bytes } of pieces) free(await bytes)
   }
 
-  private begin(target: Target, offset: number, count: number, mark: string): void {
+  private begin(target: CallTarget, offset: number, count: number, mark: string): void {
     const read = async (): Promise<ReadBytes> =>
       withFile(target.openContent(READING), async fd => {
         await this.answered()

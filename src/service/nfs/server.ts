@@ -20,9 +20,9 @@ import { Mounting } from './mounting.ts'
 import { NFS_PORT } from './port.ts'
 import { mountV3Service } from './protocol/mount3-server.ts'
 import { type NfsV3Service, nfsV3Service } from './protocol/nfs3-server.ts'
-import { type Guard, Site } from './site.ts'
+import { type Guard, NfsSite } from './site.ts'
 import { Snapshots } from './snapshots.ts'
-import { Transfer } from './transfer.ts'
+import { NfsTransfer } from './transfer.ts'
 
 /** How often pieces that were read ahead in vain are freed. */
 const SWEEP_SECONDS = 10
@@ -45,7 +45,7 @@ export interface NfsServerOptions {
   readonly leaseMs?: number
 }
 
-const everybody = (): Guard => ({ changing: new Set(), admit: () => {}, admitChange: () => {} })
+const admitAll = (): Guard => ({ changing: new Set(), admit: () => {}, admitChange: () => {} })
 
 export class NfsServer {
   readonly rpc: RpcServer
@@ -57,9 +57,9 @@ export class NfsServer {
   readonly locks: LockManager
   private isReplaced = false
   private readonly host: SocketHost
-  private readonly site: Site
+  private readonly site: NfsSite
   private readonly clients: FormerClients
-  private readonly transfer: Transfer
+  private readonly transfer: NfsTransfer
   private readonly leases: CacheLeases
   private readonly sweeper = new Timer(() => this.sweep())
 
@@ -78,11 +78,11 @@ export class NfsServer {
       atMostOnce: { streams: true },
       records: { maxRecordBytes: RECORD_BYTES_MAX },
     })
-    const site = new Site(host.runtime, exports, guard)
+    const site = new NfsSite(host.runtime, exports, guard)
     this.site = site
     this.clients = new FormerClients(host, join(exports[0]!.directory, CLIENTS_FILE))
     site.onPeer = peer => this.clients.remember(peer)
-    this.transfer = new Transfer(site)
+    this.transfer = new NfsTransfer(site)
     this.leases = new CacheLeases(site, leaseMs)
     const procedures = this.leases.around(proceduresOf(site, this.transfer))
     this.rpc.add(nfsV3Service(procedures)).add(mountV3Service(new Mounting(site)))
@@ -93,7 +93,7 @@ export class NfsServer {
   }
 
   /** @throws StackError what is wrong with a directory; `ERR_ADDR_IN_USE` */
-  static async start(host: SocketHost, options: NfsServerOptions, guard = everybody()): Promise<NfsServer> {
+  static async start(host: SocketHost, options: NfsServerOptions, guard = admitAll()): Promise<NfsServer> {
     const exports: Exported[] = []
     try {
       for (const [name, each] of Object.entries(options.exports))
@@ -106,7 +106,7 @@ export class NfsServer {
         // The window lets a client send the largest write in one go.
         const settings = { firstReceiveBytes: RECORD_BYTES_MAX }
         server.places = await server.rpc.listen({ ...place, settings })
-        await server.clients.tell(server.rpc, server.places[0]!.port, options.virtualAddress)
+        await server.clients.notify(server.rpc, server.places[0]!.port, options.virtualAddress)
         await server.beginSnapshots(options.exports, guard)
         reportLimits(host.runtime, exports)
         return server
@@ -188,7 +188,7 @@ function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
 }
 
 /** Each procedure belongs to one of the parts. */
-function proceduresOf(site: Site, transfer: Transfer): NfsV3Service {
+function proceduresOf(site: NfsSite, transfer: NfsTransfer): NfsV3Service {
   const listings = new Listings(site)
   return {
     ...lookingProcedures(site),

@@ -3,7 +3,7 @@ import { type FileTime, fileCalls, TIME_NOW, TIME_UNCHANGED } from '../../host/f
 import { NfsFailure } from './failure.ts'
 import { WRITING, withFile } from './host-files.ts'
 import { Nfsstat3, type Nfstime3, type Sattr3, TimeHow } from './protocol/nfs3-types.ts'
-import type { Target } from './site.ts'
+import type { CallTarget } from './site.ts'
 
 export const NOTHING_SET: Sattr3 = {
   mode: { setIt: false },
@@ -15,7 +15,7 @@ export const NOTHING_SET: Sattr3 = {
 }
 
 /** In this order: a new size or owner clears bits of the mode, and a new size changes the times. */
-export async function setAttributes(target: Target, wanted: Sattr3): Promise<void> {
+export async function setAttributes(target: CallTarget, wanted: Sattr3): Promise<void> {
   const { caller, fd, file } = target
   const { mode, uid, gid, size, atime, mtime } = wanted
   const accessed = 'atime' in atime ? timeOf(atime.atime) : serverTime(atime.setIt)

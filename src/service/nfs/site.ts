@@ -9,21 +9,21 @@ import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import * as attributes from './attributes.ts'
 import { mayAccess } from './caller.ts'
-import { Change, type FileUse } from './change.ts'
+import { FileChange, type FileUse } from './change.ts'
 import type { Exported } from './exported.ts'
-import { type FailedStatus, NfsFailure, statusOf } from './failure.ts'
+import { type FailedStatus, NfsFailure, nfsStatusOf } from './failure.ts'
 import { exportIdIn } from './handle.ts'
 import { READING, reopen, statsOf } from './host-files.ts'
 import type { OpenFile } from './open-file.ts'
 import { type NfsFh3, Nfsstat3, type PostOpAttr, type WccData } from './protocol/nfs3-types.ts'
 
 /** Names from the root of an export on; null if they are not known. */
-export type FilePath = OpenFile['path']
+export type ExportPath = OpenFile['path']
 
 /** A change that is under way. */
 export interface Changing {
   readonly exported: Exported
-  readonly path: FilePath
+  readonly path: ExportPath
   readonly context: RpcContext
 }
 
@@ -35,7 +35,7 @@ export interface Guard {
   /** @throws NfsFailure */
   admit(exported: Exported): void
   /** @throws NfsFailure @param isWhole - everything below the path is moved or removed too */
-  admitChange(exported: Exported, path: FilePath, isWhole: boolean, context: RpcContext): void
+  admitChange(exported: Exported, path: ExportPath, isWhole: boolean, context: RpcContext): void
 }
 
 const NAME_BYTES_MAX = 255
@@ -44,7 +44,7 @@ const LOOK_MS = 1
 const PEERS_MAX = 4_096
 
 /** The file that a call is about, and its caller. It is open until {@link release}. */
-export class Target {
+export class CallTarget {
   readonly exported: Exported
   readonly file: OpenFile
   readonly fd: number
@@ -54,12 +54,12 @@ export class Target {
   readonly isFrozen: boolean
   readonly caller: Identity
   readonly context: RpcContext
-  path: FilePath
-  private readonly site: Site
-  private change: Change | null = null
+  path: ExportPath
+  private readonly site: NfsSite
+  private change: FileChange | null = null
 
   /** @param file - consumed */
-  constructor(site: Site, exported: Exported, file: OpenFile, context: RpcContext, wasFrozen: boolean) {
+  constructor(site: NfsSite, exported: Exported, file: OpenFile, context: RpcContext, wasFrozen: boolean) {
     this.site = site
     this.exported = exported
     this.file = file
@@ -82,19 +82,19 @@ export class Target {
   }
 
   attributes(stats: BigIntStats = this.stats()): PostOpAttr {
-    return attributes.after(stats, this.exported.fsidOf(stats))
+    return attributes.postOpAttr(stats, this.exported.fsidOf(stats))
   }
 
   /** A file of this directory; a symbolic link is found itself. @throws NfsFailure; as open(2) */
-  async lookUp(name: string, user: Identity = this.caller): Promise<Target> {
+  async lookUp(name: string, user: Identity = this.caller): Promise<CallTarget> {
     this.checkName(name)
     if (this.exported.isReserved(this.file, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_NOENT)
     return this.child(await this.exported.tree.lookUp(this.file, name, user))
   }
 
   /** @param file - consumed: a file of this directory */
-  child(file: OpenFile): Target {
-    return new Target(this.site, this.exported, file, this.context, this.isFrozen)
+  child(file: OpenFile): CallTarget {
+    return new CallTarget(this.site, this.exported, file, this.context, this.isFrozen)
   }
 
   /** Opens the bytes of a regular file as the caller. @param flags - `READING` or `WRITING` @returns a descriptor to close */
@@ -159,7 +159,7 @@ export class Target {
 
   /** Called before the first change of the file. */
   begin(): void {
-    this.change ??= new Change(this.use, this.stats())
+    this.change ??= new FileChange(this.use, this.stats())
     this.site.guard.changing.add(this)
     this.site.onChange(this.id)
   }
@@ -177,7 +177,7 @@ export class Target {
   }
 
   /** Releases it after `act`. */
-  async during<T>(act: (target: Target) => Promise<T> | T): Promise<T> {
+  async during<T>(act: (target: CallTarget) => Promise<T> | T): Promise<T> {
     try {
       return await act(this)
     } finally {
@@ -187,8 +187,8 @@ export class Target {
 }
 
 const NO_WCC: WccData = { before: attributes.NO_ATTRIBUTES, after: attributes.NO_ATTRIBUTES }
-export const wccOf = (target: Target | null): WccData => target?.wcc ?? NO_WCC
-export const attributesIn = (target: Target | null): PostOpAttr =>
+export const wccOf = (target: CallTarget | null): WccData => target?.wcc ?? NO_WCC
+export const attributesIn = (target: CallTarget | null): PostOpAttr =>
   target?.attributes() ?? attributes.NO_ATTRIBUTES
 
 /** The form of nearly every result of NFS. */
@@ -196,15 +196,15 @@ export type Result<Done, Failed> =
   | { readonly status: typeof Nfsstat3.NFS3_OK; readonly resok: Done }
   | { readonly status: FailedStatus; readonly resfail: Failed }
 
-export class Site {
+export class NfsSite {
   readonly runtime: Runtime
   readonly exports: ReadonlyMap<number, Exported>
   readonly guard: Guard
   /** Told of each client that calls for the first time, by address and port. */
   onPeer: (peer: string) => void = () => {}
-  /** Called with {@link Target.id} before a file changes. */
+  /** Called with {@link CallTarget.id} before a file changes. */
   onChange: (id: string) => void = () => {}
-  /** By {@link Target.id}, of the files that calls have open. */
+  /** By {@link CallTarget.id}, of the files that calls have open. */
   readonly uses = new Map<string, FileUse>()
   private readonly peers = new Map<string, IpAddress | null>()
   private answering = 0
@@ -233,7 +233,7 @@ export class Site {
   }
 
   /** @throws NfsFailure */
-  async target({ data }: NfsFh3, context: RpcContext): Promise<Target> {
+  async target({ data }: NfsFh3, context: RpcContext): Promise<CallTarget> {
     const id = exportIdIn(data)
     if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_BADHANDLE)
     const exported = this.exports.get(id)
@@ -247,7 +247,7 @@ export class Site {
     const file = await exported.tree.open(parts)
     // A handle with hints depends on the name, so after a restart clients must get the one that they have.
     if (parts.kernel === null && !parts.isFormer) exported.tree.handleOf(file, () => Uint8Array.from(data))
-    return new Target(this, exported, file, context, parts.isFrozen)
+    return new CallTarget(this, exported, file, context, parts.isFrozen)
   }
 
   /**
@@ -257,16 +257,16 @@ export class Site {
   async answer<R>(
     handle: NfsFh3,
     context: RpcContext,
-    act: (target: Target) => Promise<R> | R,
-    refuse: (status: FailedStatus, target: Target | null) => R,
+    act: (target: CallTarget) => Promise<R> | R,
+    refuse: (status: FailedStatus, target: CallTarget | null) => R,
   ): Promise<R> {
-    let target: Target | null = null
+    let target: CallTarget | null = null
     this.answering++
     try {
       target = await this.target(handle, context)
       return await act(target)
     } catch (error) {
-      const status = statusOf(error)
+      const status = nfsStatusOf(error)
       if (status === null) throw error
       return refuse(status, target)
     } finally {
@@ -279,8 +279,8 @@ export class Site {
   result<Done, Failed>(
     handle: NfsFh3,
     context: RpcContext,
-    act: (target: Target) => Promise<Done> | Done,
-    refuse: (target: Target | null) => Failed,
+    act: (target: CallTarget) => Promise<Done> | Done,
+    refuse: (target: CallTarget | null) => Failed,
   ): Promise<Result<Done, Failed>> {
     return this.answer<Result<Done, Failed>>(
       handle,

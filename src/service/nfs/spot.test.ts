@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { Spot } from './spot.ts'
+import { ThreadChoice } from './spot.ts'
 
 it('nfs/spot: calls to a file system that makes callers wait twice go to the pool, until it is fast again', async () => {
   let nowMs = 0
-  const spot = new Spot(() => nowMs)
+  const spot = new ThreadChoice(() => nowMs)
   const call = (tookMs: number): Promise<string> => {
     const done = (where: string) => (): string => {
       nowMs += tookMs
@@ -18,7 +18,7 @@ it('nfs/spot: calls to a file system that makes callers wait twice go to the poo
 
 it('nfs/spot: a call that fails counts, too', async () => {
   let nowMs = 0
-  const spot = new Spot(() => nowMs)
+  const spot = new ThreadChoice(() => nowMs)
   const fail = (): never => {
     nowMs += 50
     throw new Error('no room')

@@ -9,7 +9,7 @@ import type { FileCall } from '../../host/file-calls.ts'
 const SPOT_MS_MAX = 4
 
 /** The choice for calls of one kind to one file system. */
-export class Spot {
+export class ThreadChoice {
   /** How long the last two took: one that is slow says little about the next. */
   private lastMs = 0
   private beforeMs = 0

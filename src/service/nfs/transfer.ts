@@ -11,15 +11,15 @@ import { transferBytesOf } from './looking.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
 import { Nfsstat3, StableHow } from './protocol/nfs3-types.ts'
 import { ReadAhead } from './read-ahead.ts'
-import { attributesIn, type Site, wccOf } from './site.ts'
+import { attributesIn, type NfsSite, wccOf } from './site.ts'
 
-export class Transfer {
+export class NfsTransfer {
   /** To be cleared now and then, and at the end. */
   readonly ahead: ReadAhead
-  private readonly site: Site
+  private readonly site: NfsSite
   private verifier: Uint8Array
 
-  constructor(site: Site) {
+  constructor(site: NfsSite) {
     this.site = site
     this.ahead = new ReadAhead(site.runtime)
     this.verifier = this.newVerifier()

@@ -19,7 +19,7 @@ import { itself, PLACE, READING, statsOf } from './host-files.ts'
 import type { OpenFile } from './open-file.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { KNOWN_MAX, Search } from './search.ts'
-import { Spot } from './spot.ts'
+import { ThreadChoice } from './spot.ts'
 
 /** Depth at which a chain of remembered names is taken for a circle. */
 const DEPTH_MAX = 4_096
@@ -42,7 +42,7 @@ export class Tree {
   private mountFd = -1
   /** By key; the last seen comes last. */
   private readonly known = new Map<string, Sighting>()
-  private readonly lookups = new Spot()
+  private readonly lookups = new ThreadChoice()
   private readonly search: Search
 
   /** @param isHidden - whether a search through everything leaves out a name of the root @throws as open(2) */

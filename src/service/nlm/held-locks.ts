@@ -8,7 +8,7 @@ import { mayAccess } from '../nfs/caller.ts'
 import { NfsFailure } from '../nfs/failure.ts'
 import { READING, reopen, WRITING } from '../nfs/host-files.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
-import type { Target } from '../nfs/site.ts'
+import type { CallTarget } from '../nfs/site.ts'
 import type { LockHolder, RangeLock } from './nlm-types.ts'
 
 /** Pairs of an owner and a file; each takes a descriptor. */
@@ -38,7 +38,7 @@ export class HeldLocks {
 
   /** @returns null if there are too many owners @throws if the caller may not open the file for such a lock */
   open(
-    target: Target,
+    target: CallTarget,
     address: string,
     lock: RangeLock,
     isExclusive: boolean,
@@ -77,7 +77,7 @@ export class HeldLocks {
   }
 
   /** @returns a lock that is in the way; the kernel does not say whose it is */
-  test(target: Target, address: string, lock: RangeLock, isExclusive: boolean): LockHolder | null {
+  test(target: CallTarget, address: string, lock: RangeLock, isExclusive: boolean): LockHolder | null {
     const fd = target.openContent(READING)
     try {
       const own = this.owners.get(ownerKey(address, lock))?.fd ?? fd

@@ -7,9 +7,9 @@ import { callOrigin } from '../../rpc/rpcbind/call-origin.ts'
 import { rpcbindLookup } from '../../rpc/rpcbind/client.ts'
 import type { RpcContext, RpcService } from '../../rpc/stub-types.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { addressOf } from '../nfs/former-clients.ts'
+import { clientAddress } from '../nfs/former-clients.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
-import type { Site, Target } from '../nfs/site.ts'
+import type { CallTarget, NfsSite } from '../nfs/site.ts'
 import { HeldLocks, type LockOwner, ownerKey } from './held-locks.ts'
 import type { LockingHosts } from './locking-hosts.ts'
 import { NlmV4Client, StatusV1Client } from './nlm-client.ts'
@@ -45,7 +45,7 @@ interface Waiter {
 export class LockManager implements NlmV4Service, StatusV1Service {
   readonly services: readonly RpcService[] = [nlmV4Service(this), statusV1Service(this)]
   private readonly host: SocketHost
-  private readonly site: Site
+  private readonly site: NfsSite
   private readonly hosts: LockingHosts
   private readonly held = new HeldLocks()
   /** By owner and range, in the order of arrival. */
@@ -56,7 +56,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   private isInGrace: boolean
   private isClosed = false
 
-  constructor(host: SocketHost, site: Site, hosts: LockingHosts) {
+  constructor(host: SocketHost, site: NfsSite, hosts: LockingHosts) {
     this.host = host
     this.site = site
     this.hosts = hosts
@@ -90,7 +90,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   async test({ cookie, exclusive, lock }: nlm.TestArgs, context: RpcContext): Promise<nlm.TestResult> {
     let holder: nlm.LockHolder | null = null
     const status = await this.about(lock, context, false, target => {
-      holder = this.held.test(target, addressOf(context.peer), lock, exclusive)
+      holder = this.held.test(target, clientAddress(context.peer), lock, exclusive)
       return LockStatus.GRANTED
     })
     const outcome = holder === null ? { status } : { status: LockStatus.DENIED, holder }
@@ -99,7 +99,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
 
   async lock(args: nlm.LockArgs, context: RpcContext): Promise<nlm.LockResult> {
     const { cookie, block, exclusive, lock, reclaim, state } = args
-    const address = addressOf(context.peer)
+    const address = clientAddress(context.peer)
     const { local } = callOrigin(context)
     const status = await this.about(lock, context, reclaim, async target => {
       const server = local === null ? '' : formatAddress(local).replace(/^::ffff:/, '')
@@ -132,7 +132,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   }
 
   cancel({ cookie, lock }: nlm.CancelArgs, context: RpcContext): nlm.LockResult {
-    const key = waiterKey(addressOf(context.peer), lock)
+    const key = waiterKey(clientAddress(context.peer), lock)
     const waiter = this.waiters.get(key)
     this.stopWaiting(key)
     if (waiter?.isGranted) this.release(waiter.owner, lock)
@@ -141,7 +141,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
 
   /** Needs no file: that may be gone by now. */
   unlock({ cookie, lock }: nlm.UnlockArgs, context: RpcContext): nlm.LockResult {
-    const address = addressOf(context.peer)
+    const address = clientAddress(context.peer)
     this.stopWaiting(waiterKey(address, lock))
     const owner = this.held.owners.get(ownerKey(address, lock))
     if (owner !== undefined && lock.offset < 2n ** 63n) this.release(owner, lock)
@@ -154,14 +154,14 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   }
 
   statusNotify({ name, state }: nlm.Restart, context: RpcContext): void {
-    this.dropEarlierLives(addressOf(context.peer), name, state)
+    this.dropEarlierLives(clientAddress(context.peer), name, state)
   }
 
   private about(
     { handle }: nlm.RangeLock,
     context: RpcContext,
     isReclaim: boolean,
-    act: (target: Target) => Promise<LockStatus> | LockStatus,
+    act: (target: CallTarget) => Promise<LockStatus> | LockStatus,
   ): Promise<LockStatus> | LockStatus {
     // After the grace period, another client may have had the lock meanwhile.
     if (isReclaim !== this.isInGrace) return LockStatus.DENIED_GRACE_PERIOD

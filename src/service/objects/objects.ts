@@ -13,7 +13,7 @@ import { invocations } from './invoke.ts'
 import { objectReferenceXdr } from './objects-codecs.ts'
 import { objectsV1Service } from './objects-server.ts'
 import type { Held, Holding, ObjectPlace } from './objects-types.ts'
-import { Peer } from './peer.ts'
+import { ObjectPeer } from './peer.ts'
 import type { RemoteObject } from './remote-object.ts'
 
 export interface ObjectsOptions {
@@ -39,7 +39,7 @@ export class Objects {
   private port = 0
   private readonly exported: ExportedObjects
   private readonly holder: Uint8Array
-  private readonly peers = new Map<string, Peer>()
+  private readonly peers = new Map<string, ObjectPeer>()
   private readonly xdr = new XdrBytes()
   private readonly look = new Timer(now => this.expire(now))
   private lookedAt = 0 as Instant
@@ -125,7 +125,7 @@ export class Objects {
     const at = `${address} ${port}`
     let peer = this.peers.get(at)
     if (peer === undefined) {
-      peer = new Peer(this.host, { address, port }, this.holder, () => this.peers.delete(at))
+      peer = new ObjectPeer(this.host, { address, port }, this.holder, () => this.peers.delete(at))
       this.peers.set(at, peer)
     }
     return peer.get(reference.slice(), key)

@@ -26,7 +26,7 @@ const SILENT_TIMES = 3
 const IDLE_MS = 10_000
 const LOST = 'nobody held it in time, or its program has ended'
 
-export class Peer {
+export class ObjectPeer {
   private readonly client: RpcClient
   private readonly held = new Set<RemoteObject>()
   /** Keys of objects that this program is about to hold. */

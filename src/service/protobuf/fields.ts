@@ -15,7 +15,7 @@ export type FieldKind =
   | 'bytes'
   | 'message'
 
-export interface Field<T> {
+export interface ProtoField<T> {
   readonly number: number
   readonly kind: FieldKind
   readonly isRepeated: boolean
@@ -28,7 +28,7 @@ export interface Field<T> {
   readonly none: T
 }
 
-export interface NamedField extends Field<unknown> {
+export interface NamedField extends ProtoField<unknown> {
   readonly property: string
   readonly jsonName: string
 }
@@ -42,8 +42,8 @@ export interface MessageType<T> {
   readonly none: T
 }
 
-type Fields = Readonly<Record<string, Field<unknown>>>
-type ValueOf<F> = F extends Field<infer T> ? T : never
+type Fields = Readonly<Record<string, ProtoField<unknown>>>
+type ValueOf<F> = F extends ProtoField<infer T> ? T : never
 /** The TypeScript type of a message type's values. */
 export type MessageOf<M> = M extends MessageType<infer T> ? T : never
 
@@ -52,7 +52,7 @@ const EMPTY: readonly never[] = []
 
 const scalar =
   <T>(kind: FieldKind, none: T) =>
-  (number: number, jsonName: string | null = null): Field<T> => ({
+  (number: number, jsonName: string | null = null): ProtoField<T> => ({
     ...{ number, kind, jsonName, none },
     isRepeated: false,
     choices: EMPTY,
@@ -73,17 +73,17 @@ export const enumeration = (
   number: number,
   choices: readonly string[],
   jsonName: string | null = null,
-): Field<number> => ({
+): ProtoField<number> => ({
   ...scalar('enum', 0)(number, jsonName),
   choices,
 })
 
-export const message = <T>(number: number, type: () => MessageType<T>): Field<T | null> => ({
+export const message = <T>(number: number, type: () => MessageType<T>): ProtoField<T | null> => ({
   ...scalar<T | null>('message', null)(number),
   message: type,
 })
 
-export const repeated = <T>(field: Field<T>): Field<readonly NonNullable<T>[]> => ({
+export const repeated = <T>(field: ProtoField<T>): ProtoField<readonly NonNullable<T>[]> => ({
   ...field,
   isRepeated: true,
   none: EMPTY,

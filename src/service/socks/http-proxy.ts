@@ -10,7 +10,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { endToEnd, readAuthority, readTarget } from './http-targets.ts'
-import { type Dialer, join } from './socks5.ts'
+import { type Dialer, relayBetween } from './socks5.ts'
 
 /** Longest wait for a client's next request. */
 const KEEP_ALIVE_MS = 60_000
@@ -56,7 +56,7 @@ async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<
       : await open(to).catch((error: Error) => fail(statusOf(error), error.message))
   if (there === null) return
   client.write('HTTP/1.1 200 Connection established\r\n\r\n')
-  await join(client, there)
+  await relayBetween(client, there)
 }
 
 async function forward(request: IncomingMessage, response: ServerResponse, open: Dialer): Promise<void> {

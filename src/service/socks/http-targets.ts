@@ -1,5 +1,5 @@
 /** Where a request to an HTTP proxy is to go (RFC 9112 §3.2), and the fields that go with it. */
-import type { Destination } from './socks-messages.ts'
+import type { SocksDestination } from './socks-messages.ts'
 
 const AUTHORITY = /^(?:\[([0-9a-f:.]+(?:%[\w.~-]+)?)\]|([\w.~-]+))(?::([0-9]*))?$/i
 const ABSOLUTE = /^http:\/\/(?:[^/?#]*@)?([^/?#]*)([/?][\x21\x22\x24-\xff]*)?(?:#.*)?$/i
@@ -16,7 +16,7 @@ const HOP_BY_HOP = [
 ]
 
 /** `HOST:PORT`, as CONNECT has it. @param port - if the text names none @returns null if it is invalid */
-export function readAuthority(text: string, port = 0): Destination | null {
+export function readAuthority(text: string, port = 0): SocksDestination | null {
   const [, literal, name, digits] = AUTHORITY.exec(text) ?? []
   // RFC 6874: a zone follows an encoded percent sign.
   const host = literal?.replace(/%25(?=.)/, '%') ?? name
@@ -25,7 +25,7 @@ export function readAuthority(text: string, port = 0): Destination | null {
 }
 
 export interface ProxyTarget {
-  readonly to: Destination
+  readonly to: SocksDestination
   readonly authority: string
   /** With the query, exactly as the client wrote it. */
   readonly path: string

@@ -5,7 +5,7 @@ export const VERSION = 5
 export const NO_AUTHENTICATION = 0
 export const [IPV4, NAME, IPV6] = [1, 3, 4]
 
-export interface Destination {
+export interface SocksDestination {
   /** An address or a name. */
   readonly host: string
   readonly port: number
@@ -33,7 +33,7 @@ export const readChoice = (bytes: Buffer): Sized | null => (bytes.length < 2 ? n
 /** §4, §6: a request with its command, or a reply with its result. `to` is null for an unknown kind of address. */
 export function readAddressed(
   bytes: Buffer,
-): (Sized & { readonly code: number; readonly to: Destination | null }) | null {
+): (Sized & { readonly code: number; readonly to: SocksDestination | null }) | null {
   if (bytes.length < 5) return null
   const [code, kind] = [bytes[1]!, bytes[3]!]
   if (kind !== IPV4 && kind !== IPV6 && kind !== NAME) return { size: 4, code, to: null }

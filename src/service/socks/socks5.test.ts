@@ -2,7 +2,7 @@
 import { Duplex, PassThrough } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { StackError } from '../../base/errors.ts'
-import type { Destination } from './socks-messages.ts'
+import type { SocksDestination } from './socks-messages.ts'
 import { connectSocks, serveSocks } from './socks5.ts'
 
 const HELLO = [5, 2, 2, 0]
@@ -16,7 +16,7 @@ const PORT_80 = [0, 80]
 /** A program that sends all at once, or byte by byte. @returns what it hears, and where it was led */
 async function ask(
   bytes: readonly number[],
-  open: (to: Destination) => Promise<Duplex>,
+  open: (to: SocksDestination) => Promise<Duplex>,
   step = bytes.length,
 ) {
   const [up, down] = [new PassThrough(), new PassThrough()]

@@ -3,7 +3,6 @@ import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { ErrorCode, StackError } from '../../base/errors.ts'
 import {
-  type Destination,
   IPV4,
   NAME,
   NO_AUTHENTICATION,
@@ -11,6 +10,7 @@ import {
   readChoice,
   readGreeting,
   type Sized,
+  type SocksDestination,
   VERSION,
 } from './socks-messages.ts'
 
@@ -32,15 +32,15 @@ const REPLIES: Partial<Record<ErrorCode, number>> = {
 }
 
 /** Connects to a destination. @throws StackError */
-export type Dialer = (to: Destination) => Promise<Duplex>
+export type Dialer = (to: SocksDestination) => Promise<Duplex>
 
 /** Carries bytes both ways until both directions have ended. */
-export async function join(one: Duplex, other: Duplex): Promise<void> {
+export async function relayBetween(one: Duplex, other: Duplex): Promise<void> {
   await Promise.allSettled([pipeline(one, other), pipeline(other, one)])
 }
 
 /** Serves one connection until it ends. Never rejects: the client gets the reason for a refusal, as far as the protocol has one. */
-export async function serveSocks(client: Duplex, open: Dialer): Promise<Destination | null> {
+export async function serveSocks(client: Duplex, open: Dialer): Promise<SocksDestination | null> {
   try {
     const to = await askedFor(client)
     if (to === null) return null
@@ -49,7 +49,7 @@ export async function serveSocks(client: Duplex, open: Dialer): Promise<Destinat
     )
     if (there === null) return to
     client.write(replyOf(GRANTED))
-    await join(client, there)
+    await relayBetween(client, there)
     return to
   } catch {
     client.destroy()
@@ -69,7 +69,7 @@ const REASONS: Readonly<Record<number, string>> = {
  * The program's side: asks for a connection by name, and returns when what follows is that connection.
  * @throws Error it was refused, or the server has ended
  */
-export async function connectSocks(server: Duplex, { host, port }: Destination): Promise<void> {
+export async function connectSocks(server: Duplex, { host, port }: SocksDestination): Promise<void> {
   const name = Buffer.from(host, 'latin1')
   if (name.length > NAME_BYTES_MAX) throw new Error('the name is too long')
   server.write(Buffer.of(VERSION, 1, NO_AUTHENTICATION))
@@ -80,7 +80,7 @@ export async function connectSocks(server: Duplex, { host, port }: Destination):
 }
 
 /** @returns null if it was refused */
-async function askedFor(client: Duplex): Promise<Destination | null> {
+async function askedFor(client: Duplex): Promise<SocksDestination | null> {
   const { kind } = await take(client, readGreeting)
   // Version 4 has another form, which needs no answer of ours to end.
   if (kind === 'other') return refuse(client, null)

@@ -3,17 +3,26 @@ import type { Random } from '../../base/prng.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { StoreClient } from '../../store/client/client.ts'
 import { Group } from '../../store/client/group.ts'
-import type { Place } from '../../store/client/leader-link.ts'
+import type { StoreAddress } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Recorder } from '../checkers/recorder.ts'
-import { changeLists, count, pause, readLists, Shared, useLease, useRegister, type Worker } from './work.ts'
+import {
+  type CampaignWorker,
+  changeLists,
+  count,
+  pause,
+  readLists,
+  Shared,
+  useLease,
+  useRegister,
+} from './work.ts'
 
 export interface CampaignStore {
   /** In the history. */
   readonly name: string
   /** Addresses of its members, if it is replicated. */
-  readonly places: readonly Place[]
+  readonly places: readonly StoreAddress[]
   /** These members are waiting to be made one store. */
   readonly isWaiting?: boolean
 }
@@ -34,7 +43,7 @@ function unlessFounded(error: unknown): void {
   if (!(error instanceof StoreRefusal && error.reason === 'founded-before')) throw error
 }
 
-type Work = (worker: Worker) => Promise<void>
+type Work = (worker: CampaignWorker) => Promise<void>
 
 /** The work that each program of a node repeats. */
 const PROGRAMS = [[useLease], [useLease], [useRegister], [changeLists], [useRegister, changeLists, count]]
@@ -63,7 +72,7 @@ export class Clients {
 
   /** Makes one store of several nodes, whatever happens to them meanwhile. */
   private async found(node: SocketHost, store: CampaignStore): Promise<void> {
-    const [first, ...others] = store.places as [Place, ...Place[]]
+    const [first, ...others] = store.places as [StoreAddress, ...StoreAddress[]]
     while (this.unfounded.has(store))
       try {
         const group = await Group.at(node, first)
@@ -76,7 +85,7 @@ export class Clients {
       }
   }
 
-  private worker(node: SocketHost, stores: readonly StoreClient[]): Worker {
+  private worker(node: SocketHost, stores: readonly StoreClient[]): CampaignWorker {
     const { recorder, random } = this.options
     return { node, stores, random, recorder, client: recorder.client(), shared: this.shared }
   }
@@ -88,7 +97,7 @@ export class Clients {
   }
 
   private async connectTo(node: SocketHost, { name, places }: CampaignStore): Promise<StoreClient> {
-    const [{ address, port }, ...others] = places as [Place, ...Place[]]
+    const [{ address, port }, ...others] = places as [StoreAddress, ...StoreAddress[]]
     const options = { address, port, others: others.map(other => other.address), timeoutMs: TIMEOUT_MS }
     for (;;)
       try {
@@ -99,7 +108,7 @@ export class Clients {
       }
   }
 
-  private async run(worker: Worker, work: readonly Work[]): Promise<void> {
+  private async run(worker: CampaignWorker, work: readonly Work[]): Promise<void> {
     const { random } = this.options
     while (!this.isOver) {
       await work[random.below(work.length)]!(worker).catch(() => {})
@@ -126,7 +135,7 @@ export class Clients {
     }
   }
 
-  private async succeed(work: Work, worker: Worker): Promise<void> {
+  private async succeed(work: Work, worker: CampaignWorker): Promise<void> {
     for (;;)
       try {
         return await work(worker)

@@ -12,11 +12,11 @@ const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
   use: GUARDED as SequentialModel<never>,
 }
 
-const told = ({ process, f, argument, result }: Operation): string =>
+const describe = ({ process, f, argument, result }: Operation): string =>
   `client ${process} ${f} ${JSON.stringify(argument)} gave ${result === undefined ? 'no answer' : JSON.stringify(result.value)}`
 
 /** @returns what is wrong, one text for each key */
-export function judge(history: readonly HistoryEvent[]): string[] {
+export function judgeHistory(history: readonly HistoryEvent[]): string[] {
   const operations = operationsOf(history)
   const disorder = findDisorder(operations.filter(({ f }) => f === 'txn'))
   const problems = disorder === null ? [] : [`transactions: ${disorder.text}`]
@@ -25,9 +25,9 @@ export function judge(history: readonly HistoryEvent[]): string[] {
       const own = operations.filter(one => one.key === key)
       const found = findNoOrder(own, MODELS[own[0]!.f]!)
       if (found === null) continue
-      const last = found.order.slice(-3).map(told).join(', ')
+      const last = found.order.slice(-3).map(describe).join(', ')
       problems.push(
-        `${key}: nothing fits behind ${last || 'the start'}; next: ${found.next.map(told).join(', ')}`,
+        `${key}: nothing fits behind ${last || 'the start'}; next: ${found.next.map(describe).join(', ')}`,
       )
     }
   return problems

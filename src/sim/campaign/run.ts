@@ -1,9 +1,9 @@
 /** One run of a campaign: a lab with faults, clients that use its stores, a quiet time in which all has to recover, and what is to be said of it. */
 import { Prng } from '../../base/prng.ts'
-import { hostOf } from '../../lab/addressing.ts'
+import { cidrAddress } from '../../lab/addressing.ts'
 import type { LabEvent, LabNode, Topology } from '../../lab/topology.ts'
 import type { Node } from '../../node/node.ts'
-import type { Place } from '../../store/client/leader-link.ts'
+import type { StoreAddress } from '../../store/client/leader-link.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import type { HistoryEvent } from '../checkers/history.ts'
 import { Recorder } from '../checkers/recorder.ts'
@@ -12,7 +12,7 @@ import { membersOn } from '../rot.ts'
 import { World } from '../world.ts'
 import { type CampaignStore, Clients } from './clients.ts'
 import { drawFaults } from './faults.ts'
-import { judge } from './judge.ts'
+import { judgeHistory } from './judge.ts'
 
 export interface CampaignOptions {
   /** Virtual time with faults; 10 seconds by default. */
@@ -46,10 +46,10 @@ function storeOf({ name, services, addresses }: LabNode): StoreOfNode | null {
   const { store } = services
   if (typeof store !== 'object') return null
   const port = typeof store['port'] === 'number' ? store['port'] : STORE_PORT
-  return { name, address: hostOf(addresses[0]!), port, isReplicated: store['replicated'] === true }
+  return { name, address: cidrAddress(addresses[0]!), port, isReplicated: store['replicated'] === true }
 }
 
-interface StoreOfNode extends Place {
+interface StoreOfNode extends StoreAddress {
   readonly name: string
   readonly isReplicated: boolean
 }
@@ -112,7 +112,7 @@ export async function runCampaign(
     error => void problems.push((error as Error).message),
   )
   const history = recorder.events
-  problems.push(...judge(history))
+  problems.push(...judgeHistory(history))
   return { seed, problems, faults, history, seconds: world.nowMs / 1_000, trace: trace ?? '' }
 }
 

@@ -33,7 +33,7 @@ export class Shared {
   }
 }
 
-export interface Worker {
+export interface CampaignWorker {
   readonly node: SocketHost
   readonly stores: readonly StoreClient[]
   readonly client: RecordedClient
@@ -69,7 +69,13 @@ export function pause({ runtime: { clock, timers } }: SocketHost, ms: number): P
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 
 /** Reads, writes, or compares and writes one register. */
-export async function useRegister({ stores, client, recorder, random, shared }: Worker): Promise<void> {
+export async function useRegister({
+  stores,
+  client,
+  recorder,
+  random,
+  shared,
+}: CampaignWorker): Promise<void> {
   const store = pick(random, stores)
   const key = `register${random.below(REGISTERS)}`
   const place = { key: `${nameOf(store)}/${key}` }
@@ -109,7 +115,7 @@ async function exchange(store: StoreClient, key: string, before: string, value: 
 }
 
 /** Adds one, and begins again if others were faster. */
-export async function count({ stores, client, random }: Worker): Promise<void> {
+export async function count({ stores, client, random }: CampaignWorker): Promise<void> {
   const store = pick(random, stores)
   const act = () =>
     store.transact(async txn => {
@@ -121,7 +127,7 @@ export async function count({ stores, client, random }: Worker): Promise<void> {
 }
 
 /** Reads and extends lists of one store in a transaction, or of two that commit together. */
-export async function changeLists(worker: Worker): Promise<void> {
+export async function changeLists(worker: CampaignWorker): Promise<void> {
   const { stores, client, random, shared } = worker
   const first = pick(random, stores)
   const among = random.below(2) === 0 ? [first] : [...new Set([first, pick(random, stores)])]
@@ -159,7 +165,7 @@ async function doSteps(txns: ReadonlyMap<string, Transaction>, steps: readonly S
 }
 
 /** Reads all that {@link changeLists} changes. */
-export async function readLists({ stores, client }: Worker): Promise<void> {
+export async function readLists({ stores, client }: CampaignWorker): Promise<void> {
   const steps = stores.flatMap(store => LISTS.map((key): Step => ['r', `${nameOf(store)}/${key}`, null]))
   await client.do({ f: 'txn', value: steps }, () => runSteps(stores, steps), hasFailed)
 }
@@ -168,7 +174,7 @@ export async function readLists({ stores, client }: Worker): Promise<void> {
  * Takes a lease, and uses three things that only its holder may use: one to the last moment that its own clock allows, one that looks at the number
  * of the lease, and a key of the store.
  */
-export async function useLease(worker: Worker): Promise<void> {
+export async function useLease(worker: CampaignWorker): Promise<void> {
   const { node, stores, client, recorder, random, shared } = worker
   // One lease for all clients, so that there is always contention.
   const [store] = stores as readonly [StoreClient]

@@ -177,12 +177,12 @@ function shortestCircle(txns: readonly Txn[]): Disorder | null {
     if (circle !== null && (shortest === null || circle.length < shortest.length)) shortest = circle
   }
   if (shortest === null) return null
-  const told = shortest.map((txn, at) => {
+  const reported = shortest.map((txn, at) => {
     const why = txn.after.get(shortest[(at + 1) % shortest.length]!)
     return `${JSON.stringify(stepsOf(txn))} ${why}`
   })
   return {
-    text: `no order: ${told.join(' ')} the first`,
+    text: `no order: ${reported.join(' ')} the first`,
     transactions: shortest.map(({ operation }) => operation),
   }
 }

@@ -10,14 +10,14 @@ export interface CallResult {
 }
 
 /** @returns null while the call has to wait. @throws Errno */
-export type Attempt = () => CallResult | null
+export type CallAttempt = () => CallResult | null
 
 /** The outcome of a command: a result, or an attempt that may have to wait. */
-export type Outcome = CallResult | Waiting
+export type Outcome = CallResult | BlockingCall
 
 /** A call that may have to wait. */
-export class Waiting {
-  readonly attempt: Attempt
+export class BlockingCall {
+  readonly attempt: CallAttempt
   /** False for a call that must not wait: it fails with `onTimeout` at once. */
   readonly mayWait: boolean
   /** How long, in microseconds; 0 for ever. */
@@ -28,7 +28,7 @@ export class Waiting {
   readonly fd: number | null
 
   constructor(
-    attempt: Attempt,
+    attempt: CallAttempt,
     options: {
       mayWait: boolean
       timeoutUs?: number

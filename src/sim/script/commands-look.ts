@@ -8,7 +8,7 @@ import { readFd } from './commands-socket.ts'
 import { Misuse } from './errno.ts'
 import { shortNames } from './linux-info.ts'
 import type { Command, Session } from './session.ts'
-import type { WorldOptions } from './world.ts'
+import type { ScriptWorldOptions } from './world.ts'
 
 const SEED_MAX = 0xffff_ffff
 /** The stack's clock may begin anywhere that leaves room for a script: 2^52 us are 142 years. */
@@ -19,7 +19,7 @@ const ARENA_LEAST = 1024 * 1024
 const ARENA_MOST = 1024 * 1024 * 1024
 
 /** Options that must be set before the stack starts. */
-type Early = Partial<Pick<WorldOptions, 'seed' | 'startUs' | 'addresses' | 'arenaBytes'>>
+type Early = Partial<Pick<ScriptWorldOptions, 'seed' | 'startUs' | 'addresses' | 'arenaBytes'>>
 
 function readEarly(args: ScriptArguments): Early {
   const addresses = args.strings('addresses')

@@ -1,7 +1,7 @@
 /** Commands that open, name and close sockets, after the system calls of the same names. */
 import type { ScriptArguments } from './arguments.ts'
-import { SOCKETS_MAX, Waiting } from './call.ts'
-import { checkBind, checkName, choosePort } from './names.ts'
+import { BlockingCall, SOCKETS_MAX } from './call.ts'
+import { checkBind, checkSocketName, chooseScriptPort } from './names.ts'
 import { ScriptSocket } from './script-socket.ts'
 import type { Command, Session } from './session.ts'
 
@@ -40,9 +40,9 @@ const bind: Command = args => {
   const { address, port } = readName(args)
   return session => {
     const found = session.find(fd)
-    const name = checkName(found, address ?? anyAddress(found.family))
+    const name = checkSocketName(found, address ?? anyAddress(found.family))
     checkBind(session, found, name, port)
-    return found.bind(name, port === 0 ? choosePort(session, found, name) : port)
+    return found.bind(name, port === 0 ? chooseScriptPort(session, found, name) : port)
   }
 }
 
@@ -63,7 +63,11 @@ const accept: Command = args => {
       const { address, port } = connection.remote
       return { value: session.add(made), address, port }
     })
-    return new Waiting(attempt, { mayWait: waits ?? !from.nonblock, timeoutUs: from.receiveTimeoutUs, fd })
+    return new BlockingCall(attempt, {
+      mayWait: waits ?? !from.nonblock,
+      timeoutUs: from.receiveTimeoutUs,
+      fd,
+    })
   }
 }
 
@@ -75,8 +79,8 @@ const connect: Command = args => {
   return session => {
     const found = session.find(fd)
     const mayWait = waits ?? !found.nonblock
-    const attempt = found.connect(checkName(found, address), port, mayWait)
-    return new Waiting(attempt, {
+    const attempt = found.connect(checkSocketName(found, address), port, mayWait)
+    return new BlockingCall(attempt, {
       mayWait: true,
       timeoutUs: found.sendTimeoutUs,
       onTimeout: 'EINPROGRESS',
@@ -90,7 +94,7 @@ const close: Command = args => {
   return session => {
     const gone = session.remove(fd)
     const lingerUs = (gone.lingerMs ?? 0) * 1_000
-    return new Waiting(gone.close(), {
+    return new BlockingCall(gone.close(), {
       // As on Linux, O_NONBLOCK does not matter here.
       mayWait: lingerUs > 0,
       timeoutUs: lingerUs,

@@ -1,7 +1,7 @@
 /** Commands that move data: `write` and `send`, `read` and `recv`, `poll`, `ioctl`. */
 
 import type { ScriptArguments } from './arguments.ts'
-import { type Attempt, type CallResult, Waiting } from './call.ts'
+import { BlockingCall, type CallAttempt, type CallResult } from './call.ts'
 import { readFd, readWaits } from './commands-socket.ts'
 import { Errno, Misuse } from './errno.ts'
 import { patternByte } from './packet-encode.ts'
@@ -53,7 +53,7 @@ const write: Command = args => {
       return { value: sending.sent }
     }
     const attempt = sendAll(socket, bytes, sending, done, flags)
-    return new Waiting(attempt, {
+    return new BlockingCall(attempt, {
       mayWait,
       timeoutUs: socket.sendTimeoutUs,
       onTimeout: () => {
@@ -71,7 +71,7 @@ function sendAll(
   sending: { sent: number },
   done: () => CallResult,
   flags: ReadonlySet<string>,
-): Attempt {
+): CallAttempt {
   return () => {
     try {
       sending.sent += socket.send(bytes.subarray(sending.sent), flags.has('MSG_OOB'), flags.has('MSG_MORE'))
@@ -103,7 +103,7 @@ const read: Command = args => {
     const reading = { have: 0 }
     const show = (): CallResult => showData(socket, into.subarray(0, reading.have), shown)
     const attempt = receiveSome(socket, into, reading, flags.has('MSG_WAITALL'), show)
-    return new Waiting(attempt, {
+    return new BlockingCall(attempt, {
       mayWait: waits ?? !socket.nonblock,
       timeoutUs: socket.receiveTimeoutUs,
       onTimeout: () => {
@@ -121,7 +121,7 @@ function receiveSome(
   reading: { have: number },
   all: boolean,
   show: () => CallResult,
-): Attempt {
+): CallAttempt {
   return () => {
     while (reading.have < into.length || into.length === 0) {
       const got = receiveOrStop(socket, into, reading.have)
@@ -171,11 +171,11 @@ const poll: Command = args => {
         .filter(one => one === 'POLLERR' || one === 'POLLHUP' || asked.includes(one))
       return { value: events.length === 0 ? 0 : 1, events }
     }
-    const attempt: Attempt = () => {
+    const attempt: CallAttempt = () => {
       const result = look()
       return result.value === 0 ? null : result
     }
-    return new Waiting(attempt, {
+    return new BlockingCall(attempt, {
       mayWait: ms !== 0,
       timeoutUs: Math.max(0, ms) * 1_000,
       onTimeout: look,

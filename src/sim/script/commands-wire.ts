@@ -8,7 +8,7 @@ import { decodePacket } from './packet-decode.ts'
 import { type Description, encodePacket } from './packet-encode.ts'
 import { fromHex, PacketError, toHex } from './packet-fields.ts'
 import type { Command, Session } from './session.ts'
-import type { World } from './world.ts'
+import type { ScriptWorld } from './world.ts'
 
 /** A century, in microseconds. */
 const TIME_MAX_US = 3_200_000_000_000_000
@@ -81,7 +81,7 @@ function judge(
   count: number | null,
   decoded: boolean,
 ): CallResult {
-  const packets = taken.map(packet => tellPacket(session.stack, packet, decoded))
+  const packets = taken.map(packet => describePacket(session.stack, packet, decoded))
   const { link } = session.stack
   const lost = link.overrun === 0 ? {} : { overrun: link.overrun }
   link.overrun = 0
@@ -91,8 +91,8 @@ function judge(
   return { ...result, ok: false, error: count === 0 ? 'unexpected-packet' : 'missing-packet' }
 }
 
-function tellPacket(
-  world: World,
+function describePacket(
+  world: ScriptWorld,
   { at, bytes, gsoSize }: CapturedPacket,
   decoded: boolean,
 ): Record<string, unknown> {

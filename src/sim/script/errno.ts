@@ -39,7 +39,7 @@ export class Misuse extends Error {
 const LINUX_NAMES: Readonly<Record<string, string>> = { ENOTSUP: 'EOPNOTSUPP' }
 
 /** The errno that a program would see for an error of the stack. */
-export function errnoOf(error: StackError): Errno {
+export function scriptErrno(error: StackError): Errno {
   const name = error.errnoName
   return new Errno(LINUX_NAMES[name] ?? name, error.message)
 }
@@ -49,7 +49,7 @@ export function asErrno<T>(call: () => T): T {
   try {
     return call()
   } catch (error) {
-    if (error instanceof StackError) throw errnoOf(error)
+    if (error instanceof StackError) throw scriptErrno(error)
     throw error
   }
 }

@@ -8,7 +8,7 @@ const PORT_FIRST = 32_768
 const PORT_LAST = 60_999
 
 /** @throws Misuse if it is no address, Errno EAFNOSUPPORT if it is not of the socket's family */
-export function checkName(socket: ScriptSocket, text: string): string {
+export function checkSocketName(socket: ScriptSocket, text: string): string {
   const address = parseAddress(text)
   if (address === null) throw new Misuse('bad-argument', `"${text}" is no address`)
   // A v4-mapped address is an IPv4 one to us, and IPv6 to the socket.
@@ -27,7 +27,7 @@ export function checkBind(session: Session, socket: ScriptSocket, text: string, 
 }
 
 /** A free port, searched from a position that the seed chooses. @throws Errno EADDRINUSE */
-export function choosePort(session: Session, socket: ScriptSocket, text: string): number {
+export function chooseScriptPort(session: Session, socket: ScriptSocket, text: string): number {
   const address = parseAddress(text)!
   const count = PORT_LAST - PORT_FIRST + 1
   const from = session.stack.runtime.random.below(count)

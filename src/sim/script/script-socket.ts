@@ -8,8 +8,8 @@ import type { Runtime } from '../../streams/index.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../transport/settings.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
-import type { Attempt, CallResult } from './call.ts'
-import { asErrno, Errno, errnoOf } from './errno.ts'
+import type { CallAttempt, CallResult } from './call.ts'
+import { asErrno, Errno, scriptErrno } from './errno.ts'
 import { patternBytes } from './packet-encode.ts'
 import {
   connectionEvents,
@@ -35,7 +35,7 @@ const REASON_ERRNO: Readonly<Record<CloseReason, string | null>> = {
 
 const DONE: CallResult = { value: 0 }
 
-export interface Name {
+export interface ScriptAddress {
   readonly address: string
   readonly port: number
 }
@@ -45,7 +45,7 @@ export class ScriptSocket {
   nonblock: boolean
   /** Settings that differ from the stack's defaults. */
   settings: Partial<ConnectionSettings> = {}
-  bound: Name | null = null
+  bound: ScriptAddress | null = null
   connection: TcpConnection | null = null
   listener: TcpListener | null = null
   reuseAddress = false
@@ -60,9 +60,9 @@ export class ScriptSocket {
   private readShut = false
   /** The asynchronous error that the next call reports, once. */
   private error: Errno | null = null
-  private errorTold = false
+  private errorReported = false
   /** The completion of a non-blocking connect has not been reported yet. */
-  private untoldConnect = false
+  private unreportedConnect = false
   private readonly runtime: Runtime
   /** Place in the stream of test data of what is written by size, and of what was read. */
   private written = 0
@@ -103,12 +103,12 @@ export class ScriptSocket {
   private attach(connection: TcpConnection): void {
     this.connection = connection
     this.error = null
-    this.errorTold = false
+    this.errorReported = false
     connection.onConnect = () => {
       this.phase = 'connected'
     }
     connection.onClosed = (reason, error) => {
-      if (error !== null) this.error = errnoOf(error)
+      if (error !== null) this.error = scriptErrno(error)
       else if (REASON_ERRNO[reason] !== null) this.error = new Errno(REASON_ERRNO[reason]!, reason)
     }
   }
@@ -127,13 +127,13 @@ export class ScriptSocket {
     return DONE
   }
 
-  localName(): Name {
+  localName(): ScriptAddress {
     const name = this.connection?.local ?? this.listener?.local
     if (name !== undefined) return { address: name.address, port: name.port }
     return this.bound ?? { address: this.family === 4 ? '0.0.0.0' : '::', port: 0 }
   }
 
-  remoteName(): Name {
+  remoteName(): ScriptAddress {
     if (this.connection === null || this.phase !== 'connected' || this.isOver)
       throw new Errno('ENOTCONN', 'not connected')
     const { address, port } = this.connection.remote
@@ -161,7 +161,7 @@ export class ScriptSocket {
     return DONE
   }
 
-  accept(make: (connection: TcpConnection) => CallResult): Attempt {
+  accept(make: (connection: TcpConnection) => CallResult): CallAttempt {
     return () => {
       if (this.listener === null) throw new Errno('EINVAL', 'not listening')
       const connection = this.listener.accept()
@@ -169,15 +169,15 @@ export class ScriptSocket {
     }
   }
 
-  connect(address: string, port: number, waits: boolean): Attempt {
+  connect(address: string, port: number, waits: boolean): CallAttempt {
     if (this.phase === 'listening') throw new Errno('EISCONN', 'a listening socket')
-    if (this.phase === 'connected') return this.toldConnected()
+    if (this.phase === 'connected') return this.connectResult()
     const isNew = this.phase === 'idle'
     if (isNew) this.begin(address, port)
-    this.untoldConnect = !waits
+    this.unreportedConnect = !waits
     return () => {
       if (this.phase === 'connected') {
-        this.untoldConnect = false
+        this.unreportedConnect = false
         return DONE
       }
       this.throwError()
@@ -187,10 +187,10 @@ export class ScriptSocket {
   }
 
   /** connect(2) on a connected socket: reports success once if an earlier call did not wait for it. */
-  private toldConnected(): Attempt {
-    const untold = this.untoldConnect
-    this.untoldConnect = false
-    if (!untold) throw new Errno('EISCONN', 'connected already')
+  private connectResult(): CallAttempt {
+    const unreported = this.unreportedConnect
+    this.unreportedConnect = false
+    if (!unreported) throw new Errno('EISCONN', 'connected already')
     return () => DONE
   }
 
@@ -218,13 +218,13 @@ export class ScriptSocket {
   /** Takes the asynchronous error; null if there is none, or it was already reported. */
   takeError(): Errno | null {
     const reason = this.connection?.closeReason ?? null
-    if (this.errorTold || this.connection === null || reason === null) return null
+    if (this.errorReported || this.connection === null || reason === null) return null
     const name = REASON_ERRNO[reason]
     let error = this.error ?? (name === null ? null : new Errno(name, reason))
     // As on Linux: a reset after the peer's data ended is a broken pipe.
     if (this.connection.ended && error?.errno === 'ECONNRESET') error = new Errno('EPIPE', reason)
-    this.errorTold = true
-    this.untoldConnect = false
+    this.errorReported = true
+    this.unreportedConnect = false
     if (this.phase === 'connecting') this.disconnected()
     return error
   }
@@ -282,7 +282,7 @@ export class ScriptSocket {
   /** Puts back an error that occurred after part of a call was done: the next call reports it. */
   untake(error: Errno): void {
     this.error = error
-    this.errorTold = false
+    this.errorReported = false
   }
 
   /** Bytes of test data that go on where the last ones of this socket ended. */
@@ -320,7 +320,7 @@ export class ScriptSocket {
   /**
    * close(2); with SO_LINGER the attempt waits until everything is acknowledged, or no more acknowledgements can come.
    */
-  close(): Attempt {
+  close(): CallAttempt {
     const { connection, lingerMs } = this
     this.listener?.close()
     if (connection === null) return () => DONE
@@ -351,7 +351,7 @@ export class ScriptSocket {
     if (listener !== null) return listenerEvents(listener)
     if (connection === null) return NEVER_CONNECTED
     const ended = connection.ended || this.isOver || this.readShut
-    const failed = this.isOver && !this.errorTold && REASON_ERRNO[connection.closeReason!] !== null
+    const failed = this.isOver && !this.errorReported && REASON_ERRNO[connection.closeReason!] !== null
     return connectionEvents(connection, { connected: this.phase === 'connected', ended, failed })
   }
 

@@ -4,11 +4,11 @@
  */
 import { parseJson } from '../../base/json.ts'
 import { ScriptArguments } from './arguments.ts'
-import { type CallResult, type Outcome, SOCKETS_MAX, Waiting } from './call.ts'
+import { BlockingCall, type CallResult, type Outcome, SOCKETS_MAX } from './call.ts'
 import { Errno, Misuse } from './errno.ts'
 import { PacketError } from './packet-fields.ts'
 import type { ScriptSocket } from './script-socket.ts'
-import { WORLD_DEFAULTS, World, WorldFault, type WorldOptions } from './world.ts'
+import { ScriptWorld, type ScriptWorldOptions, WORLD_DEFAULTS, WorldFault } from './world.ts'
 
 /** Bytes of a line; a longer one is answered with `line-too-long`. */
 export const LINE_MAX = 8 * 1024 * 1024
@@ -20,18 +20,18 @@ const FIRST_FD = 3
 
 interface Pending {
   readonly head: Readonly<Record<string, unknown>>
-  readonly call: Waiting
+  readonly call: BlockingCall
   /** Microseconds since the script began; null for never. */
   readonly deadline: number | null
 }
 
 export class Session {
   /** The options with which the stack is created when it is first needed. */
-  options: WorldOptions = WORLD_DEFAULTS
+  options: ScriptWorldOptions = WORLD_DEFAULTS
   readonly sockets = new Map<number, ScriptSocket>()
   private readonly commands: Readonly<Record<string, Command>>
   private readonly write: (line: string) => void
-  private world: World | null = null
+  private world: ScriptWorld | null = null
   private pending: Pending[] = []
   private lines = 0
   private ended = false
@@ -48,8 +48,8 @@ export class Session {
   }
 
   /** The stack, made when it is first asked for. */
-  get stack(): World {
-    this.world ??= new World(this.options)
+  get stack(): ScriptWorld {
+    this.world ??= new ScriptWorld(this.options)
     return this.world
   }
 
@@ -92,13 +92,13 @@ export class Session {
     const action = command(args)
     args.done()
     const outcome = action(this)
-    if (outcome instanceof Waiting) return this.begin(head, outcome)
+    if (outcome instanceof BlockingCall) return this.begin(head, outcome)
     this.rest()
     this.answer(head, outcome)
   }
 
   /** A call that may wait: tried at once, then whenever something happened. */
-  private begin(head: Record<string, unknown>, call: Waiting): void {
+  private begin(head: Record<string, unknown>, call: BlockingCall): void {
     const pending: Pending = {
       head,
       call,
@@ -241,8 +241,8 @@ export class Session {
   }
 
   private answerError(head: Readonly<Record<string, unknown>>, error: unknown): void {
-    const told = tellError(error)
-    this.write(JSON.stringify({ ...head, at: this.now, ok: false, ...told, ...this.faults() }))
+    const reported = describeError(error)
+    this.write(JSON.stringify({ ...head, at: this.now, ok: false, ...reported, ...this.faults() }))
   }
 
   /** Internal faults since the last answer: defects of the stack, which are attached to the next answer. */
@@ -253,7 +253,7 @@ export class Session {
 }
 
 /** @throws what is no error of a script or of the stack */
-function tellError(error: unknown): Record<string, unknown> {
+function describeError(error: unknown): Record<string, unknown> {
   if (error instanceof Errno) return { errno: error.errno, message: error.message }
   if (error instanceof Misuse) return { error: error.code, message: error.message }
   if (error instanceof PacketError) return { error: 'bad-packet', message: error.message }

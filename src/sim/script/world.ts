@@ -11,7 +11,7 @@ import type { TcpSettings } from '../../transport/settings.ts'
 import { CaptureLink } from './capture-link.ts'
 
 /** Options that must be known before the stack starts, and their defaults. */
-export interface WorldOptions {
+export interface ScriptWorldOptions {
   /** Seed of everything random: initial sequence numbers, ports, timestamp offsets. */
   readonly seed: number
   /** Where the stack's own clock begins, in microseconds; the script's begins at 0. */
@@ -26,7 +26,7 @@ export interface WorldOptions {
   readonly tcp: Partial<TcpSettings>
 }
 
-export const WORLD_DEFAULTS: WorldOptions = {
+export const WORLD_DEFAULTS: ScriptWorldOptions = {
   seed: 1,
   startUs: 0,
   mtu: 1_500,
@@ -46,7 +46,7 @@ export class WorldFault extends Error {
   override readonly name = 'WorldFault'
 }
 
-export class World {
+export class ScriptWorld {
   readonly runtime: Runtime
   readonly stack: InetStack
   readonly link: CaptureLink
@@ -55,7 +55,7 @@ export class World {
   private readonly time: Lockstep
   private readonly startUs: number
 
-  constructor(options: WorldOptions) {
+  constructor(options: ScriptWorldOptions) {
     this.startUs = options.startUs
     this.time = new Lockstep(new Arena({ sizeBytes: options.arenaBytes, poison: true }), options.startUs)
     this.runtime = this.time.add(options.seed, event => {

@@ -6,7 +6,7 @@ import { after, milliseconds } from '../../base/time.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { type Runtime, Timer } from '../../streams/index.ts'
 import { patternByte } from '../script/packet-encode.ts'
-import type { Part } from './scenario.ts'
+import type { SenderPlan } from './scenario.ts'
 
 /** One after the other of these is what an end does; the last one it stays in. */
 export type Stage = 'working' | 'closed' | 'failed'
@@ -19,7 +19,7 @@ export class Party {
   ended = false
   stage: Stage = 'working'
   problem = ''
-  private readonly part: Part
+  private readonly part: SenderPlan
   private readonly expects: number
   private readonly connection: TcpConnection
   private readonly runtime: Runtime
@@ -38,7 +38,7 @@ export class Party {
     name: string,
     runtime: Runtime,
     connection: TcpConnection,
-    part: Part,
+    part: SenderPlan,
     expects: number,
     offsets: readonly [own: number, other: number],
     random: Random,

@@ -4,7 +4,7 @@ import { CONGESTION_NAMES } from '../../transport/congestion/controls.ts'
 import type { ConnectionSettings, TcpSettings } from '../../transport/settings.ts'
 
 /** One side of a connection: what it sends, and how. */
-export interface Part {
+export interface SenderPlan {
   readonly bytes: number
   /** Bytes of one write, at the most. */
   readonly chunk: number
@@ -26,8 +26,8 @@ export interface ConnectionPlan {
   /** When the client connects, in milliseconds. */
   readonly beginsMs: number
   readonly family: 4 | 6
-  readonly client: Part
-  readonly server: Part
+  readonly client: SenderPlan
+  readonly server: SenderPlan
 }
 
 export interface Scenario {
@@ -92,7 +92,7 @@ function drawImpair(random: Random): Impairment {
   }
 }
 
-function drawPart(random: Random, answers: boolean): Part {
+function drawPart(random: Random, answers: boolean): SenderPlan {
   const bytes = chance(random, 0.1) ? 0 : logarithmic(random, 1, 1_500_000)
   return {
     bytes,

@@ -1,6 +1,6 @@
 /** Whether a store that does not answer, or refuses, will be back. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
-import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreStatus } from '../protocol/store-types.ts'
 
 const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
@@ -10,7 +10,7 @@ const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
 ])
 
 /** Refusals of a store that will be back. */
-const OPENED_ANEW: ReadonlySet<string> = new Set<Refusal>([
+const OPENED_ANEW: ReadonlySet<string> = new Set<RefusalReason>([
   'disk-full',
   'reopening',
   'not-leader',
@@ -24,7 +24,7 @@ export const isAway = (error: unknown): boolean =>
     ? OPENED_ANEW.has(error.reason)
     : error instanceof StackError && AWAY.has(error.code)
 
-export const NOT_LEADER = 'not-leader' satisfies Refusal
+export const NOT_LEADER = 'not-leader' satisfies RefusalReason
 
 /** Why something was refused, whatever was asked; null if it was not. */
 function reasonIn(answer: unknown): string | null {

@@ -221,11 +221,11 @@ export class StoreClient {
         continue
       }
       const { next, skip, revisions } = reply.told
-      for (const told of revisions) {
-        if (!fragments) begun = begun.concat(told.changes)
-        if (fragments) yield told
-        else if (!told.more) {
-          yield { ...told, changes: begun }
+      for (const reported of revisions) {
+        if (!fragments) begun = begun.concat(reported.changes)
+        if (fragments) yield reported
+        else if (!reported.more) {
+          yield { ...reported, changes: begun }
           begun = []
         }
       }

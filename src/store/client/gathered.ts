@@ -1,5 +1,5 @@
 /** Changes that a program makes in one turn go to its store together: one call and one entry of the log then cost as much as for one of them. */
-import type { Refusal } from '../protocol/refusal.ts'
+import type { RefusalReason } from '../protocol/refusal.ts'
 import { type Change, type Operation, OperationKind, type TxnReply } from '../protocol/store-types.ts'
 
 /** Limits of one call. A larger change is sent by itself. */
@@ -15,7 +15,7 @@ interface Waiting {
 type Replies = readonly (TxnReply | Promise<TxnReply>)[]
 type Send = (changes: readonly Change[]) => Promise<Replies>
 
-const LOCKED = 'locked' satisfies Refusal
+const LOCKED = 'locked' satisfies RefusalReason
 
 /** Others do not wait for a change whose keys are locked: it goes again by itself, until they are free. */
 const lockedAgain = (

@@ -1,9 +1,9 @@
 /** Makes one store of several nodes. */
 import type { SocketHost } from '../../rpc/index.ts'
-import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreV1Client } from '../protocol/store-client.ts'
 import { type MemberRequest, MemberStage, type MembersTold, MemberWish } from '../protocol/store-types.ts'
-import { LeaderLink, type Place, pause } from './leader-link.ts'
+import { LeaderLink, pause, type StoreAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 
 export interface GroupOptions {
@@ -31,7 +31,7 @@ export class Group {
   }
 
   /** @throws RpcError nothing answers there */
-  static async at(host: SocketHost, place: Place, options: GroupOptions = {}): Promise<Group> {
+  static async at(host: SocketHost, place: StoreAddress, options: GroupOptions = {}): Promise<Group> {
     const link = await LeaderLink.connect(host, [place])
     const back = async (): Promise<void> => {
       await link.back()
@@ -48,8 +48,8 @@ export class Group {
   /** As the leader sees it; as the node does that was asked, if it waits, is alone, or finds no leader. */
   async members(): Promise<MembersTold> {
     for (let looks = 0; ; looks++) {
-      const told = await this.again(api => api.members())
-      if (told.stage !== MemberStage.FOLLOWING || looks === LOOKS_MAX) return told
+      const reported = await this.again(api => api.members())
+      if (reported.stage !== MemberStage.FOLLOWING || looks === LOOKS_MAX) return reported
       await this.wait()
     }
   }
@@ -69,7 +69,7 @@ export class Group {
   }
 
   /** Takes a node in, and waits until it has the log and a vote. */
-  async add({ address, port }: Place): Promise<void> {
+  async add({ address, port }: StoreAddress): Promise<void> {
     await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
     // One whose disk was lost is a member, too, until the new one takes its place.
     const isIn = ({ members }: MembersTold): boolean => {
@@ -109,7 +109,7 @@ export class Group {
 
   private async change(
     request: MemberRequest,
-    isDone: (told: MembersTold) => boolean = () => false,
+    isDone: (reported: MembersTold) => boolean = () => false,
   ): Promise<void> {
     const refusal = await this.again(async api =>
       isDone(await api.members()) ? '' : api.changeMembers(request),
@@ -117,7 +117,7 @@ export class Group {
     if (refusal !== '') throw new StoreRefusal(refusal)
   }
 
-  private async until(isWanted: (told: MembersTold) => boolean): Promise<void> {
+  private async until(isWanted: (reported: MembersTold) => boolean): Promise<void> {
     while (!isWanted(await this.members())) await this.wait()
   }
 
@@ -149,13 +149,13 @@ const LOOK_MS = 20
 const LOOKS_MAX = 20
 /** To a member that is to lead: each lasts for an election timeout. */
 const REQUESTS_MAX = 5
-const FOUNDED = 'founded-before' satisfies Refusal
+const FOUNDED = 'founded-before' satisfies RefusalReason
 const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
 
 /** Makes one store of nodes that wait for that. The first one founds it. */
 export async function foundGroup(
   host: SocketHost,
-  places: readonly [Place, ...Place[]],
+  places: readonly [StoreAddress, ...StoreAddress[]],
   options: GroupOptions = {},
 ): Promise<void> {
   const [first, ...others] = places

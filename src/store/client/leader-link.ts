@@ -10,7 +10,7 @@ import { StoreV1Client } from '../protocol/store-client.ts'
 import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
-export interface Place {
+export interface StoreAddress {
   readonly address: string
   readonly port: number
 }
@@ -32,7 +32,7 @@ const ASK_MS = 250
 export type WaitsFor = keyof typeof SILENCE_MS
 
 interface Known {
-  readonly place: Place
+  readonly place: StoreAddress
   client: RpcClient | null
   isAsked: boolean
 }
@@ -40,7 +40,7 @@ interface Known {
 export class LeaderLink {
   /** Client of the member that led at the last query. */
   api: StoreV1Client
-  place: Place
+  place: StoreAddress
   /** How often another member took over. */
   moves = 0
   /** The leader's term. A member that claims to lead in an earlier one has not yet noticed that it was replaced. */
@@ -48,7 +48,7 @@ export class LeaderLink {
   private readonly host: SocketHost
   private readonly known = new Map<string, Known>()
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
-  private heardAt: Instant
+  private repliedAt: Instant
   /** Doubles while it is silent, and leads. */
   private slowness = 1
   /** When a member last answered that it knows no leader; null if one named a leader since. */
@@ -59,20 +59,24 @@ export class LeaderLink {
   /** The member that was asked last belongs to no store yet. */
   isWaiting = false
 
-  private constructor(host: SocketHost, places: readonly Place[], client: RpcClient) {
+  private constructor(host: SocketHost, places: readonly StoreAddress[], client: RpcClient) {
     this.host = host
     for (const place of places) this.learn(place)
     this.place = places[0]!
     this.known.get(keyOf(this.place))!.client = client
     this.api = new StoreV1Client(client)
-    this.heardAt = this.now
+    this.repliedAt = this.now
   }
 
   /**
    * @param places - of some members; the others are learned from them
    * @throws RpcError none of them can be reached
    */
-  static async connect(host: SocketHost, places: readonly Place[], timeoutMs?: number): Promise<LeaderLink> {
+  static async connect(
+    host: SocketHost,
+    places: readonly StoreAddress[],
+    timeoutMs?: number,
+  ): Promise<LeaderLink> {
     let failure: unknown
     for (const [at, place] of places.entries())
       try {
@@ -99,7 +103,7 @@ export class LeaderLink {
     return this.leaderlessAt !== null && this.now < after(this.leaderlessAt, milliseconds(2 * SILENCE_MS_MAX))
   }
 
-  private learn(place: Place): Known {
+  private learn(place: StoreAddress): Known {
     const key = keyOf(place)
     let known = this.known.get(key)
     if (known === undefined) this.known.set(key, (known = { place, client: null, isAsked: false }))
@@ -111,7 +115,7 @@ export class LeaderLink {
     this.begin(waitsFor)
     try {
       const answer = await act(this.api)
-      this.heard()
+      this.noteReply()
       return answer
     } finally {
       this.end(waitsFor)
@@ -120,14 +124,14 @@ export class LeaderLink {
 
   /** Marks the start of a call to {@link api}, which lasts until {@link end}. */
   begin(waitsFor: WaitsFor): void {
-    if (this.waiting.answer + this.waiting.change === 0) this.heardAt = this.now
+    if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = this.now
     this.waiting[waitsFor]++
     if (this.known.size > 1) this.arm()
   }
 
   /** It answered. */
-  heard(): void {
-    this.heardAt = this.now
+  noteReply(): void {
+    this.repliedAt = this.now
     this.slowness = 1
   }
 
@@ -148,7 +152,7 @@ export class LeaderLink {
 
   private look(): void {
     if (this.isClosed || this.waiting.answer + this.waiting.change === 0) return
-    if (this.now >= after(this.heardAt, milliseconds(this.patienceMs))) void this.find()
+    if (this.now >= after(this.repliedAt, milliseconds(this.patienceMs))) void this.find()
     this.arm()
   }
 
@@ -167,8 +171,8 @@ export class LeaderLink {
     return new Promise(resolve => {
       for (const known of this.known.values())
         if (!known.isAsked)
-          void this.membersAt(known).then(told => {
-            if (told !== null && this.leads(told)) {
+          void this.membersAt(known).then(reply => {
+            if (reply !== null && this.leads(reply)) {
               if (known.place === this.place) this.slowness *= 2
               else this.follow(known)
               resolve(true)
@@ -193,9 +197,9 @@ export class LeaderLink {
       known.client ??= await RpcClient.connect(this.host, {
         ...{ ...known.place, transport: 'tcp', lazy: true, persistent: false },
       })
-      const told = await new StoreV1Client(known.client).members({ timeoutMs: ASK_MS })
-      if (known.place === this.place) this.isWaiting = told.stage === MemberStage.WAITING
-      return told
+      const reply = await new StoreV1Client(known.client).members({ timeoutMs: ASK_MS })
+      if (known.place === this.place) this.isWaiting = reply.stage === MemberStage.WAITING
+      return reply
     } catch {
       // TCP would repeat ever more rarely what was lost.
       if (known.place !== this.place) this.drop(known)
@@ -211,7 +215,7 @@ export class LeaderLink {
     this.place = known.place
     this.moves++
     this.api = new StoreV1Client(known.client)
-    this.heardAt = this.now
+    this.repliedAt = this.now
     this.slowness = 1
     this.drop(before)
   }
@@ -248,4 +252,4 @@ export function pause({ clock, timers }: LeaseTime, ms: number): Promise<void> {
   return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
-const keyOf = ({ address, port }: Place): string => `${address} ${port}`
+const keyOf = ({ address, port }: StoreAddress): string => `${address} ${port}`

@@ -18,7 +18,7 @@ import { answered, isAway } from './away.ts'
 import { StoreClient } from './client.ts'
 import { LeaderLink, pause } from './leader-link.ts'
 import { SentChanges } from './sent-changes.ts'
-import { statusOf } from './status.ts'
+import { storeStatus } from './status.ts'
 import type { AskedFor } from './unanswered.ts'
 
 export interface StoreConnectOptions {
@@ -98,7 +98,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
 async function firstStatus(link: LeaderLink, changes: SentChanges): Promise<StoreStatus> {
   try {
     return await changes.reads(async () => {
-      const status = await link.call('answer', statusOf)
+      const status = await link.call('answer', storeStatus)
       if (status.cluster === 0n) throw new StoreRefusal(link.isWaiting ? 'waiting' : 'not-leader')
       return status
     })

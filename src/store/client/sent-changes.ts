@@ -24,10 +24,10 @@ const SESSION_MS = 60_000
 const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
 
 /** No answer came, and the next attempt may get one. */
-const isUnheard = (error: unknown): boolean =>
+const isUnanswered = (error: unknown): boolean =>
   error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
 
-export const isTemporary = (error: unknown): boolean => isAway(error) || isUnheard(error)
+export const isTemporary = (error: unknown): boolean => isAway(error) || isUnanswered(error)
 
 /** Numbers the changes of a client, and sends them until they are answered. */
 export class SentChanges {
@@ -78,7 +78,7 @@ export class SentChanges {
     link.begin('answer')
     try {
       const replies = await link.api.changeAll(writeSeveral(changes))
-      link.heard()
+      link.noteReply()
       return replies
     } finally {
       link.end('answer')
@@ -94,7 +94,7 @@ export class SentChanges {
     link.begin('answer')
     try {
       const reply = await link.api.txn(change)
-      link.heard()
+      link.noteReply()
       return answered(reply)
     } finally {
       link.end('answer')

@@ -7,7 +7,7 @@ import { answered } from './away.ts'
 const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
 
 /** @throws StoreRefusal why it cannot say: an answer to this question has no room for that, and one to a transaction has */
-export async function statusOf(api: StoreV1Client): Promise<StoreStatus> {
+export async function storeStatus(api: StoreV1Client): Promise<StoreStatus> {
   try {
     return await api.status()
   } catch (error) {

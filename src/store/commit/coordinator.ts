@@ -41,14 +41,14 @@ export class Coordinator {
   /** Undecided transactions. Those from before a restart are aborted. */
   private readonly open = new Set<string>()
   /** For each committed transaction, the participants that have not received the decision. */
-  private readonly unheard = new Map<string, readonly StorePlace[]>()
-  private readonly telling = new Set<string>()
+  private readonly unconfirmed = new Map<string, readonly StorePlace[]>()
+  private readonly sending = new Set<string>()
   /** Commits to announce in the next turn, so that the waiting client gets its answer first. */
-  private untold: Commit[] = []
+  private unsent: Commit[] = []
   private readonly soon = new Timer(() => {
-    const commits = this.untold
-    this.untold = []
-    for (const commit of commits) void this.tellAll(commit)
+    const commits = this.unsent
+    this.unsent = []
+    for (const commit of commits) void this.sendToAll(commit)
   })
 
   constructor(options: CoordinatorOptions) {
@@ -71,7 +71,7 @@ export class Coordinator {
     } catch (error) {
       // After an error of the disk, or if another member leads now, the decision may be there all the same: participants ask, once the store is back.
       if (!(error instanceof StoreRefusal)) throw error
-      if (!error.mayHaveRun) for (const { store } of writers) void this.tell(store, id, false)
+      if (!error.mayHaveRun) for (const { store } of writers) void this.sendOutcome(store, id, false)
       return { isDone: false, refusal: error.reason }
     } finally {
       this.open.delete(name)
@@ -106,7 +106,7 @@ export class Coordinator {
     const done = await store.joint.commit(commit)
     if (writers.length > 0) {
       const { clock, timers } = this.options
-      this.untold.push(commit)
+      this.unsent.push(commit)
       if (!this.soon.armed) timers.arm(this.soon, clock.now())
     }
     return done
@@ -131,31 +131,31 @@ export class Coordinator {
   }
 
   /** Resends all commits that some participant has not received. Called periodically. */
-  tellAgain(): void {
-    for (const commit of this.options.store().joint.committed) void this.tellAll(commit)
+  resendOutcomes(): void {
+    for (const commit of this.options.store().joint.committed) void this.sendToAll(commit)
   }
 
   /** Once all participants have received a commit, none will ask for it, so it is forgotten. */
-  private async tellAll({ id, participants }: Commit): Promise<void> {
+  private async sendToAll({ id, participants }: Commit): Promise<void> {
     const name = txnName(id)
-    if (this.telling.has(name)) return
-    this.telling.add(name)
+    if (this.sending.has(name)) return
+    this.sending.add(name)
     try {
-      const left = this.unheard.get(name) ?? participants
-      const heard = await Promise.all(left.map(place => this.tell(place, id, true)))
-      const still = left.filter((_, at) => !heard[at])
-      this.unheard.set(name, still)
+      const left = this.unconfirmed.get(name) ?? participants
+      const outcome = await Promise.all(left.map(place => this.sendOutcome(place, id, true)))
+      const still = left.filter((_, at) => !outcome[at])
+      this.unconfirmed.set(name, still)
       if (still.length > 0) return
       await this.options.store().joint.forget(id)
-      this.unheard.delete(name)
+      this.unconfirmed.delete(name)
     } catch {
       // The store is being reopened: the commit is announced again later.
     } finally {
-      this.telling.delete(name)
+      this.sending.delete(name)
     }
   }
 
-  private async tell(place: StorePlace, id: Uint8Array, isCommitted: boolean): Promise<boolean> {
+  private async sendOutcome(place: StorePlace, id: Uint8Array, isCommitted: boolean): Promise<boolean> {
     try {
       const peer = await this.options.peerAt(place)
       const decide = { id, participant: place.cluster, isCommitted, byHand: false }
@@ -167,15 +167,15 @@ export class Coordinator {
 
   /** The participants that have not received a commit. */
   waitsFor({ id, participants }: Commit): readonly StorePlace[] {
-    return this.unheard.get(txnName(id)) ?? participants
+    return this.unconfirmed.get(txnName(id)) ?? participants
   }
 
   /** The outcome of a transaction that this store coordinates, or whose decision it has received. */
   outcome({ id, coordinator }: OutcomeRequest): Outcome {
     const store = this.options.store()
     if (coordinator !== store.cluster) {
-      const heard = store.joint.heard(id)
-      return heard === null ? Outcome.MOVED : heard ? Outcome.COMMITTED : Outcome.ABORTED
+      const outcome = store.joint.outcomeOf(id)
+      return outcome === null ? Outcome.MOVED : outcome ? Outcome.COMMITTED : Outcome.ABORTED
     }
     if (this.open.has(txnName(id))) return Outcome.UNDECIDED
     return store.joint.hasCommitted(id) ? Outcome.COMMITTED : Outcome.ABORTED

@@ -9,13 +9,13 @@
  * have reached a decision.
  */
 import { unreachable } from '../../base/assert.ts'
-import { allOf, type Envelope, type SiteSet, type Step, setOf, sizeOf, toAll } from './sites.ts'
+import { allOf, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, toAll } from './sites.ts'
 
 export const PHASES = ['idle', 'waiting', 'pre-commit', 'pre-abort', 'committed', 'aborted'] as const
-export type Phase = (typeof PHASES)[number]
+export type E3pcPhase = (typeof PHASES)[number]
 
 /** Rounds are numbered so that each belongs to one site: its remainder by the number of sites. Round 0 is the one without a fault. */
-export type Message =
+export type E3pcMessage =
   | Answer
   | { readonly kind: 'vote?' | 'no' }
   | { readonly kind: 'elect'; readonly round: number }
@@ -27,11 +27,11 @@ export type Message =
 /** Replies that a coordinator counts. */
 type Answer =
   | { readonly kind: 'yes' }
-  | { readonly kind: 'state'; readonly round: number; readonly phase: Phase; readonly attempt: number }
+  | { readonly kind: 'state'; readonly round: number; readonly phase: E3pcPhase; readonly attempt: number }
   | { readonly kind: 'ready'; readonly round: number }
 
-export interface Kept {
-  readonly phase: Phase
+export interface E3pcRecord {
+  readonly phase: E3pcPhase
   readonly elected: number
   /** -1 before the first. */
   readonly attempt: number
@@ -46,53 +46,57 @@ type Task =
       readonly round: number
       /** The latest attempt among the sites that answered, and the phase that it prepared. */
       readonly attempt: number
-      readonly phase: Phase
+      readonly phase: E3pcPhase
     }
   | { readonly wants: 'ready'; readonly answered: SiteSet; readonly round: number }
 
-export interface Site {
+export interface E3pcSite {
   readonly self: number
   readonly count: number
   /** Number of sites needed for a decision; any two such groups overlap. */
   readonly quorum: number
   /** Its vote: whether its part can be done. */
   readonly isWilling: boolean
-  readonly kept: Kept
+  readonly kept: E3pcRecord
   readonly task: Task | null
 }
 
-type Result = Step<Site, Message>
+type Result = SiteStep<E3pcSite, E3pcMessage>
 
-export const startSite = (self: number, count: number, isWilling: boolean): Site => ({
+export const startSite = (self: number, count: number, isWilling: boolean): E3pcSite => ({
   ...{ self, count, quorum: Math.floor(count / 2) + 1, isWilling, task: null },
   kept: { phase: 'idle', elected: 0, attempt: -1 },
 })
 
-export const isDecided = ({ kept: { phase } }: Site): boolean => phase === 'committed' || phase === 'aborted'
+export const isDecided = ({ kept: { phase } }: E3pcSite): boolean =>
+  phase === 'committed' || phase === 'aborted'
 
-const stay = (site: Site, sendAfterKept: readonly Envelope<Message>[] = []): Result => ({
+const stay = (site: E3pcSite, sendAfterKept: readonly Envelope<E3pcMessage>[] = []): Result => ({
   site,
   sendAfterKept,
 })
-const reply = (site: Site, to: number, message: Message): Result =>
+const reply = (site: E3pcSite, to: number, message: E3pcMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
-const tell = (site: Site, message: Message): readonly Envelope<Message>[] =>
+const broadcast = (site: E3pcSite, message: E3pcMessage): readonly Envelope<E3pcMessage>[] =>
   toAll(site.self, allOf(site.count), message)
-const at = (site: Site, kept: Partial<Kept>): Site => ({ ...site, kept: { ...site.kept, ...kept } })
+const at = (site: E3pcSite, kept: Partial<E3pcRecord>): E3pcSite => ({
+  ...site,
+  kept: { ...site.kept, ...kept },
+})
 
 /** Site 0 begins. */
-export function begin(site: Site): Result {
+export function begin(site: E3pcSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
   const task = { wants: 'votes' as const, answered: setOf(site.self) }
-  return stay({ ...at(site, { phase: 'waiting' }), task }, tell(site, { kind: 'vote?' }))
+  return stay({ ...at(site, { phase: 'waiting' }), task }, broadcast(site, { kind: 'vote?' }))
 }
 
-function decide(site: Site, phase: 'committed' | 'aborted'): Result {
-  return stay({ ...at(site, { phase }), task: null }, tell(site, { kind: 'decided', phase }))
+function decide(site: E3pcSite, phase: 'committed' | 'aborted'): Result {
+  return stay({ ...at(site, { phase }), task: null }, broadcast(site, { kind: 'decided', phase }))
 }
 
 /** After a period without messages, this site takes over. Called again if that leads to no decision. */
-export function elect(site: Site): Result {
+export function elect(site: E3pcSite): Result {
   const { self, count, kept } = site
   if (isDecided(site)) return stay(site)
   // No site can commit without the vote of this site, or without site 0, which prepares first.
@@ -100,10 +104,10 @@ export function elect(site: Site): Result {
   const round = kept.elected + 1 + ((((self - kept.elected - 1) % count) + count) % count)
   const { attempt, phase } = kept
   const task = { wants: 'states' as const, answered: setOf(self), round, attempt, phase }
-  return stay({ ...at(site, { elected: round }), task }, tell(site, { kind: 'elect', round }))
+  return stay({ ...at(site, { elected: round }), task }, broadcast(site, { kind: 'elect', round }))
 }
 
-export function receive(site: Site, { from, message }: Envelope<Message>): Result {
+export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>): Result {
   const { kept } = site
   if (message.kind === 'decided')
     return isDecided(site) ? stay(site) : stay({ ...at(site, { phase: message.phase }), task: null })
@@ -143,7 +147,7 @@ export function receive(site: Site, { from, message }: Envelope<Message>): Resul
   }
 }
 
-function count(site: Site, from: number, message: Answer): Result {
+function count(site: E3pcSite, from: number, message: Answer): Result {
   const { task, quorum } = site
   if (task === null) return stay(site)
   const answered = task.answered | setOf(from)
@@ -154,19 +158,19 @@ function count(site: Site, from: number, message: Answer): Result {
   if (task.wants === 'votes' || message.kind === 'yes' || message.round !== task.round) return stay(site)
   if (task.wants === 'states' && message.kind === 'state') {
     const { attempt, phase } = message.attempt > task.attempt ? message : task
-    if (sizeOf(answered) < quorum) return stay({ ...site, task: { ...task, answered, attempt, phase } })
+    if (siteCount(answered) < quorum) return stay({ ...site, task: { ...task, answered, attempt, phase } })
     return prepare(site, task.round, phase === 'pre-commit' ? 'pre-commit' : 'pre-abort')
   }
   if (task.wants === 'states' || message.kind === 'state') return stay(site)
-  if (sizeOf(answered) < quorum) return stay({ ...site, task: { ...task, answered } })
+  if (siteCount(answered) < quorum) return stay({ ...site, task: { ...task, answered } })
   return decide(site, site.kept.phase === 'pre-commit' ? 'committed' : 'aborted')
 }
 
-function prepare(site: Site, round: number, phase: 'pre-commit' | 'pre-abort'): Result {
+function prepare(site: E3pcSite, round: number, phase: 'pre-commit' | 'pre-abort'): Result {
   const task = { wants: 'ready' as const, answered: setOf(site.self), round }
   const next = { ...at(site, { phase, attempt: round }), task }
-  return stay(next, tell(site, { kind: 'prepare', round, phase }))
+  return stay(next, broadcast(site, { kind: 'prepare', round, phase }))
 }
 
 /** After a restart the durable state remains; the replies that it had collected as coordinator are lost. */
-export const restart = (site: Site): Site => ({ ...site, task: null })
+export const restart = (site: E3pcSite): E3pcSite => ({ ...site, task: null })

@@ -9,7 +9,7 @@ import {
   type Prepare,
   type StorePlace,
 } from '../protocol/store-types.ts'
-import { type KeysTold, keysTold } from '../server/keys-told.ts'
+import { type ReportedKeys, reportedKeys } from '../server/keys-told.ts'
 import type { Store } from '../server/store.ts'
 import { accessOf } from '../state/locks.ts'
 import type { Coordinator } from './coordinator.ts'
@@ -41,7 +41,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     const evidence = isContradicted ? `the ${isAmong ? 'others' : 'coordinator'} ${said} it` : unheard
     return { id, stage, isCommitted, coordinator, ageMs: ageMs(atMs), keys: [], keyCount: 0, evidence }
   }
-  const telling = (
+  const describeOpen = (
     id: Uint8Array,
     atMs: number,
     isCommitted: boolean,
@@ -54,16 +54,18 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
   return [
     ...joint.prepared.map(inDoubt),
     ...joint.decided.filter(decided => decided.byHand !== null).map(byHand),
-    ...joint.committed.map(commit => telling(commit.id, commit.atMs, true, coordinator.waitsFor(commit))),
+    ...joint.committed.map(commit =>
+      describeOpen(commit.id, commit.atMs, true, coordinator.waitsFor(commit)),
+    ),
     ...joint.sites
       .filter(({ phase }) => phase === 'committed' || phase === 'aborted')
-      .map(site => telling(site.id, site.atMs, site.phase === 'committed', sites.waitsFor(site))),
+      .map(site => describeOpen(site.id, site.atMs, site.phase === 'committed', sites.waitsFor(site))),
   ].slice(0, OPEN_TOLD)
 }
 
 const nameOf = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
 
-function keysOf({ txn }: Change): KeysTold {
+function keysOf({ txn }: Change): ReportedKeys {
   const { reads, writes } = accessOf(txn)
-  return keysTold(new Set([...writes, ...reads].map(({ start }) => start)))
+  return reportedKeys(new Set([...writes, ...reads].map(({ start }) => start)))
 }

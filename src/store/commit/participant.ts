@@ -112,7 +112,7 @@ export class Participant {
       return false
     }
     this.evidence.set(txnName(id), ANSWERS[outcome])
-    await this.hear(id, outcome)
+    await this.applyOutcome(id, outcome)
     return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
   }
 
@@ -124,7 +124,7 @@ export class Participant {
     const outcome = answers[at] as Outcome
     const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
     this.evidence.set(txnName(id), `${others[at]!.name} heard that it was ${what}`)
-    await this.hear(id, outcome)
+    await this.applyOutcome(id, outcome)
     return true
   }
 
@@ -137,7 +137,7 @@ export class Participant {
     }
   }
 
-  private async hear(id: Uint8Array, outcome: Outcome): Promise<void> {
+  private async applyOutcome(id: Uint8Array, outcome: Outcome): Promise<void> {
     if (outcome !== Outcome.COMMITTED && outcome !== Outcome.ABORTED) return
     const store = this.options.store()
     const isCommitted = outcome === Outcome.COMMITTED

@@ -21,7 +21,7 @@ const TIMEOUT_MS = 5_000
 /** How often another member is looked for, for one question. */
 const MOVES_MAX = 20
 
-export class Peers {
+export class CommitPeers {
   private readonly host: SocketHost
   private readonly links = new Map<string, Promise<LeaderLink>>()
   private isClosed = false

@@ -3,7 +3,7 @@ import type { SiteSays, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
 import type { Envelope, SiteSet, Step } from './sites.ts'
 
-export type Kept = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
+export type SiteRecord = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
 
 export interface Said {
   readonly to: number
@@ -12,7 +12,7 @@ export interface Said {
 
 export interface SiteMachine {
   /** Has to be durable before anything leaves that the last step returned. */
-  readonly kept: Kept
+  readonly kept: SiteRecord
   begin(): readonly Said[]
   receive(from: number, says: SiteSays): readonly Said[]
   /**
@@ -50,7 +50,7 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
     this.site = site
   }
 
-  get kept(): Kept {
+  get kept(): SiteRecord {
     return this.rules.kept(this.site)
   }
 
@@ -69,7 +69,7 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
     return this.take(this.rules.goOn(this.site, reached))
   }
 
-  private take({ site, sendAfterKept }: Step<S, M>): readonly Said[] {
+  private take({ site, sendAfterKept }: SiteStep<S, M>): readonly Said[] {
     this.site = site
     return sendAfterKept.map(({ to, message }) => ({ to, says: this.rules.write(message) }))
   }
@@ -111,7 +111,7 @@ const E3PC_RULES: SiteRules<e3pc.Site, e3pc.Message> = {
   },
 }
 
-const isPhase = (text: string): text is e3pc.Phase => e3pc.PHASES.includes(text as e3pc.Phase)
+const isPhase = (text: string): text is e3pc.E3pcPhase => e3pc.PHASES.includes(text as e3pc.E3pcPhase)
 
 export const E3PC: SiteProtocol = {
   start: (self, count, isWilling) => new RuledSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),

@@ -10,7 +10,7 @@ export interface Envelope<M> {
 }
 
 /** A protocol core's response to an event. */
-export interface Step<S, M> {
+export interface SiteStep<S, M> {
   /** Its `kept` has to be durable before anything of `sendAfterKept` leaves. The rest of it ends with the program. */
   readonly site: S
   readonly sendAfterKept: readonly Envelope<M>[]
@@ -24,7 +24,7 @@ export const setOf = (...sites: readonly number[]): SiteSet =>
 export const allOf = (count: number): SiteSet => 2 ** count - 1
 export const has = (set: SiteSet, site: number): boolean => (set & (1 << site)) !== 0
 
-export function sizeOf(set: SiteSet): number {
+export function siteCount(set: SiteSet): number {
   let size = 0
   for (let left = set; left !== 0; left &= left - 1) size++
   return size

@@ -128,7 +128,7 @@ export class StoreSites {
     // A site that asks does not know the decision.
     if (decisionIn(says) === null) site.untold.add(from)
     else site.untold.delete(from)
-    if (isOver(site)) void this.tell(site)
+    if (isOver(site)) void this.sendOutcome(site)
     else await this.step(site, machine => machine.receive(from, says), change)
   }
 
@@ -249,10 +249,10 @@ export class StoreSites {
   /** Once all sites know the decision, none will ask for it. */
   private end(live: Live): void {
     for (const wake of live.onDecided.splice(0)) wake()
-    void this.tell(live)
+    void this.sendOutcome(live)
   }
 
-  private async tell(live: Live): Promise<void> {
+  private async sendOutcome(live: Live): Promise<void> {
     const { about, machine, untold } = live
     if (live.isTelling) return
     live.isTelling = true
@@ -278,7 +278,7 @@ export class StoreSites {
       if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
     const { clock, random } = this.options
     for (const live of this.live.values())
-      if (isOver(live)) void this.tell(live)
+      if (isOver(live)) void this.sendOutcome(live)
       // Not all at once: each new coordinator stops the one before.
       else if (clock.now() >= after(live.heardAt, milliseconds(SILENCE_MS)) && random.below(2) === 0)
         void this.goOn(live).catch(() => {})
@@ -292,8 +292,8 @@ export class StoreSites {
 
   /** The sites that do not know the decision of a transaction that has ended here. */
   waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
-    const untold = this.live.get(txnName(id))?.untold
-    return sites.filter((_, at) => untold?.has(at))
+    const unreported = this.live.get(txnName(id))?.untold
+    return sites.filter((_, at) => unreported?.has(at))
   }
 
   private async reach({ sites, self }: About): Promise<SiteSet> {

@@ -11,7 +11,7 @@ import type { Random } from '../../base/prng.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { BLOCK_BYTES_MAX, Blocks } from './block.ts'
 import type { QuorumDevice } from './device.ts'
-import { decide, type Found, NOTHING } from './rule.ts'
+import { type DeviceReading, decide, NOTHING } from './rule.ts'
 import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness-types.ts'
 
 /** Most attempts; each retry means that another writer was faster. */
@@ -66,7 +66,7 @@ export class DeviceFolder implements QuorumDevice {
   }
 
   /** @returns null if it was removed meanwhile: there are newer ones */
-  private async find(): Promise<Found | null> {
+  private async find(): Promise<DeviceReading | null> {
     const names = await this.disk.list(this.folder)
     const name = names.findLast(one => STATE_NAME.test(one))
     if (name === undefined) return NOTHING

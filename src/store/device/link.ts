@@ -35,10 +35,13 @@ export class DeviceLink {
       const device = await this.deviceAt(place, number)
       const answer = await device.ask({ cluster, number, seen: this.seen, question })
       this.seen = Math.max(this.seen, answer.revision)
-      this.tell(answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null, place)
+      this.reportTrouble(
+        answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
+        place,
+      )
       return answer
     } catch (error) {
-      this.tell((error as Error).message, place)
+      this.reportTrouble((error as Error).message, place)
       // A connection to a dead host tries again ever more rarely, for minutes: a new one finds the device as soon as it is back.
       this.close()
       return null
@@ -73,7 +76,7 @@ export class DeviceLink {
   }
 
   /** Once for each change: a device that is needed one day has to work before. */
-  private tell(trouble: string | null, place: string): void {
+  private reportTrouble(trouble: string | null, place: string): void {
     if ((trouble !== null) === this.isSilent) return
     this.isSilent = trouble !== null
     const { runtime } = this.host

@@ -21,17 +21,17 @@ import {
 } from './witness-types.ts'
 
 /** The stored state of a device. A revision without a state is unreadable. */
-export interface Found {
+export interface DeviceReading {
   readonly revision: number
   readonly state: DeviceState | null
 }
 
-export const NOTHING: Found = { revision: 0, state: null }
+export const NOTHING: DeviceReading = { revision: 0, state: null }
 
 /** A new state to store, provided that the old one is still unchanged; or an answer. */
 export type Decision = { readonly next: DeviceState } | { readonly answer: Answer }
 
-export function decide(found: Found, { cluster, number, seen, question }: Ask): Decision {
+export function decide(found: DeviceReading, { cluster, number, seen, question }: Ask): Decision {
   // A state older than one already seen was restored from a copy. It may lack a vote or an entry.
   const counts = found.revision >= seen && found.state?.number === number
   const state = counts ? found.state : null
@@ -72,11 +72,11 @@ function judgeLeader(
   state: DeviceState | null,
   { leader, last, holders, isWhole }: Holding,
 ): Verdict | Changed {
-  const told = { term: last.term, vote: leader, last, holders }
-  if (state === null) return isWhole ? told : Verdict.EMPTY
+  const reported = { term: last.term, vote: leader, last, holders }
+  if (state === null) return isWhole ? reported : Verdict.EMPTY
   if (last.term < state.term) return Verdict.OLD_TERM
   const order = compareEnds(last, state.last)
-  if (order > 0) return told
+  if (order > 0) return reported
   // The same again: its answer was lost.
   return order === 0 && isSame(holders, state.holders) ? Verdict.YES : Verdict.OLD_LOG
 }

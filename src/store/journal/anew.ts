@@ -8,7 +8,7 @@ import {
   DAMAGED,
   fileName,
   isOfJournal,
-  isTemporary,
+  isTemporaryFile,
   MARK,
   MARK_ANEW,
   makeWhole,
@@ -100,7 +100,8 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
   const { snapshot, had, isUseless, ...known } = beginning
   const names = await disk.list(folder)
   for (const name of names)
-    if ((name.endsWith(DAMAGED) && !isUseless) || isTemporary(name)) await disk.remove(`${folder}/${name}`)
+    if ((name.endsWith(DAMAGED) && !isUseless) || isTemporaryFile(name))
+      await disk.remove(`${folder}/${name}`)
   const { index, term } = snapshot ?? { index: 0, term: 0 }
   const first = { ...known, index, term, segment: 1, sequence: 1, previous: 0 }
   const header = writeHeader(first)

@@ -16,7 +16,7 @@ export interface Entry {
   readonly data: Uint8Array
 }
 
-export interface Source {
+export interface EntrySource {
   readonly index: LogIndex
   readonly segments: Segments
   readonly salt: number
@@ -38,7 +38,7 @@ interface Window {
  * @throws StackError `ERR_NOT_FOUND` they went into a snapshot; `ERR_DAMAGED`
  */
 export async function* readEntries(
-  source: Source,
+  source: EntrySource,
   first: number,
   readsAhead: boolean,
 ): AsyncGenerator<Entry> {
@@ -57,7 +57,7 @@ export async function* readEntries(
 }
 
 /** @returns null if entry `first` is not durable */
-function windowFrom({ index, segments, last }: Source, first: number): Window | null {
+function windowFrom({ index, segments, last }: EntrySource, first: number): Window | null {
   const places: EntryPlace[] = []
   let from = 0
   for (let at = first; at <= last(); at++) {

@@ -20,7 +20,7 @@ export const MARK_ANEW = 'mark-anew'
 export const DAMAGED = '.damaged'
 
 export const temporaryName = (name: string): string => `${name}${TEMPORARY}`
-export const isTemporary = (name: string): boolean => name.endsWith(TEMPORARY)
+export const isTemporaryFile = (name: string): boolean => name.endsWith(TEMPORARY)
 
 /** Numbers of the files of a kind, in order. */
 export function numbersOf(kind: JournalFileKind, names: readonly string[]): number[] {

@@ -12,7 +12,7 @@ import { completeAnew } from './anew.ts'
 import { Batch, type LogState } from './batch.ts'
 import type { Finding } from './cases.ts'
 import { type Entry, readEntries } from './entries.ts'
-import { fileName, isTemporary, numbersOf } from './files.ts'
+import { fileName, isTemporaryFile, numbersOf } from './files.ts'
 import { putVote, VOTE_BYTES, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd, type LogIndex } from './log-index.ts'
 import type { Mark } from './mark.ts'
@@ -107,7 +107,7 @@ export class Journal {
 
   private async goOn({ segments, at, torn, unsure, snapshot }: Recovered): Promise<void> {
     const { disk, folder } = this.options
-    for (const name of (await disk.list(folder)).filter(isTemporary)) {
+    for (const name of (await disk.list(folder)).filter(isTemporaryFile)) {
       await disk.remove(`${folder}/${name}`)
       this.found.push({ id: 'J9', text: name })
     }

@@ -190,7 +190,7 @@ const HINTS = new Map([
   ['last-member', 'a store that nobody needs ends with its node and its directory'],
 ])
 
-export type Refusal = keyof typeof REFUSALS
+export type RefusalReason = keyof typeof REFUSALS
 
 const UNSURE: readonly string[] = [
   'disk-full',
@@ -199,7 +199,7 @@ const UNSURE: readonly string[] = [
   'session-lost',
   'answer-lost',
   'etcd-away',
-] satisfies Refusal[]
+] satisfies RefusalReason[]
 
 export class StoreRefusal extends StackError {
   override readonly name = 'StoreRefusal'
@@ -210,17 +210,17 @@ export class StoreRefusal extends StackError {
   /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
 
-  /** @param told - in the form of {@link told} */
-  constructor(told: string) {
-    const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(told) as unknown as [string, string, string?]
+  /** @param reported - in the form of {@link reported} */
+  constructor(reported: string) {
+    const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(reported) as unknown as [string, string, string?]
     const [code, text] = Object.hasOwn(REFUSALS, reason)
-      ? REFUSALS[reason as Refusal]
+      ? REFUSALS[reason as RefusalReason]
       : (['ERR_PROTOCOL', reason] as const)
     const hint = revision === undefined ? HINTS.get(reason) : `revision ${revision} and later ones are known`
     super(code, text, hint === undefined ? {} : { hint })
     this.reason = reason
     this.revision = revision === undefined ? null : BigInt(revision)
-    this.told = told
+    this.told = reported
   }
 
   /** Whether the change may have been done all the same, as in `RpcError`. */
@@ -229,13 +229,13 @@ export class StoreRefusal extends StackError {
   }
 }
 
-export function refuseIf(condition: boolean, reason: Refusal): void {
+export function refuseIf(condition: boolean, reason: RefusalReason): void {
   if (condition) throw new StoreRefusal(reason)
 }
 
 /** @param compacted - before this revision, all is forgotten */
 export function refuseCompacted(condition: boolean, compacted: bigint): void {
-  if (condition) throw new StoreRefusal(`${'compacted' satisfies Refusal} ${compacted}`)
+  if (condition) throw new StoreRefusal(`${'compacted' satisfies RefusalReason} ${compacted}`)
 }
 
 /** The result of `act`, or its refusal in the form that a store sends. */

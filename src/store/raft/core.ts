@@ -10,7 +10,7 @@ import type { MembersAt, MembersChange, RaftOptions, RaftOutput, ReadPoint, Role
 import { ElectionClock } from './election-clock.ts'
 import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
-import { Membership } from './members.ts'
+import { MemberHistory } from './members.ts'
 import {
   type Append,
   type AskVote,
@@ -29,7 +29,7 @@ export class Raft {
   private part: Follower | Candidate | Leader
 
   constructor({ id, log, members, changes = [], settings, random, now, mayHaveForgotten }: RaftOptions) {
-    const membership = new Membership(members, changes)
+    const membership = new MemberHistory(members, changes)
     // 0 is reserved for a member that has forgotten nothing.
     this.self = new Standing({
       id,
@@ -132,7 +132,8 @@ export class Raft {
         return this.append(from, term, body.append, now)
       case RaftKind.RAFT_APPENDED:
         if (term > this.term) this.follow(term, null, now)
-        else if (term === this.term && this.part.role === 'leader') this.part.heard(from, body.appended, now)
+        else if (term === this.term && this.part.role === 'leader')
+          this.part.onAppended(from, body.appended, now)
         return this.endLeadership(now)
       case RaftKind.RAFT_PRE_VOTE:
         return this.preVote(from, term, body.preVote, now)
@@ -176,7 +177,7 @@ export class Raft {
       assert(term > this.term || this.leader === null, 'a term has one leader')
       this.follow(term, from, now)
     }
-    this.clock.heard(now)
+    this.clock.noteLeader(now)
     return true
   }
 

@@ -38,7 +38,7 @@ export class ElectionClock {
     this.rest(now)
   }
 
-  heard(now: Instant): void {
+  noteLeader(now: Instant): void {
     this.loyalUntil = after(now, this.loyalty)
     this.hasWaited = false
     this.rest(now)

@@ -5,7 +5,7 @@ import type { Answer, Question } from '../device/witness-types.ts'
 import { asOfEntry, changed, settled } from './change-members.ts'
 import type { MembersChange, ReadPoint } from './core-types.ts'
 import { mayVote, writeMembers } from './members.ts'
-import type { Peer } from './peer.ts'
+import type { RaftPeer } from './peer.ts'
 import { type Appended, type Entry, type Members, RaftKind } from './raft-types.ts'
 import { Replication } from './replication.ts'
 import { Rounds } from './rounds.ts'
@@ -121,7 +121,7 @@ export class Leader {
   /** Sends what there is to say. */
   act(): void {
     this.rounds.leave(this.isSignOfLifeDue)
-    this.replication.send(this.rounds.told, this.isCommitNewsDue)
+    this.replication.send(this.rounds.reported, this.isCommitNewsDue)
     if (this.isSignOfLifeDue || this.isCommitNewsDue) this.commitNewsAt = null
     this.isSignOfLifeDue = this.isCommitNewsDue = false
   }
@@ -132,7 +132,7 @@ export class Leader {
     this.witness.ask(now)
   }
 
-  heard(from: bigint, appended: Appended, now: Instant): void {
+  onAppended(from: bigint, appended: Appended, now: Instant): void {
     const peer = this.replication.peer(from)
     const { isAccepted, index, term, round } = appended
     if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
@@ -151,10 +151,10 @@ export class Leader {
     this.handOver()
   }
 
-  private noticeLife(peer: Peer, appended: Appended): void {
+  private noticeLife(peer: RaftPeer, appended: Appended): void {
     const { forgot } = appended
     if (forgot === peer.forgot) return
-    if (forgot !== 0) peer.forget(forgot, this.self.log.append(this.self.term, NOTHING), this.rounds.told)
+    if (forgot !== 0) peer.forget(forgot, this.self.log.append(this.self.term, NOTHING), this.rounds.reported)
     else if (peer.hasAll(appended)) peer.remember()
   }
 
@@ -162,7 +162,7 @@ export class Leader {
    * A member that may have lost state has recovered once it has an entry that the others committed without it after its
    * return. They would elect no candidate that lacks this entry, not even with a vote that the member has forgotten.
    */
-  private heal({ id, match, wholeAt, forgot }: Peer): void {
+  private heal({ id, match, wholeAt, forgot }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
     const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
     if (reached >= wholeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
@@ -299,8 +299,8 @@ export class Leader {
   isSilent(member: bigint, now: Instant): boolean {
     const peer = this.replication.peer(member)
     if (peer === undefined) return false
-    const heardAt = Math.max(peer.answeredRound, this.leadsSince)
-    return now > heardAt + SILENT_TIMEOUTS * this.self.settings.electionTimeout
+    const repliedAt = Math.max(peer.answeredRound, this.leadsSince)
+    return now > repliedAt + SILENT_TIMEOUTS * this.self.settings.electionTimeout
   }
 
   get isDeviceSilent(): boolean {

@@ -124,7 +124,7 @@ export class Links implements Others {
   }
 
   /** A member said something, so it is there. @returns what there is to say to it, then */
-  hear(from: Member, isGreeting: boolean): Promise<Said> {
+  receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
     const link = this.links.get(from.id)
     if (link !== undefined && (link.isLost || isGreeting)) this.drop(link)
     if (this.heard.size >= MEMBERS && !this.heard.has(from.id)) this.heard.clear()
@@ -143,7 +143,7 @@ export class Links implements Others {
       const said = await new RaftV1Client(client).say({ cluster: cluster(), from, messages })
       link.heardAt = this.now
       link.isLost = false
-      this.tellStranger(link, member, said.heard === Heard.OTHER_CLUSTER)
+      this.reportStranger(link, member, said.heard === Heard.OTHER_CLUSTER)
       if (said.heard !== Heard.HEARD) this.options.onUnreachable(member.id)
       else if (said.messages.length > 0) this.options.onAnswers(said.messages)
     } catch (error) {
@@ -162,7 +162,7 @@ export class Links implements Others {
    * Warns once: the member was started with the wrong directory, and is useless to this store until an operator fixes
    * that.
    */
-  private tellStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
+  private reportStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
     if (isStranger && !link.isStranger) {
       const what = `${name} at ${address} has the data of another store, and does not take part in this one`
       const todo = 'Stop it, give it its own directory or a new one, and start it again'

@@ -55,7 +55,7 @@ export const mayVote = ({ voters, leaving }: Members, id: bigint): boolean =>
   voters.includes(id) || leaving.includes(id)
 
 /** The members that a log has had since its last snapshot. */
-export class Membership {
+export class MemberHistory {
   /** In order. The first is from the snapshot, or older than it. */
   private history: MembersAt[]
 

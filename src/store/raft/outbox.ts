@@ -8,7 +8,7 @@ const NOTHING: RaftOutput = {
   ...{ toLoad: [], toSnapshot: [], toProbe: [], toDevice: [] },
 }
 
-export class Outbox {
+export class RaftOutbox {
   private messages: RaftMessage[] = []
   private messagesAfterFlush: RaftMessage[] = []
   private toLoad: { member: bigint; first: number }[] = []

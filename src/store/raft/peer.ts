@@ -11,7 +11,7 @@ import { hasVote } from './standing.ts'
  */
 export type PeerState = 'probing' | 'streaming' | 'loading' | 'restoring'
 
-export class Peer {
+export class RaftPeer {
   readonly id: bigint
   state: PeerState = 'probing'
   /** Durable there up to this entry, which is ours too. */
@@ -19,7 +19,7 @@ export class Peer {
   next: number
   /** The latest round that it answered. */
   answeredRound = 0
-  toldCommit = 0
+  reportedCommit = 0
   /**
    * Not 0: the member has lost entries, and perhaps votes. Ignore its earlier acknowledgements until it has stored an
    * entry written after we learned of the loss.

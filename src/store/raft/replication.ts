@@ -1,5 +1,5 @@
 /** How the entries of a leader get to the others, and how far they have come. */
-import { Peer } from './peer.ts'
+import { RaftPeer } from './peer.ts'
 import { reached } from './quorum.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
 import { hasVote, lastOfTerm, type Standing } from './standing.ts'
@@ -18,16 +18,16 @@ interface Shared {
 }
 
 /** A member that may have forgotten votes does not count. */
-const matchOf = (peer: Peer): number => (hasVote(peer.forgot) ? peer.match : 0)
-const roundOf = (peer: Peer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
+const matchOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.match : 0)
+const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
 
 export class Replication {
   private readonly self: Standing
   /** This member among the voters: it counts itself when its own disk has an entry. */
-  private readonly own: Peer
-  private readonly peers = new Map<bigint, Peer>()
-  private voters: readonly Peer[] = []
-  private leaving: readonly Peer[] = []
+  private readonly own: RaftPeer
+  private readonly peers = new Map<bigint, RaftPeer>()
+  private voters: readonly RaftPeer[] = []
+  private leaving: readonly RaftPeer[] = []
   /** Members that may go on with the quorum device, and that the device knows. */
   holders: readonly bigint[] = []
   private round = 0
@@ -35,7 +35,7 @@ export class Replication {
 
   constructor(self: Standing) {
     this.self = self
-    this.own = new Peer(self.id, 0)
+    this.own = new RaftPeer(self.id, 0)
     this.own.answeredRound = Number.POSITIVE_INFINITY
     this.flushed()
     this.regroup()
@@ -52,19 +52,19 @@ export class Replication {
     ids.delete(this.self.id)
     for (const id of this.peers.keys()) if (!ids.has(id)) this.peers.delete(id)
     for (const id of ids)
-      if (!this.peers.has(id)) this.peers.set(id, new Peer(id, this.self.log.lastIndex + 1))
-    const peerOf = (id: bigint): Peer => this.peers.get(id) ?? this.own
+      if (!this.peers.has(id)) this.peers.set(id, new RaftPeer(id, this.self.log.lastIndex + 1))
+    const peerOf = (id: bigint): RaftPeer => this.peers.get(id) ?? this.own
     this.voters = voters.map(peerOf)
     this.leaving = leaving.map(peerOf)
     this.holders = []
   }
 
-  peer(id: bigint): Peer | undefined {
+  peer(id: bigint): RaftPeer | undefined {
     return this.peers.get(id)
   }
 
   /** A voter that has everything, if there is one. */
-  get successor(): Peer | undefined {
+  get successor(): RaftPeer | undefined {
     return this.voters.find(peer => matchOf(peer) === this.self.log.lastIndex && peer !== this.own)
   }
 
@@ -78,7 +78,7 @@ export class Replication {
     return reached(this.voters, this.leaving, matchOf, ({ id }) => holders.includes(id))
   }
 
-  hasEverybody(index: number): boolean {
+  isOnAllMembers(index: number): boolean {
     return this.voters.every(peer => matchOf(peer) >= index)
   }
 
@@ -99,15 +99,15 @@ export class Replication {
     this.round = round
     this.latest = null
     for (const peer of this.peers.values()) {
-      const isBehind = isCommitNews && peer.toldCommit < this.self.commitIndex
+      const isBehind = isCommitNews && peer.reportedCommit < this.self.commitIndex
       if (!this.sendEntries(peer) && (isNewRound || isBehind)) this.sendSign(peer)
     }
   }
 
   /** @returns whether there was something */
-  private sendEntries(peer: Peer): boolean {
+  private sendEntries(peer: RaftPeer): boolean {
     const { log, outbox } = this.self
-    let isTold = false
+    let isReported = false
     while (peer.next <= log.lastIndex && peer.isReady) {
       if (log.termAt(peer.next - 1) === null) {
         this.restore(peer)
@@ -120,12 +120,12 @@ export class Replication {
         break
       }
       this.say(peer, shared)
-      isTold = true
+      isReported = true
     }
-    return isTold
+    return isReported
   }
 
-  private sendSign(peer: Peer): void {
+  private sendSign(peer: RaftPeer): void {
     const { log } = this.self
     const previousTerm = log.termAt(peer.next - 1)
     if (previousTerm === null && peer.state !== 'restoring') this.restore(peer)
@@ -136,7 +136,7 @@ export class Replication {
     this.say(peer, isSame ? latest : this.share(previousIndex, previousTerm ?? 0, NO_ENTRIES))
   }
 
-  private restore(peer: Peer): void {
+  private restore(peer: RaftPeer): void {
     peer.state = 'restoring'
     this.self.outbox.snapshot(peer.id)
   }
@@ -161,9 +161,9 @@ export class Replication {
     return this.latest
   }
 
-  private say(peer: Peer, { append, body, bytes }: Shared): void {
+  private say(peer: RaftPeer, { append, body, bytes }: Shared): void {
     this.self.send(peer.id, body)
-    peer.toldCommit = append.commit
+    peer.reportedCommit = append.commit
     if (bytes > 0) peer.sent(append.previousIndex + append.entries.length, bytes)
   }
 
@@ -181,7 +181,7 @@ export class Replication {
   }
 
   /** @param index - the latest entry of the member that may be ours too, with its term */
-  refused(peer: Peer, index: number, term: number): void {
+  refused(peer: RaftPeer, index: number, term: number): void {
     const { log } = this.self
     const { baseIndex } = log
     const at = lastOfTerm(log, baseIndex, Math.max(baseIndex, index), term)

@@ -1,7 +1,7 @@
 /** The state of a member that is independent of its role. */
 import type { RaftLog, RaftSettings } from './core-types.ts'
-import type { Membership } from './members.ts'
-import { Outbox } from './outbox.ts'
+import type { MemberHistory } from './members.ts'
+import { RaftOutbox } from './outbox.ts'
 import type { AskVote, RaftBody } from './raft-types.ts'
 
 /** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
@@ -16,10 +16,10 @@ export class Standing {
   readonly id: bigint
   readonly log: RaftLog
   readonly settings: RaftSettings
-  readonly membership: Membership
+  readonly membership: MemberHistory
   /** Tells this life from those before, as long as it may have forgotten something. */
   readonly life: number
-  readonly outbox = new Outbox()
+  readonly outbox = new RaftOutbox()
   commitIndex: number
 
   constructor(known: Pick<Standing, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {

@@ -104,13 +104,13 @@ export class WitnessTalk {
   private holding({ holders, since }: Witness): Holding | null {
     const { replication, self } = this
     const { voters, leaving } = this.members
-    const told = { leader: self.id, last: { term: self.term, subterm: since } }
+    const reported = { leader: self.id, last: { term: self.term, subterm: since } }
     if (holders.length > 0) {
       const isHeld = replication.reachedWith(holders) >= Math.max(since, this.firstIndex)
-      return isHeld && replication.holders !== holders ? { ...told, holders, isWhole: false } : null
+      return isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null
     }
     const isWhole = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
-    return isWhole && replication.hasEverybody(since) ? { ...told, holders: voters, isWhole } : null
+    return isWhole && replication.isOnAllMembers(since) ? { ...reported, holders: voters, isWhole } : null
   }
 
   /** @param answer - null if none came */

@@ -3,7 +3,7 @@
 import { refuseCompacted } from '../protocol/refusal.ts'
 import type { ChangesOfRevision, ChangesRequest, ChangesTold } from '../protocol/store-types.ts'
 import { weightOf } from '../protocol/weight.ts'
-import { type Change, type History, owned } from '../state/history.ts'
+import { type History, type KeyRevision, owned } from '../state/history.ts'
 import { rangeTest } from './watches.ts'
 
 /** Size limit of one answer; its last change may exceed it. */
@@ -22,7 +22,7 @@ export function changesFrom(history: History, { skip, since, ...range }: Changes
   const last = next + BigInt(LOOKED_AT_MAX)
   for (let bytes = 0; next <= history.revision && next < last && bytes < ANSWER_BYTES; next++, skip = 0) {
     const places = history.placesAt(next)
-    const changes: Change[] = []
+    const changes: KeyRevision[] = []
     let [at, matched] = [0, 0]
     for (; at < places.length; at++) {
       if (!isInRange(history.keyOf(places[at]!)) || matched++ < skip) continue
@@ -38,9 +38,9 @@ export function changesFrom(history: History, { skip, since, ...range }: Changes
   return { next, skip: 0, revisions }
 }
 
-const ownedChange = ({ now, before }: Change): Change => ({
+const ownedChange = ({ now, before }: KeyRevision): KeyRevision => ({
   now: owned(now),
   before: before && owned(before),
 })
-const weightOfChange = ({ now, before }: Change): number =>
+const weightOfChange = ({ now, before }: KeyRevision): number =>
   weightOf(now) + (before === null ? 0 : weightOf(before))

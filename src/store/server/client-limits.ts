@@ -2,7 +2,7 @@
  * Limits on what one client may ask of a store at a time, so that none uses up the memory and calls of others. A client
  * is an address, since connections are cheap. A lease granted before a restart is counted again at its first renewal.
  */
-import type { Refusal } from '../protocol/refusal.ts'
+import type { RefusalReason } from '../protocol/refusal.ts'
 
 export interface ClientLimits {
   /** Transactions and reads that are not answered. */
@@ -32,7 +32,7 @@ const REFUSED = {
   transactions: 'transactions-limit',
   watches: 'watches-limit',
   leases: 'leases-limit',
-} as const satisfies Record<keyof ClientLimits, Refusal>
+} as const satisfies Record<keyof ClientLimits, RefusalReason>
 
 type Held = Record<keyof ClientLimits, number>
 
@@ -47,7 +47,7 @@ export class ClientQuotas {
   }
 
   /** Takes so much of several limits, or nothing. @returns which one refuses it; null if none does */
-  take(client: string, wanted: Partial<Held>): Refusal | null {
+  take(client: string, wanted: Partial<Held>): RefusalReason | null {
     const held = this.heldBy(client)
     const names = Object.keys(wanted) as (keyof Held)[]
     const full = names.find(name => held[name] + wanted[name]! > this.limits[name])
@@ -64,7 +64,7 @@ export class ClientQuotas {
   }
 
   /** As {@link take}, for what comes most often. */
-  takeRequest(client: string, bytes: number): Refusal | null {
+  takeRequest(client: string, bytes: number): RefusalReason | null {
     const held = this.heldBy(client)
     const { limits } = this
     if (held.requests >= limits.requests) return REFUSED.requests

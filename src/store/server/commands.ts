@@ -8,7 +8,7 @@ import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { commandXdr } from '../protocol/store-codecs.ts'
 import { type Change, type Command, CommandKind, type TxnReply } from '../protocol/store-types.ts'
-import { doneOf, refusalOf, replyOf } from '../state/replies.ts'
+import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import type { Applied, StoreState } from '../state/state.ts'
 
 type Answer<T> = (applied: Applied) => T
@@ -93,7 +93,7 @@ export class Commands {
       try {
         return replyOf(await this.append({ kind: CommandKind.CHANGE, change }, doneOf, false))
       } catch (refusal) {
-        return refusalOf(refusal)
+        return refusalReply(refusal)
       }
     })
     this.options.log.decide()
@@ -125,8 +125,8 @@ export class Commands {
     const index = this.place(data)
     this.bytes += data.length
     return new Promise((resolve, reject) => {
-      const told = resolve as Pending['resolve']
-      this.pending.push({ index, command, answer, isPatient, resolve: told, reject })
+      const reported = resolve as Pending['resolve']
+      this.pending.push({ index, command, answer, isPatient, resolve: reported, reject })
     })
   }
 
@@ -214,7 +214,7 @@ function changeEach(state: StoreState, several: readonly Change[], onApplied: On
       onApplied(command, applied)
       return replyOf(doneOf(applied))
     } catch (refusal) {
-      return refusalOf(refusal)
+      return refusalReply(refusal)
     }
   })
 }

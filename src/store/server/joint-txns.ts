@@ -51,8 +51,8 @@ export class JointTxns {
   }
 
   /** Another store's decision. @returns null if this store has not received it */
-  heard(id: Uint8Array): boolean | null {
-    return this.state.decisions.heard(txnName(id))
+  outcomeOf(id: Uint8Array): boolean | null {
+    return this.state.decisions.outcomeOf(txnName(id))
   }
 
   /** Outcomes of other stores' transactions. */

@@ -1,12 +1,12 @@
 /** A summary of keys for display: some of them, and their total number. */
 import { KEY_TOLD_BYTES, KEYS_TOLD } from '../protocol/store-types.ts'
 
-export interface KeysTold {
+export interface ReportedKeys {
   readonly keys: readonly string[]
   readonly keyCount: number
 }
 
-export function keysTold(all: ReadonlySet<string>): KeysTold {
+export function reportedKeys(all: ReadonlySet<string>): ReportedKeys {
   const keys: string[] = []
   for (const key of all) {
     if (keys.length === KEYS_TOLD) break

@@ -1,7 +1,7 @@
 /** Leases by their number alone, for interfaces without cookies: any client that knows the number holds the lease. */
 
 import type { LeaseSeen } from '../protocol/store-types.ts'
-import type { Leases } from '../state/leases.ts'
+import type { LeaseTable } from '../state/leases.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
 /** The facts about a lease that are in the log, and so known to every member. */
@@ -19,10 +19,10 @@ export interface LeaseTimed extends LeaseLogged {
 const NONE: ReadonlySet<string> = new Set()
 
 export class LeasesById {
-  private readonly leases: Leases
+  private readonly leases: LeaseTable
   private readonly clock: LeaseClock
 
-  constructor(leases: Leases, clock: LeaseClock) {
+  constructor(leases: LeaseTable, clock: LeaseClock) {
     this.leases = leases
     this.clock = clock
   }
@@ -61,7 +61,7 @@ interface LeaseKeeper {
 }
 
 /** How long a lease lasts, for another member; 0 milliseconds if it has ended. @throws StoreRefusal `leader-lost` */
-export async function timeOf(
+export async function leaseTime(
   store: LeaseKeeper,
   lease: bigint,
   renews: boolean,

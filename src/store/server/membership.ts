@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
-import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { StoreV1Client } from '../protocol/store-client.ts'
 import {
   type LeaderTold,
@@ -19,7 +19,7 @@ import type { Replica } from './replica.ts'
 /** Until another node is given up that is to be added. */
 const ASK_MS = 3_000
 
-export interface Membership {
+export interface GroupMembership {
   leader(): LeaderTold
   members(): MembersTold
   /** @throws StoreRefusal */
@@ -29,12 +29,12 @@ export interface Membership {
 
 const NOWHERE: LeaderTold = { address: '', port: 0 }
 
-const refuse = (reason: Refusal): never => {
+const refuse = (reason: RefusalReason): never => {
   throw new StoreRefusal(reason)
 }
 
 /** The membership of a store that one node has alone. */
-export function aloneWith(told: () => Pick<MembersTold, 'cluster' | 'name'>): Membership {
+export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>): GroupMembership {
   const none = {
     self: 0n,
     address: '',
@@ -47,13 +47,13 @@ export function aloneWith(told: () => Pick<MembersTold, 'cluster' | 'name'>): Me
   }
   return {
     leader: () => NOWHERE,
-    members: () => ({ ...told(), ...none }),
+    members: () => ({ ...describe(), ...none }),
     found: async () => refuse('one-node'),
     change: async () => refuse('one-node'),
   }
 }
 
-export class ReplicaMembership implements Membership {
+export class ReplicaMembership implements GroupMembership {
   private readonly host: SocketHost
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal
@@ -82,7 +82,7 @@ export class ReplicaMembership implements Membership {
   }
 
   members(): MembersTold {
-    return this.replica().told()
+    return this.replica().describeMembers()
   }
 
   async found(): Promise<void> {

@@ -11,7 +11,7 @@ const WAIT_MS_MAX = 60_000
 /** Questions that wait at the same time, about 1 KiB each. */
 const WAITING_MAX = 100_000
 
-interface Told {
+interface CachedAnswer {
   readonly store: Store
   readonly key: string
   readonly end: string
@@ -25,7 +25,7 @@ export class Questions {
   private readonly time: { readonly clock: Clock; readonly timers: Timers }
   private waiting = 0
   /** The last answer, cached because many clients wait for the same change. */
-  private last: Told | null = null
+  private last: CachedAnswer | null = null
 
   constructor(time: Questions['time']) {
     this.time = time
@@ -33,26 +33,26 @@ export class Questions {
 
   /** @param context - of a call; null in the store's own program @throws StoreRefusal `compacted`, `too-many-wait` */
   async answer(store: Store, question: ChangesRequest, context: RpcContext | null): Promise<ChangesTold> {
-    const told = store.changesFrom(question)
-    if (told.revisions.length > 0 || told.next <= store.revision) return told
+    const reported = store.changesFrom(question)
+    if (reported.revisions.length > 0 || reported.next <= store.revision) return reported
     refuseIf(this.waiting >= WAITING_MAX, 'too-many-wait')
     context?.stepAside()
     this.waiting++
-    const since = await this.change(store, { ...question, since: told.next }, context?.signal)
+    const since = await this.change(store, { ...question, since: reported.next }, context?.signal)
     this.waiting--
     return since === null
-      ? { ...told, next: told.next > store.revision ? told.next : store.revision + 1n }
-      : this.tell(store, question, since)
+      ? { ...reported, next: reported.next > store.revision ? reported.next : store.revision + 1n }
+      : this.findChanges(store, question, since)
   }
 
-  private tell(store: Store, { key, end }: ChangesRequest, since: bigint): ChangesTold {
+  private findChanges(store: Store, { key, end }: ChangesRequest, since: bigint): ChangesTold {
     const { last } = this
     const { revision } = store
     const isNow = last?.store === store && last.revision === revision && last.since === since
     if (isNow && last.key === key && last.end === end) return last.told
-    const told = store.changesFrom({ key, end, since, skip: 0 })
-    this.last = { store, key, end, since, revision, told }
-    return told
+    const reported = store.changesFrom({ key, end, since, skip: 0 })
+    this.last = { store, key, end, since, revision, told: reported }
+    return reported
   }
 
   /**

@@ -36,7 +36,7 @@ export const ELECTION_MS = 500
  */
 const SIGNS = 25
 const LOYALTIES = 10
-const NOBODY: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
+const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
 const TERM = 1
 
 export interface ReplicaEvents {
@@ -122,7 +122,7 @@ export class Replica implements RaftV1Service {
       ...{ id: self.id, journal, clock, timers, random: options.random, others: links },
       members: {
         index: restored.applied,
-        members: (restored.members === null ? null : readMembers(restored.members)) ?? NOBODY,
+        members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,
       },
       keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
       settings: {
@@ -179,7 +179,7 @@ export class Replica implements RaftV1Service {
       })
     journal.append(
       TERM,
-      writeMembers({ ...NOBODY, all: [this.self], voters: [this.self.id], level: this.ownLevel }),
+      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.ownLevel }),
     )
     await journal.flush()
     this.events.onOver(null)
@@ -203,7 +203,7 @@ export class Replica implements RaftV1Service {
     return members.all.find(({ id }) => id === leader) ?? null
   }
 
-  told(): MembersTold {
+  describeMembers(): MembersTold {
     const { core } = this.log
     const { all, voters, witness } = core.members
     const stage = this.isWaiting
@@ -233,7 +233,7 @@ export class Replica implements RaftV1Service {
 
   say({ cluster, from, messages }: Say): Promise<Said> {
     if (this.isOther(cluster)) return Promise.resolve(said(Heard.OTHER_CLUSTER))
-    const answer = this.links.hear(from, messages.length === 0)
+    const answer = this.links.receiveFrom(from, messages.length === 0)
     this.log.receive(messages)
     return answer
   }

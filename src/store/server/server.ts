@@ -54,7 +54,7 @@ export class StoreServer {
   private readonly server: RpcServer
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
   private readonly parts: CommitParts
-  private readonly peers: Peers
+  private readonly peers: CommitPeers
   private readonly quotas: ClientQuotas
   private readonly asking = new Timer(() => this.resolve())
   private readonly scrubber: Scrubber
@@ -83,7 +83,7 @@ export class StoreServer {
     this.options = {
       ...options,
       folder: directory,
-      onUpkeepFailed: error => this.tell('error', 'store.not-saved', error),
+      onUpkeepFailed: error => this.logEvent('error', 'store.not-saved', error),
       random,
       clock,
       timers,
@@ -92,9 +92,9 @@ export class StoreServer {
     }
     this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
     this.scrubber = new Scrubber(host.runtime, async pause => {
-      await this.store?.scrub(pause).catch(error => this.tell('error', 'store.not-saved', error))
+      await this.store?.scrub(pause).catch(error => this.logEvent('error', 'store.not-saved', error))
     })
-    this.peers = new Peers(host)
+    this.peers = new CommitPeers(host)
     const { wallMs } = host.runtime
     const common = { store: () => this.current(), peerAt: this.peers.at.bind(this.peers), wallMs }
     this.parts = {
@@ -105,7 +105,7 @@ export class StoreServer {
     }
     // That it is being opened anew is in the log already, once and not for each call.
     const onError = (error: unknown): void => {
-      if (this.store !== null) this.tell('error', 'store.failed', error)
+      if (this.store !== null) this.logEvent('error', 'store.failed', error)
     }
     this.server = new RpcServer(host, { onError })
   }
@@ -195,7 +195,7 @@ export class StoreServer {
     if (this.store?.isLeading === true) {
       this.membership?.tend()
       this.parts.participant.askAgain()
-      this.parts.coordinator.tellAgain()
+      this.parts.coordinator.resendOutcomes()
       this.parts.sites.lookAgain()
     }
     this.arm(this.asking, RESOLVE_MS)
@@ -238,7 +238,7 @@ export class StoreServer {
 
   /** Reopening recovers the durable changes, and possibly some that were in progress. */
   private ended(error: StackError): void {
-    this.tell('error', 'store.ended', error)
+    this.logEvent('error', 'store.ended', error)
     this.isFull = isDiskFull(error)
     this.shut()
     this.arm(this.retry, REOPEN_MS)
@@ -266,13 +266,13 @@ export class StoreServer {
       await this.open()
       if (this.store !== null) this.host.runtime.event('info', 'store.opened', 'the store goes on')
     } catch (error) {
-      this.tell('error', 'store.closed', error)
+      this.logEvent('error', 'store.closed', error)
       this.isFull = isDiskFull(error)
       this.arm(this.retry, REOPEN_MS)
     }
   }
 
-  private tell(level: 'error', name: string, error: unknown): void {
+  private logEvent(level: 'error', name: string, error: unknown): void {
     this.host.runtime.event(level, name, (error as Error).message)
   }
 

@@ -35,9 +35,9 @@ import {
   type Together,
   type TxnReply,
 } from '../protocol/store-types.ts'
-import { refusalOf, replyOf, replyThatFits } from '../state/replies.ts'
-import { timeOf } from './leases-by-id.ts'
-import { aloneWith, type Membership } from './membership.ts'
+import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
+import { leaseTime } from './leases-by-id.ts'
+import { aloneWith, type GroupMembership } from './membership.ts'
 import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
 
@@ -54,7 +54,7 @@ export class StoreService implements StoreV1Service {
   private readonly name: string
   private readonly questions: Questions
   private readonly parts: CommitParts | null
-  private readonly membership: Membership
+  private readonly membership: GroupMembership
 
   /** @param current - another one after the disk refused something */
   constructor(
@@ -62,7 +62,7 @@ export class StoreService implements StoreV1Service {
     name: string,
     time: { readonly clock: Clock; readonly timers: Timers },
     parts: CommitParts | null = null,
-    membership: Membership = aloneWith(() => ({ cluster: current().cluster, name })),
+    membership: GroupMembership = aloneWith(() => ({ cluster: current().cluster, name })),
   ) {
     this.parts = parts
     this.membership = membership
@@ -76,9 +76,9 @@ export class StoreService implements StoreV1Service {
     try {
       return this.current()
         .change(change)
-        .then(context === undefined ? replyOf : replyThatFits, refusalOf)
+        .then(context === undefined ? replyOf : replyThatFits, refusalReply)
     } catch (refusal) {
-      return Promise.resolve(refusalOf(refusal))
+      return Promise.resolve(refusalReply(refusal))
     }
   }
 
@@ -95,7 +95,7 @@ export class StoreService implements StoreV1Service {
     try {
       return await this.current().changeAll(changes, command)
     } catch (refusal) {
-      const reply = refusalOf(refusal)
+      const reply = refusalReply(refusal)
       return changes.map(() => reply)
     }
   }
@@ -130,7 +130,7 @@ export class StoreService implements StoreV1Service {
   }
 
   async lease({ lease, renews }: LeaseQuestion): Promise<LeaseSeen> {
-    const outcome = await refusalOr(() => timeOf(this.current(), lease, renews))
+    const outcome = await refusalOr(() => leaseTime(this.current(), lease, renews))
     return typeof outcome === 'string'
       ? { refusal: outcome, ttlMs: 0, leftMs: 0, revision: 0n }
       : { refusal: '', ...outcome }
@@ -221,8 +221,10 @@ export class StoreService implements StoreV1Service {
 
   /** Changes from a revision on, at once if there are some, else as soon as there are. */
   async changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
-    const told = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
-    return typeof told === 'string' ? { isTold: false, refusal: told } : { isTold: true, told }
+    const reported = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
+    return typeof reported === 'string'
+      ? { isTold: false, refusal: reported }
+      : { isTold: true, told: reported }
   }
 
   /** A member that does not lead reports only its name. */

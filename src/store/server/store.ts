@@ -34,12 +34,12 @@ import {
 import { isCommand } from '../raft/members.ts'
 import { isReadOnly } from '../state/execute.ts'
 import type { History } from '../state/history.ts'
-import { doneOf, refusalOf, replyOf } from '../state/replies.ts'
+import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import type { Applied, StoreState } from '../state/state.ts'
 import { type ChangesPlace, changesFrom } from './changes-told.ts'
 import { applyOrRefuse, Commands } from './commands.ts'
 import { JointTxns } from './joint-txns.ts'
-import { keysTold } from './keys-told.ts'
+import { reportedKeys } from './keys-told.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
 import { isLocked, LockWaits } from './lock-waits.ts'
@@ -271,7 +271,7 @@ export class Store {
   changeAll(changes: readonly Change[], command: Uint8Array | null = null): Promise<readonly TxnReply[]> {
     if (changes.every(({ holder }) => holder === null)) return this.commands.changeEach(changes, command)
     // A lease may have expired, and the log not know it yet.
-    return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalOf)))
+    return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalReply)))
   }
 
   /** Keys were locked. */
@@ -337,7 +337,7 @@ export class Store {
     for (const { grant, keys } of this.state.leases.withKeys()) {
       if (leases.length === LEASES_TOLD) break
       const { lease, ttlMs } = grant
-      leases.push({ lease, ttlMs, leftMs: this.clock.leftMs(lease), ...keysTold(keys) })
+      leases.push({ lease, ttlMs, leftMs: this.clock.leftMs(lease), ...reportedKeys(keys) })
     }
     return { leases, others: this.leaseCount - leases.length }
   }

@@ -1,7 +1,7 @@
 /** Lets a store's old revisions and old log go. */
 import type { CommandLog } from '../journal/command-log.ts'
 import type { SavedPart } from '../protocol/store-types.ts'
-import { partsOf } from '../state/saved.ts'
+import { savedParts } from '../state/saved.ts'
 import type { StoreState } from '../state/state.ts'
 import { damageOf, type Pause } from './scrubber.ts'
 
@@ -101,7 +101,7 @@ export class Upkeep {
     return this.inTurn(async () => {
       const info = this.kept.applied()
       const members = log.membersAt(info.index)
-      const parts = partsOf(state.save(), members)
+      const parts = savedParts(state.save(), members)
       this.loggedBytes = this.savedBytes = 0
       const release = state.history.hold()
       try {

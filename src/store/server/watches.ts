@@ -1,12 +1,12 @@
 /** Notifies watches of changes as they happen. */
-import { type Change, type History, rangeEnd } from '../state/history.ts'
+import { type History, type KeyRevision, rangeEnd } from '../state/history.ts'
 
 export interface Watch {
   readonly key: string
   /** As in a range. */
   readonly end: string
   /** Called with the changes of one revision, in order, none left out. */
-  readonly onChanges: (revision: bigint, changes: readonly Change[]) => void
+  readonly onChanges: (revision: bigint, changes: readonly KeyRevision[]) => void
   /**
    * If given, called instead of `onChanges` for a range when a revision has very many changes, and for any watch when the revision jumps.
    * The watcher reads the history from this revision on.
@@ -61,7 +61,7 @@ export class Watches {
   publish(history: History): void {
     const { revision } = history
     const places = history.placesAt(revision)
-    let changes: readonly Change[] | null = null
+    let changes: readonly KeyRevision[] | null = null
     for (const watch of this.ofRanges)
       if (places.length > PUBLISHED_MAX && watch.onBehind !== undefined) watch.onBehind(revision)
       else {

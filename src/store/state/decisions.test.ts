@@ -14,12 +14,16 @@ it('what a person decided is not forgotten for what is decided later, and is sti
   decisions.add('mine', { ...decide, byHand: true }, prepared)
   decisions.add('first', decide, null)
   for (let i = 0; i < 10_000; i++) decisions.add(`${i}`, decide, null)
-  expect([decisions.has('first'), decisions.has('0'), decisions.heard('mine')]).toEqual([false, true, null])
+  expect([decisions.has('first'), decisions.has('0'), decisions.outcomeOf('mine')]).toEqual([
+    false,
+    true,
+    null,
+  ])
   decisions.add('mine', { ...decide, isCommitted: false }, null)
   expect(decisions.get('mine')?.byHand?.isContradicted).toBe(true)
   expect(decisions.all()).toHaveLength(10_001)
   decisions.add('agreed', { ...decide, byHand: true }, prepared)
   decisions.add('agreed', decide, null)
-  expect(decisions.heard('agreed')).toBe(true)
+  expect(decisions.outcomeOf('agreed')).toBe(true)
   expect(decisions.all().filter(({ byHand }) => byHand !== null)).toHaveLength(1)
 })

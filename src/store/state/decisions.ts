@@ -24,7 +24,7 @@ export class Decisions {
   }
 
   /** A manual decision proves nothing to others. @returns null if the coordinator's decision is not known */
-  heard(name: string): boolean | null {
+  outcomeOf(name: string): boolean | null {
     const known = this.get(name)
     return known === undefined || known.byHand !== null ? null : known.isCommitted
   }

@@ -4,13 +4,13 @@ import { atOnce, Budget, type Steps } from '../../base/steps.ts'
 import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
 import { RevisionLog } from './revision-log.ts'
 import { type Keyed, SortedKeys } from './sorted-keys.ts'
-import { NOWHERE, type Place, Versions } from './versions.ts'
+import { NOWHERE, type VersionPosition, Versions } from './versions.ts'
 
 /**
  * One change of one key: its new and its previous value. `now.changes` is 0 for a deletion. Values are views of the
  * store's memory: copy one to keep it, see {@link owned}.
  */
-export interface Change {
+export interface KeyRevision {
   readonly now: KeyValue
   readonly before: KeyValue | null
 }
@@ -18,7 +18,7 @@ export interface Change {
 interface Key extends Keyed {
   readonly number: number
   /** Its last version, a deletion too. */
-  latest: Place
+  latest: VersionPosition
 }
 
 const NOTHING = new Uint8Array(0)
@@ -63,7 +63,7 @@ export class History {
   /** The key that was loaded last: its values come one after the other. */
   private loaded: Key | null = null
   /** Changes of the transaction in progress. */
-  private changes: Place[] = []
+  private changes: VersionPosition[] = []
 
   /** Memory of all versions. */
   get bytes(): number {
@@ -81,12 +81,12 @@ export class History {
     return found === undefined ? null : this.existing(found.latest)
   }
 
-  private existing(place: Place): KeyValue | null {
+  private existing(place: VersionPosition): KeyValue | null {
     return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
   }
 
   /** @param place - valid until the next compaction is carried out; the value stays valid */
-  valueOf(place: Place): KeyValue {
+  valueOf(place: VersionPosition): KeyValue {
     const { versions } = this
     return {
       key: this.numbered[versions.owner(place)]!.key,
@@ -99,7 +99,7 @@ export class History {
   }
 
   /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
-  private placeAt({ latest }: Key, revision: number): Place {
+  private placeAt({ latest }: Key, revision: number): VersionPosition {
     const { versions } = this
     let place = latest
     if (revision <= this.last)
@@ -123,7 +123,7 @@ export class History {
     end: string,
     revision: bigint,
     most: number,
-    visit: (place: Place) => boolean,
+    visit: (place: VersionPosition) => boolean,
   ): string | null {
     const last = Number(revision)
     let next: string | null = null
@@ -212,7 +212,7 @@ export class History {
   }
 
   /** Gives a key one more version. */
-  private follow(key: Key, value: Uint8Array): Place {
+  private follow(key: Key, value: Uint8Array): VersionPosition {
     const { latest } = key
     if (latest !== NOWHERE) this.pastBytes += this.versions.valueBytes(latest)
     key.latest = this.versions.add(key.number, value, latest)
@@ -234,20 +234,20 @@ export class History {
   }
 
   /** The versions that a revision made, in the order of its changes. */
-  placesAt(revision: bigint): readonly Place[] {
+  placesAt(revision: bigint): readonly VersionPosition[] {
     return this.log.at(Number(revision))
   }
 
-  keyOf(place: Place): string {
+  keyOf(place: VersionPosition): string {
     return this.numbered[this.versions.owner(place)]!.key
   }
 
-  changeOf(place: Place): Change {
+  changeOf(place: VersionPosition): KeyRevision {
     return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
   }
 
   /** The changes of a revision that is not compacted. */
-  changesAt(revision: bigint): readonly Change[] {
+  changesAt(revision: bigint): readonly KeyRevision[] {
     return this.placesAt(revision).map(place => this.changeOf(place))
   }
 
@@ -313,7 +313,7 @@ export class History {
   }
 
   /** Forgets what a key was before a version; and a deletion, if it was done before the compacted revision. */
-  private forget(place: Place, isOlder: boolean): void {
+  private forget(place: VersionPosition, isOlder: boolean): void {
     const { versions } = this
     for (let old = versions.before(place); old !== NOWHERE; old = versions.before(place)) {
       this.pastBytes -= versions.valueBytes(old)
@@ -328,7 +328,7 @@ export class History {
     versions.drop(place)
   }
 
-  private moved(from: Place, to: Place): void {
+  private moved(from: VersionPosition, to: VersionPosition): void {
     const { versions } = this
     const key = this.numbered[versions.owner(to)]!
     if (key.latest === from) key.latest = to
@@ -353,9 +353,9 @@ export class History {
   }
 
   /** The versions of a key up to a revision, the oldest first, without those that are only kept for a hold. */
-  private placesOf({ latest }: Key, last: number, compacted: number): Place[] {
+  private placesOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
     const { versions } = this
-    const places: Place[] = []
+    const places: VersionPosition[] = []
     for (let place = latest; place !== NOWHERE; place = versions.before(place)) {
       const modified = versions.modified(place)
       if (modified <= last && (modified >= compacted || versions.changes(place) > 0)) places.push(place)

@@ -11,7 +11,7 @@ import type {
   TxnDone,
 } from '../protocol/store-types.ts'
 import type { LeaseBook } from './execute.ts'
-import { type Change, owned } from './history.ts'
+import { type KeyRevision, owned } from './history.ts'
 
 interface Lease {
   readonly grant: Grant
@@ -42,7 +42,7 @@ const ANSWERS_MAX = 16_384
 
 const inOrder = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
 
-export class Leases implements LeaseBook {
+export class LeaseTable implements LeaseBook {
   private readonly leases = new Map<bigint, Lease>()
   /** Keys that were changed under a lease with a savepoint, which is not over. */
   private readonly claims = new Map<string, bigint>()
@@ -128,7 +128,7 @@ export class Leases implements LeaseBook {
   }
 
   /** Records changes made under a lease that has a savepoint. */
-  note(lease: bigint, changes: readonly Change[]): void {
+  note(lease: bigint, changes: readonly KeyRevision[]): void {
     const undo = (this.leases.get(lease)!.undo ??= new Map())
     for (const { now, before } of changes)
       if (!undo.has(now.key)) this.claim(lease, undo, now.key, before && owned(before))

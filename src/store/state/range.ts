@@ -11,7 +11,7 @@ import {
 } from '../protocol/store-types.ts'
 import { weightOf } from '../protocol/weight.ts'
 import { type History, owned } from './history.ts'
-import type { Place } from './versions.ts'
+import type { VersionPosition } from './versions.ts'
 
 const NOTHING = new Uint8Array(0)
 /** Keys that are looked at in one step: more if they are only counted. */
@@ -42,7 +42,7 @@ export function* rangeInSteps(history: History, range: Range, present: bigint): 
   const isInOrder = isByKey(range)
   const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
   const room = range.countOnly ? 0 : isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
-  const visit = (place: Place): boolean => {
+  const visit = (place: VersionPosition): boolean => {
     count++
     if (found.length >= room) return true
     const value = history.valueOf(place)

@@ -1,12 +1,12 @@
 /** A store's replies to changes. */
-import { type Refusal, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone, TxnReply } from '../protocol/store-types.ts'
 import { weightOfResult } from '../protocol/weight.ts'
 import type { Applied } from './state.ts'
 
 /** Largest answer to a read over RPC, where a message has at most 4 MiB. */
 const ANSWER_BYTES_MAX = 3 * 1024 * 1024
-const TOO_LONG = 'answer-too-long' satisfies Refusal
+const TOO_LONG = 'answer-too-long' satisfies RefusalReason
 
 export const doneOf = ({ revision, txn }: Applied): TxnDone => ({ revision, result: txn! })
 
@@ -16,7 +16,7 @@ export const replyThatFits = (done: TxnDone): TxnReply =>
   weightOfResult(done.result) > ANSWER_BYTES_MAX ? { isDone: false, refusal: TOO_LONG } : replyOf(done)
 
 /** @throws what is no refusal */
-export function refusalOf(refusal: unknown): TxnReply {
+export function refusalReply(refusal: unknown): TxnReply {
   if (refusal instanceof StoreRefusal) return { isDone: false, refusal: refusal.told }
   throw refusal
 }

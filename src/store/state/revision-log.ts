@@ -1,24 +1,24 @@
 /** Which versions each revision made, since the last compaction. */
-import type { Place } from './versions.ts'
+import type { VersionPosition } from './versions.ts'
 
 /** Most revisions change one key. */
-export type Places = Place | Place[]
+export type VersionPositions = VersionPosition | VersionPosition[]
 
 /** Revisions that follow each other without a gap. */
 interface Run {
   first: number
-  readonly revisions: Places[]
+  readonly revisions: VersionPositions[]
 }
 
 /** Placeholder for a revision of which nothing is loaded yet. */
-const NONE: Place[] = []
+const NONE: VersionPosition[] = []
 
 export class RevisionLog {
   /** Oldest first. There are several only from a jump of the revision until what was before it is forgotten. */
   private readonly runs: Run[] = [{ first: 2, revisions: [] }]
 
   /** Adds the next revision. */
-  push(places: Places = NONE): void {
+  push(places: VersionPositions = NONE): void {
     this.runs.at(-1)!.revisions.push(places)
   }
 
@@ -35,20 +35,20 @@ export class RevisionLog {
   }
 
   /** @returns none for a revision that is not known */
-  at(revision: number): readonly Place[] {
+  at(revision: number): readonly VersionPosition[] {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first] ?? NONE
     return typeof places === 'number' ? [places] : places
   }
 
   /** Does nothing for a revision that is not known. */
-  set(revision: number, places: Places): void {
+  set(revision: number, places: VersionPositions): void {
     const { first, revisions } = this.runOf(revision)
     if (revisions[revision - first] !== undefined) revisions[revision - first] = places
   }
 
   /** Adds a version that was loaded to its revision. */
-  add(revision: number, place: Place): void {
+  add(revision: number, place: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first]
     if (places === NONE) revisions[revision - first] = place
@@ -57,7 +57,7 @@ export class RevisionLog {
   }
 
   /** A version is somewhere else now. */
-  move(revision: number, from: Place, to: Place): void {
+  move(revision: number, from: VersionPosition, to: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first]
     if (typeof places === 'number') revisions[revision - first] = to
@@ -65,7 +65,7 @@ export class RevisionLog {
   }
 
   /** Removes the revisions before one. @returns their versions, the oldest first */
-  *removeBefore(revision: number): Generator<Place> {
+  *removeBefore(revision: number): Generator<VersionPosition> {
     const removed = this.runs.map(run => {
       const revisions = run.revisions.splice(0, Math.max(0, revision - run.first))
       run.first += revisions.length

@@ -32,7 +32,7 @@ export interface SavedState extends SavedHead {
 }
 
 /** @param members - the members of the log; null if one node has it alone */
-export function* partsOf(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
+export function* savedParts(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
   const { cluster, revision, compacted } = saved
   yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }
   if (members !== null) yield { kind: PartKind.MEMBERS, members }

@@ -14,7 +14,7 @@ import {
   type Range,
   SortTarget,
 } from '../protocol/store-types.ts'
-import { partsOf } from './saved.ts'
+import { savedParts } from './saved.ts'
 import { type OneCommand, StoreState } from './state.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -66,7 +66,7 @@ const under = (lease: bigint, success: Operation[]): OneCommand => ({
 
 /** All that it holds. */
 const textOf = (state: StoreState): string =>
-  JSON.stringify([...partsOf(state.save(), null)], (_, value) =>
+  JSON.stringify([...savedParts(state.save(), null)], (_, value) =>
     value instanceof Uint8Array
       ? Buffer.from(value).toString('latin1')
       : typeof value === 'bigint'
@@ -76,7 +76,7 @@ const textOf = (state: StoreState): string =>
 
 function restoredFrom(state: StoreState): StoreState {
   const restored = new StoreState()
-  for (const part of partsOf(state.save(), null)) restored.load(part)
+  for (const part of savedParts(state.save(), null)) restored.load(part)
   return restored
 }
 
@@ -92,7 +92,7 @@ it('a snapshot has what was there when it was begun, whatever changes while it i
   state.apply(grant(1n))
   for (let i = 0; i < 3_000; i++) state.apply(change([put(`k${i % 2_500}`, `${i}`)]))
   const before = textOf(state)
-  const parts = partsOf(state.save(), null)
+  const parts = savedParts(state.save(), null)
   const taken = [parts.next().value!, parts.next().value!]
   state.apply({ kind: CommandKind.REVOKE, revoked: 1n })
   for (let i = 0; i < 3_000; i += 7) state.apply(change([put(`k${i}`, 'later'), remove(`k${i + 1}`)]))
@@ -110,7 +110,7 @@ it('a compaction while a snapshot is written takes nothing from it, and answers 
   both(change([put('k1', 'last')]))
   const before = textOf(held)
   const release = held.history.hold()
-  const parts = partsOf(held.save(), null)
+  const parts = savedParts(held.save(), null)
   const taken = [parts.next().value!]
   both({ kind: CommandKind.COMPACT, compacted: held.history.revision })
   for (const end of ['', 'k8'])
@@ -129,7 +129,7 @@ it('a snapshot has the order of changes within a revision, and what a large leas
   for (let i = 0; i < 60; i++) state.apply(change([put(`k${i}`, value)]))
   for (let i = 0; i < 60; i++) state.apply(under(1n, [put(`k${i}`, 'new')]))
   state.apply(change([put('c'), put('a'), put('b')]))
-  const parts = [...partsOf(state.save(), null)]
+  const parts = [...savedParts(state.save(), null)]
   const xdr = new XdrBytes()
   expect(Math.max(...parts.map(part => xdr.encode(savedPartXdr, part).length))).toBeLessThan(500_000)
   const restored = restoredFrom(state)

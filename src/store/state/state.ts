@@ -21,7 +21,7 @@ import {
 import { Decisions } from './decisions.ts'
 import { checkPart, execute, executePart } from './execute.ts'
 import { History } from './history.ts'
-import { Leases } from './leases.ts'
+import { LeaseTable } from './leases.ts'
 import { accessOf, Locks } from './locks.ts'
 import type { SavedState } from './saved.ts'
 
@@ -55,7 +55,7 @@ export class StoreState {
   cluster = 0n
   private readonly locks = new Locks()
   readonly history = new History()
-  readonly leases = new Leases()
+  readonly leases = new LeaseTable()
 
   /** @throws StoreRefusal nothing has changed then */
   apply(command: OneCommand): Applied {

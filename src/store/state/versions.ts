@@ -9,8 +9,8 @@ import type { Budget, Steps } from '../../base/steps.ts'
 import { unfilled } from '../../base/unfilled.ts'
 
 /** Where a version is: a number that can be compared, and that another version has later. */
-export type Place = number
-export const NOWHERE: Place = -1
+export type VersionPosition = number
+export const NOWHERE: VersionPosition = -1
 
 /** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
 const PAGE_BYTES = 256 * 1024
@@ -57,7 +57,7 @@ export class Versions {
   /** Pages of which less than half is needed. */
   private readonly sparse = new Set<number>()
 
-  private pageOf(place: Place): Page {
+  private pageOf(place: VersionPosition): Page {
     return this.pages[place >>> PAGE_BITS]!
   }
 
@@ -66,7 +66,7 @@ export class Versions {
    * @param owner - the number of its key
    * @param before - the version before this one, or {@link NOWHERE}
    */
-  add(owner: number, value: Uint8Array, before: Place): Place {
+  add(owner: number, value: Uint8Array, before: VersionPosition): VersionPosition {
     const at = this.room(wordsOf(value.length))
     const page = this.pageOf(at)
     const word = at & IN_PAGE
@@ -81,7 +81,7 @@ export class Versions {
   }
 
   /** @param changes - 0 for a deletion */
-  date(place: Place, created: number, modified: number, changes: number, lease: bigint): void {
+  date(place: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
     const { numbers, leases } = this.pageOf(place)
     const word = place & IN_PAGE
     numbers[word + CREATED] = created
@@ -90,7 +90,7 @@ export class Versions {
     leases[word + LEASE] = lease
   }
 
-  private room(words: number): Place {
+  private room(words: number): VersionPosition {
     if (words > PAGE_WORDS / 2) return this.newPage(words) * PAGE_WORDS
     let page = this.pages[this.current]
     if (page === undefined || page === null || page.used + words > PAGE_WORDS) {
@@ -127,55 +127,55 @@ export class Versions {
     return this.pages.reduce((sum, page) => sum + (page?.bytes.length ?? 0), 0)
   }
 
-  modified(place: Place): number {
+  modified(place: VersionPosition): number {
     return this.pageOf(place).numbers[(place & IN_PAGE) + MODIFIED]!
   }
 
-  created(place: Place): number {
+  created(place: VersionPosition): number {
     return this.pageOf(place).numbers[(place & IN_PAGE) + CREATED]!
   }
 
   /** 0 for a deletion. */
-  changes(place: Place): number {
+  changes(place: VersionPosition): number {
     return this.pageOf(place).numbers[(place & IN_PAGE) + CHANGES]!
   }
 
-  lease(place: Place): bigint {
+  lease(place: VersionPosition): bigint {
     return this.pageOf(place).leases[(place & IN_PAGE) + LEASE]!
   }
 
-  before(place: Place): Place {
+  before(place: VersionPosition): VersionPosition {
     return this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE]!
   }
 
-  private setBefore(place: Place, before: Place): void {
+  private setBefore(place: VersionPosition, before: VersionPosition): void {
     this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE] = before
   }
 
-  private after(place: Place): Place {
+  private after(place: VersionPosition): VersionPosition {
     return this.pageOf(place).numbers[(place & IN_PAGE) + AFTER]!
   }
 
-  private setAfter(place: Place, after: Place): void {
+  private setAfter(place: VersionPosition, after: VersionPosition): void {
     this.pageOf(place).numbers[(place & IN_PAGE) + AFTER] = after
   }
 
-  owner(place: Place): number {
+  owner(place: VersionPosition): number {
     return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES)]!
   }
 
-  valueBytes(place: Place): number {
+  valueBytes(place: VersionPosition): number {
     return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES) + 1]!
   }
 
   /** @returns a view: it never changes, but holding it keeps the whole page alive */
-  value(place: Place): Uint8Array {
+  value(place: VersionPosition): Uint8Array {
     const start = ((place & IN_PAGE) + HEAD_WORDS) * WORD
     return this.pageOf(place).bytes.subarray(start, start + this.valueBytes(place))
   }
 
   /** It is not needed any more: those around it follow each other. */
-  drop(place: Place): void {
+  drop(place: VersionPosition): void {
     const [before, after] = [this.before(place), this.after(place)]
     if (before !== NOWHERE) this.setAfter(before, after)
     if (after !== NOWHERE) this.setBefore(after, before)
@@ -201,7 +201,7 @@ export class Versions {
   /**
    * Moves live versions out of pages that are mostly empty. @param moved - called with each version's old and new place
    */
-  *tidy(budget: Budget, moved: (from: Place, to: Place) => void): Steps<void> {
+  *tidy(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
     for (const number of [...this.sparse]) {
       // It goes with its last version.
       const { used, halves } = this.pages[number]!
@@ -216,7 +216,7 @@ export class Versions {
     }
   }
 
-  private move(from: Place): Place {
+  private move(from: VersionPosition): VersionPosition {
     const after = this.after(from)
     const to = this.add(this.owner(from), this.value(from), this.before(from))
     this.date(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))

@@ -33,7 +33,7 @@ export class EtcdSite {
       'default',
       () => [`http://${STACK4}:${ETCD_PORT}`],
     )
-    const server = await EtcdServer.start(node, seen, { port: ETCD_PORT, tellLimit: () => {} })
+    const server = await EtcdServer.start(node, seen, { port: ETCD_PORT, reportLimit: () => {} })
     return new EtcdSite(tcp, folder, store, server)
   }
 

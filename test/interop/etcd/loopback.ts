@@ -32,7 +32,11 @@ export class Loopback {
       'default',
       () => [`http://${address}`],
     )
-    this.server = await EtcdServer.start(this.host, seen, { port, address: '127.0.0.1', tellLimit: () => {} })
+    this.server = await EtcdServer.start(this.host, seen, {
+      port,
+      address: '127.0.0.1',
+      reportLimit: () => {},
+    })
     return address
   }
 

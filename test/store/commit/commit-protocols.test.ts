@@ -1,7 +1,7 @@
 /** Three-phase commit and E3PC, in every run that there is within bounds. */
 import { describe, expect, it } from 'vitest'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
-import { allOf, type SiteSet, sitesOf, sizeOf } from '../../../src/store/commit/sites.ts'
+import { allOf, type SiteSet, siteCount, sitesOf } from '../../../src/store/commit/sites.ts'
 import { type E3pcLimits, E3pcRuns, type Mistake, undecided } from './e3pc-model.ts'
 import { type Faults, isStuck, threePhaseModel } from './three-phase-model.ts'
 
@@ -44,7 +44,7 @@ describe('store/commit: E3PC', () => {
     const model = new E3pcRuns(votes, limits)
     const known = new Set<string>()
     const majorities = Array.from({ length: 2 ** votes.length }, (_, set): SiteSet => set).filter(
-      set => 2 * sizeOf(set) > votes.length,
+      set => 2 * siteCount(set) > votes.length,
     )
     return explore(model, world => {
       const sites = model.at(world)

@@ -9,7 +9,7 @@ import {
   type Envelope,
   has,
   type SiteSet,
-  type Step,
+  type SiteStep,
   setOf,
   sitesOf,
 } from '../../../src/store/commit/sites.ts'
@@ -32,11 +32,11 @@ export interface E3pcLimits {
 
 export interface Mistake {
   /** What a site is after each step. */
-  readonly site?: (site: e3pc.Site) => e3pc.Site
+  readonly site?: (site: e3pc.E3pcSite) => e3pc.E3pcSite
   /** What a message says. */
-  readonly message?: (message: e3pc.Message) => e3pc.Message
+  readonly message?: (message: e3pc.E3pcMessage) => e3pc.E3pcMessage
   /** What a crash leaves. */
-  readonly crash?: (site: e3pc.Site) => e3pc.Site
+  readonly crash?: (site: e3pc.E3pcSite) => e3pc.E3pcSite
 }
 
 class Numbers<T> {
@@ -53,8 +53,8 @@ class Numbers<T> {
 
 export class E3pcRuns implements Model<E3pcWorld> {
   readonly first: E3pcWorld
-  private readonly sites = new Numbers<e3pc.Site>()
-  private readonly envelopes = new Numbers<Envelope<e3pc.Message>>()
+  private readonly sites = new Numbers<e3pc.E3pcSite>()
+  private readonly envelopes = new Numbers<Envelope<e3pc.E3pcMessage>>()
   private readonly limits: E3pcLimits
   /** What a site does with a message is worked out once. */
   private readonly done = new Map<number, Numbered>()
@@ -67,7 +67,7 @@ export class E3pcRuns implements Model<E3pcWorld> {
     this.first = { sites: sites.map(one => this.sites.of(one)).with(0, site), sent }
   }
 
-  private numbered({ site, sendAfterKept }: Step<e3pc.Site, e3pc.Message>): Numbered {
+  private numbered({ site, sendAfterKept }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): Numbered {
     const { site: ofSite = same, message: ofMessage = same } = this.limits.mistake ?? {}
     let sent = 0n
     for (const { message, ...more } of sendAfterKept) {
@@ -78,7 +78,7 @@ export class E3pcRuns implements Model<E3pcWorld> {
     return { site: this.sites.of(ofSite(site)), sent }
   }
 
-  at({ sites }: E3pcWorld): e3pc.Site[] {
+  at({ sites }: E3pcWorld): e3pc.E3pcSite[] {
     return sites.map(number => this.sites.all[number]!)
   }
 
@@ -133,7 +133,7 @@ export class E3pcRuns implements Model<E3pcWorld> {
   private step(
     site: number,
     action: number,
-    act: (site: e3pc.Site) => Step<e3pc.Site, e3pc.Message>,
+    act: (site: e3pc.E3pcSite) => SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>,
   ): Numbered {
     const key = site * ACTIONS_MAX + action
     let next = this.done.get(key)
@@ -174,7 +174,7 @@ function* bitsOf(set: bigint): Generator<number> {
 }
 
 /** Whether nothing will ever come of a message, but an answer that changes nothing. */
-function isVoidFor(site: e3pc.Site, { from, message }: Envelope<e3pc.Message>): boolean {
+function isVoidFor(site: e3pc.E3pcSite, { from, message }: Envelope<e3pc.E3pcMessage>): boolean {
   const { kept, task } = site
   if (e3pc.isDecided(site)) return true
   switch (message.kind) {
@@ -201,7 +201,7 @@ function isVoidFor(site: e3pc.Site, { from, message }: Envelope<e3pc.Message>): 
 
 const same = <T>(thing: T): T => thing
 
-function textOf(message: e3pc.Message): string {
+function textOf(message: e3pc.E3pcMessage): string {
   const { kind, ...more } = message
   return [kind, ...Object.entries(more).map(([name, value]) => `${name} ${value}`)].join(' ')
 }
@@ -210,10 +210,10 @@ function textOf(message: e3pc.Message): string {
  * From any state, a majority that stays connected decides: what its sites kept is all that they start from.
  * @returns who does not, if anybody
  */
-export function undecided(sites: readonly e3pc.Site[], connected: SiteSet): string | null {
+export function undecided(sites: readonly e3pc.E3pcSite[], connected: SiteSet): string | null {
   const now = sites.map(e3pc.restart)
-  const flying: Envelope<e3pc.Message>[] = []
-  const step = (at: number, { site, sendAfterKept }: Step<e3pc.Site, e3pc.Message>): void => {
+  const flying: Envelope<e3pc.E3pcMessage>[] = []
+  const step = (at: number, { site, sendAfterKept }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): void => {
     now[at] = site
     flying.push(...sendAfterKept.filter(({ to }) => has(connected, to)))
   }

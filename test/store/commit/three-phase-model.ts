@@ -10,18 +10,18 @@ import {
   type Envelope,
   has,
   type SiteSet,
-  type Step,
+  type SiteStep,
   setOf,
   sitesOf,
 } from '../../../src/store/commit/sites.ts'
 import { nameOf, problemOf, setName } from './commit-problems.ts'
 
 export interface ThreePhaseWorld {
-  readonly sites: readonly threePhase.Site[]
+  readonly sites: readonly threePhase.ThreePhaseSite[]
   readonly alive: SiteSet
   /** One of two sides of a partition; all if there is none. */
   readonly side: SiteSet
-  readonly flying: readonly Envelope<threePhase.Message>[]
+  readonly flying: readonly Envelope<threePhase.ThreePhaseMessage>[]
   readonly crashes: number
   readonly restarts: number
   readonly partitions: number
@@ -61,7 +61,7 @@ export function threePhaseModel(
 function after(
   world: ThreePhaseWorld,
   at: number,
-  { site, sendAfterKept }: Step<threePhase.Site, threePhase.Message>,
+  { site, sendAfterKept }: SiteStep<threePhase.ThreePhaseSite, threePhase.ThreePhaseMessage>,
 ): ThreePhaseWorld {
   // What goes to a dead site, or over a cut link, is gone.
   const sent = sendAfterKept.filter(({ to }) => has(reachOf(world, at), to))

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
-import { decide, type Found } from '../../../src/store/device/rule.ts'
+import { type DeviceReading, decide } from '../../../src/store/device/rule.ts'
 import { type DeviceState, type Question, QuestionKind } from '../../../src/store/device/witness-types.ts'
 import { type Bounds, DeviceRuns, type Mistake } from './device-model.ts'
 import { bit, commonOf, type DeviceWorld, has, memberOf, setName, sizeOf } from './device-world.ts'
@@ -142,7 +142,7 @@ describe('store/device: a Raft that has one', () => {
 })
 
 /** As if nobody had acknowledged anything yet. */
-const emptyState = (found: Found): Found => ({
+const emptyState = (found: DeviceReading): DeviceReading => ({
   ...found,
   state: {
     ...{ cluster: 0n, number: 1, revision: 0, term: 0, vote: 0n },

@@ -1,5 +1,5 @@
 /** A Raft with a quorum device, as {@link DeviceRuns} sees it. */
-import type { Found } from '../../../src/store/device/rule.ts'
+import type { DeviceReading } from '../../../src/store/device/rule.ts'
 import type { LogEnd } from '../../../src/store/device/witness-types.ts'
 
 /** Of a term. Some name holders, as a set of bits; 0 is nobody, and null is a command. */
@@ -33,13 +33,13 @@ export interface Term {
 export interface DeviceWorld {
   readonly members: readonly Member[]
   readonly terms: readonly (Term | null)[]
-  readonly device: Found
+  readonly device: DeviceReading
   /** Of all leaders together. */
   readonly committed: Log
   /** The last term in which something was. */
   readonly committedIn: number
   /** Of the device's state; it may come back. */
-  readonly copy: Found | null
+  readonly copy: DeviceReading | null
   /** How often the device may yet be replaced by an empty one. */
   readonly losses: number
   readonly problem: string | null
@@ -72,7 +72,7 @@ export function commonOf(a: Log, b: Log): number {
 
 const logText = (log: Log): string => log.map(({ term, holders }) => `${term}${holders ?? ''}`).join()
 
-function deviceText({ state }: Found): string {
+function deviceText({ state }: DeviceReading): string {
   if (state === null) return '-'
   const { term, vote, last, holders } = state
   return `${term} ${vote} ${last.term}.${last.subterm} ${holders.join('')}`

@@ -1,6 +1,6 @@
 /** Leases as an interface without cookies has them. */
 import { expect, it } from 'vitest'
-import { timeOf } from '../../../src/store/server/leases-by-id.ts'
+import { leaseTime } from '../../../src/store/server/leases-by-id.ts'
 import { Site } from '../site.ts'
 
 it('a lease is seen and renewed by its number alone, until it ends', async () => {
@@ -31,6 +31,6 @@ it('a lease whose number and cookie its client chose is granted once, though it 
   expect([...both, await world.until(store.grantAs(grant))]).toEqual([grant, grant, grant])
   const other = { ...grant, cookie: new Uint8Array(16).fill(2) }
   await expect(world.until(store.grantAs(other))).rejects.toMatchObject({ reason: 'lease-taken' })
-  expect(await world.until(timeOf(store, 7n, false))).toMatchObject({ ttlMs: 10_000, leftMs: 10_000 })
-  expect(await world.until(timeOf(store, 8n, true))).toMatchObject({ ttlMs: 0 })
+  expect(await world.until(leaseTime(store, 7n, false))).toMatchObject({ ttlMs: 10_000, leftMs: 10_000 })
+  expect(await world.until(leaseTime(store, 8n, true))).toMatchObject({ ttlMs: 0 })
 })

@@ -1,5 +1,5 @@
 /** A quorum device in the network of a group. Its state is durable whenever it answers. */
-import { decide, type Found, NOTHING } from '../../../src/store/device/rule.ts'
+import { type DeviceReading, decide, NOTHING } from '../../../src/store/device/rule.ts'
 import { type Answer, type Ask, QuestionKind, Verdict } from '../../../src/store/device/witness-types.ts'
 import type { Network } from './network.ts'
 
@@ -7,7 +7,7 @@ import type { Network } from './network.ts'
 export const DEVICE = 1_000n
 
 export class Device {
-  found: Found = NOTHING
+  found: DeviceReading = NOTHING
   helped = 0
   private readonly network: Network
 

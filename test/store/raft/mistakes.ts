@@ -152,8 +152,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a read relies on messages that left before it began',
     file: 'rounds.ts',
-    right: 'return this.confirmed === Number.POSITIVE_INFINITY ? this.told : this.begin(now)',
-    wrong: 'return this.told',
+    right: 'return this.confirmed === Number.POSITIVE_INFINITY ? this.reported : this.begin(now)',
+    wrong: 'return this.reported',
   },
   {
     name: 'a new leader reads before it knows what is committed',

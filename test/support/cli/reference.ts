@@ -7,7 +7,7 @@ import {
 } from '../../../src/cli/command.ts'
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts'
 import { optionForm, optionText, usageLine } from '../../../src/cli/help.ts'
-import { amountText, rangeText } from '../../../src/cli/plumb/plumb-settings.ts'
+import { amountText, settingRangeText } from '../../../src/cli/plumb/plumb-settings.ts'
 import { TCP_SETTING_RANGES } from '../../../src/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../../src/transport/settings.ts'
 
@@ -81,7 +81,7 @@ export function reference(commands: readonly CommandSpec[], groups: readonly Gro
 export function tcpSettingsReference(): string {
   const rows = (Object.keys(TCP_SETTING_RANGES) as (keyof TcpSettings)[]).map(name => {
     const range = TCP_SETTING_RANGES[name]
-    return `| \`${name}\` | ${amountText(TCP_SETTINGS[name], range)} | ${rangeText(range)} | ${range.text} |`
+    return `| \`${name}\` | ${amountText(TCP_SETTINGS[name], range)} | ${settingRangeText(range)} | ${range.text} |`
   })
   return `${[
     '# Settings of TCP',

@@ -2,7 +2,7 @@
 
 import { PassThrough } from 'node:stream'
 import type { CommandHost } from '../../../src/cli/command-host.ts'
-import { type Program, runProgram } from '../../../src/cli/program.ts'
+import { type CliProgram, runCli } from '../../../src/cli/program.ts'
 
 export interface Said {
   readonly code: number
@@ -23,7 +23,7 @@ export interface RunOptions {
 
 /** @param line - the words behind `putnext`, or one text that is cut at spaces */
 export async function runLine(
-  program: Program,
+  program: CliProgram,
   line: string | readonly string[],
   options: RunOptions = {},
 ): Promise<Said> {
@@ -32,7 +32,7 @@ export async function runLine(
   const host = { stdin, ...gather(options.tty === true), env: options.env ?? {} }
   Object.assign(host.stdout, { columns: options.columns })
   const words = typeof line === 'string' ? line.split(' ').filter(word => word !== '') : line
-  const code = await runProgram(program, words, host, options.signal ?? new AbortController().signal)
+  const code = await runCli(program, words, host, options.signal ?? new AbortController().signal)
   const { text, chunks } = host.stdout
   return { code, stdout: text, stderr: host.stderr.text, bytes: Buffer.concat(chunks) }
 }

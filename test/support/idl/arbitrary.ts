@@ -1,6 +1,6 @@
 /** Random values of an interface's types, in the shape that the generated codecs take. */
 import fc from 'fast-check'
-import { behindNames, type Field, type NamedType, type WireType } from '../../../src/rpc/idl/model.ts'
+import { behindNames, type IdlField, type NamedType, type WireType } from '../../../src/rpc/idl/model.ts'
 import { listEntryOf, type TypeScriptNames, visibleFields } from '../../../src/rpc/idl/typescript-names.ts'
 import { XdrOpaque } from '../../../src/rpc/xdr/index.ts'
 
@@ -54,12 +54,12 @@ export class Values {
     }
   }
 
-  #isBool({ type }: Field): boolean {
+  #isBool({ type }: IdlField): boolean {
     const real = behindNames(type)
     return real.kind === 'primitive' && real.primitive === 'bool'
   }
 
-  #hasRest({ type }: Field, taken: ReadonlySet<number>): boolean {
+  #hasRest({ type }: IdlField, taken: ReadonlySet<number>): boolean {
     const real = behindNames(type)
     if (real.kind === 'primitive') return real.primitive !== 'bool' || taken.size < 2
     return (
@@ -69,7 +69,7 @@ export class Values {
     )
   }
 
-  #record(fields: readonly Field[], depth: number): Arbitrary {
+  #record(fields: readonly IdlField[], depth: number): Arbitrary {
     const forms = this.#names.fields(fields)
     return fc.record(
       Object.fromEntries(fields.map(({ name, type }) => [forms.get(name)!, this.#wire(type, depth + 1)])),

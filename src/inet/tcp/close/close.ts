@@ -133,10 +133,10 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   releaseFlight(tcp, tcb)
   // In line to be accepted it has a listener, until that closes.
   const listener = (flags & F_UNACCEPTED) === 0 ? null : (tcb.user as Listener | null)
-  const told = (flags & (F_ORPHAN | F_UNACCEPTED)) === 0
-  const keeps = told || listener !== null
+  const reported = (flags & (F_ORPHAN | F_UNACCEPTED)) === 0
+  const keeps = reported || listener !== null
   releaseIntake(tcp, tcb, keeps && reason !== 'aborted' && reason !== 'no-memory')
-  if (told) tcp.host.closed(tcb, reason)
+  if (reported) tcp.host.closed(tcb, reason)
   else if (listener !== null) {
     tcp.counters['ended-unaccepted']++
     listener.died(tcb, reason)

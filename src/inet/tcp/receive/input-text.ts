@@ -31,7 +31,7 @@ export function textIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { intake } = tcb
   if ((seg.control & FIN) !== 0 || (intake?.hasFin && ((tcb.rcvNxt - intake.finSeq) | 0) >= 0))
     return finIn(tcp, tcb)
-  tellReadable(tcp, tcb)
+  notifyReadable(tcp, tcb)
 }
 
 /** Makes it the idealized segment: not before `rcvNxt`, not beyond the window. @returns false if nothing remains */
@@ -155,14 +155,14 @@ function finIn(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === ESTABLISHED) tcb.state = CLOSE_WAIT
   else if (tcb.state === FIN_WAIT_1) tcb.state = CLOSING
   else {
-    tellReadable(tcp, tcb)
+    notifyReadable(tcp, tcb)
     enterTimeWait(tcp, tcb)
     return
   }
-  tellReadable(tcp, tcb)
+  notifyReadable(tcp, tcb)
 }
 
-function tellReadable(tcp: Tcp, tcb: Tcb): void {
+function notifyReadable(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ORPHAN | F_UNACCEPTED)) === 0) tcp.host.readable(tcb)
 }
 

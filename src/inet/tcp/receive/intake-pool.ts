@@ -1,7 +1,7 @@
 /** Intake records: those in use, in the order in which they are looked at, and those to be used again. */
 import { assert } from '../../../base/assert.ts'
 import { Intake, type Tcb } from '../tcb.ts'
-import { Reassembly } from './reassembly.ts'
+import { TcpReassembly } from './reassembly.ts'
 
 /** Records in the pool; more are left to the garbage collector. */
 const POOL_MAX = 1_024
@@ -11,7 +11,7 @@ export const QUICK_ACKS = 16
 /** Records in use, the one that was looked at longest ago first, and records to be used again. */
 export class IntakePool {
   private free: Intake | null = null
-  private freeReassembly: Reassembly | null = null
+  private freeReassembly: TcpReassembly | null = null
   private freeCount = 0
   private freeReassemblyCount = 0
   private oldest: Intake | null = null
@@ -51,9 +51,9 @@ export class IntakePool {
     this.free = intake
   }
 
-  takeReassembly(): Reassembly {
+  takeReassembly(): TcpReassembly {
     const reassembly = this.freeReassembly
-    if (reassembly === null) return new Reassembly()
+    if (reassembly === null) return new TcpReassembly()
     this.freeReassembly = reassembly.next
     this.freeReassemblyCount--
     reassembly.next = null
@@ -61,7 +61,7 @@ export class IntakePool {
   }
 
   /** @param reassembly - empty */
-  giveReassembly(reassembly: Reassembly): void {
+  giveReassembly(reassembly: TcpReassembly): void {
     if (this.freeReassemblyCount >= POOL_MAX / 16) return
     this.freeReassemblyCount++
     reassembly.next = this.freeReassembly

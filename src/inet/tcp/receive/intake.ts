@@ -7,7 +7,7 @@ import type { Intake, Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { condensed, joined, wastesMemory } from './condense.ts'
 import { heldBytes } from './held-bytes.ts'
-import type { Reassembly } from './reassembly.ts'
+import type { TcpReassembly } from './reassembly.ts'
 
 /**
  * Gives the record back, unless there is something that its program has still to read.
@@ -157,7 +157,7 @@ export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
 const scratch = new Int32Array(8)
 
 /** Adds the newest ranges that are not on the list yet. */
-function newestOthers(reassembly: Reassembly, out: Int32Array, count: number): number {
+function newestOthers(reassembly: TcpReassembly, out: Int32Array, count: number): number {
   if (count < 2) return reassembly.newest(out, 2 * count, 4 - count)
   const found = reassembly.newest(scratch, 0, 4)
   let added = 0

@@ -5,7 +5,7 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { Arena } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { chainOf, flat } from '../../../streams/testing/messages.ts'
-import { Reassembly } from './reassembly.ts'
+import { TcpReassembly } from './reassembly.ts'
 
 const arena = (): Arena => new Arena({ sizeBytes: 4 * 1024 * 1024, poison: true })
 
@@ -21,11 +21,11 @@ function piece(a: Arena, seq: number, length: number, places: readonly number[] 
 }
 
 /** All ranges with their bytes, which are checked. */
-function ranges(r: Reassembly): [number, number][] {
+function ranges(r: TcpReassembly): [number, number][] {
   return Array.from({ length: r.count }, (_, i) => [r.startAt(i), r.endAt(i)])
 }
 
-function takeAll(r: Reassembly, seq: number): Uint8Array {
+function takeAll(r: TcpReassembly, seq: number): Uint8Array {
   const parts: number[] = []
   for (let mp = r.takeAt(seq); mp !== null; ) {
     const { next } = mp
@@ -40,7 +40,7 @@ function takeAll(r: Reassembly, seq: number): Uint8Array {
 describe('inet/tcp/reassembly', () => {
   it('SHLD-31: pieces in any order make ranges without gaps, which are taken in order', () => {
     const a = arena()
-    const r = new Reassembly()
+    const r = new TcpReassembly()
     r.insert(piece(a, 300, 100), 300, 100)
     r.insert(piece(a, 100, 100), 100, 100)
     expect(ranges(r)).toEqual([
@@ -57,7 +57,7 @@ describe('inet/tcp/reassembly', () => {
 
   it('RFC 2018 §4: the ranges that grew last come first, four of them', () => {
     const a = arena()
-    const r = new Reassembly()
+    const r = new TcpReassembly()
     for (const seq of [100, 200, 300, 400, 500]) r.insert(piece(a, seq, 10), seq, 10)
     r.insert(piece(a, 210, 10), 210, 10)
     const out = new Int32Array(8)
@@ -69,7 +69,7 @@ describe('inet/tcp/reassembly', () => {
 
   it('RFC 2883 §4: what was there already is told', () => {
     const a = arena()
-    const r = new Reassembly()
+    const r = new TcpReassembly()
     const insert = (seq: number, length: number): number[] => {
       r.insert(piece(a, seq, length), seq, length)
       return [r.duplicateLeft, r.duplicateRight]
@@ -85,7 +85,7 @@ describe('inet/tcp/reassembly', () => {
 
   it('the newest goes first, message by message', () => {
     const a = arena()
-    const r = new Reassembly()
+    const r = new TcpReassembly()
     for (const seq of [100, 110, 200, 210]) r.insert(piece(a, seq, 10), seq, 10)
     const { held } = r
     expect(r.pruneHighest()).toBe(held / 4)
@@ -104,7 +104,7 @@ describe('inet/tcp/reassembly', () => {
   it('SegmentSmack: a one-byte piece in front of 8,000 others costs what it costs in front of 500', () => {
     const a = new Arena({ sizeBytes: 64 * 1024 * 1024 })
     const stepsOfEach = (count: number): number => {
-      const r = new Reassembly()
+      const r = new TcpReassembly()
       const steps = countSteps('/inet/tcp/receive/reassembly.', () => {
         for (let i = count; i > 0; i--) r.insert(piece(a, 2 * i, 1), 2 * i, 1)
       })
@@ -133,7 +133,7 @@ describe('inet/tcp/reassembly', () => {
     fc.assert(
       fc.property(base, fc.array(step, { maxLength: 40 }), (origin, steps) => {
         const a = arena()
-        const r = new Reassembly()
+        const r = new TcpReassembly()
         let have = new Set<number>()
         const at = (n: number): number => (origin + n) | 0
         for (const s of steps) {

@@ -13,7 +13,7 @@ const RANGES_MIN = 16
 /** Ranges kept in the order in which they last grew: what fits a SACK option. */
 const RECENT_MAX = 4
 
-export class Reassembly {
+export class TcpReassembly {
   /** Ranges. */
   count = 0
   /** Messages in all ranges. */
@@ -35,7 +35,7 @@ export class Reassembly {
   duplicateLeft = 0
   duplicateRight = 0
   /** Next in the pool. */
-  next: Reassembly | null = null
+  next: TcpReassembly | null = null
 
   constructor() {
     for (let i = RANGES_MIN - 1; i >= 0; i--) this.free[this.freeCount++] = i

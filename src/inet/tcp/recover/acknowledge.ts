@@ -78,7 +78,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     // Last, with all in order: a free routine may call back.
     freemsg(freed)
   }
-  if (advanced > 0) tellRoom(tcp, tcb)
+  if (advanced > 0) notifyRoom(tcp, tcb)
   return true
 }
 
@@ -211,7 +211,7 @@ function growBuffer(tcp: Tcp, tcb: Tcb): void {
 }
 
 /** A third of the buffer is free again: worth waking the program for. */
-function tellRoom(tcp: Tcp, tcb: Tcb): void {
+function notifyRoom(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_WANTS_ROOM) === 0 || tcb.state === CLOSED) return
   if (3 * sendRoom(tcp, tcb) < sendLimit(tcp, tcb)) return
   tcb.flags &= ~F_WANTS_ROOM

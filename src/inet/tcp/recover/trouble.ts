@@ -3,7 +3,7 @@
  * IP is advised to look for another route, and the program is notified (§3.9.1.8), long before R2 ends the connection.
  */
 import { errorMeaning } from '../../../transport/path-errors.ts'
-import { F_ERROR_TOLD, F_TROUBLE_TOLD, type Tcb } from '../tcb.ts'
+import { F_ERROR_REPORTED, F_TROUBLE_REPORTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
 /**
@@ -14,8 +14,8 @@ export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
   if (expiries < Math.max(1, tcp.settings.r1Retries)) return
   // RFC 9293 §3.8.3 (b), MUST-20: at R1 and at every later expiry, as the way may come and go.
   tcp.host.paths.doubtPath(tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3)
-  if ((tcb.flags & F_TROUBLE_TOLD) !== 0) return
-  tcb.flags |= F_TROUBLE_TOLD
+  if ((tcb.flags & F_TROUBLE_REPORTED) !== 0) return
+  tcb.flags |= F_TROUBLE_REPORTED
   tcp.counters['delivery-doubted']++
   // §3.8.3 (e), SHLD-9.
   tcp.host.trouble(tcb, 0)
@@ -29,14 +29,14 @@ export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
 export function softErrorCame(tcp: Tcp, tcb: Tcb, code: number): void {
   tcb.softError = code
   tcp.counters['errors-soft']++
-  if ((tcb.flags & F_ERROR_TOLD) !== 0) return
-  tcb.flags |= F_ERROR_TOLD
+  if ((tcb.flags & F_ERROR_REPORTED) !== 0) return
+  tcb.flags |= F_ERROR_REPORTED
   tcp.host.trouble(tcb, code)
 }
 
 /** The peer acknowledged something, or answered a probe: the next trouble is another. */
 export function troubleOver(tcb: Tcb): void {
-  tcb.flags &= ~(F_TROUBLE_TOLD | F_ERROR_TOLD)
+  tcb.flags &= ~(F_TROUBLE_REPORTED | F_ERROR_REPORTED)
 }
 
 /** A one-line description for users. @param code - code of an ICMP error; 0: the peer does not answer */

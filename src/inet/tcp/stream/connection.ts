@@ -38,13 +38,13 @@ import { urgentAhead, urgentOut } from '../receive/urgent.ts'
 import { send, sendRoom } from '../send/send.ts'
 import {
   type ConnectionUser,
-  F_EOF_TOLD,
+  F_EOF_REPORTED,
   F_FIN_QUEUED,
   F_FIN_RECEIVED,
   F_WANTS_ROOM,
   type Tcb,
 } from '../tcb.ts'
-import type { Transport } from './transport.ts'
+import type { TcpTransport } from './transport.ts'
 
 /** Bytes and messages that go up before the program reads. It has them in hand, so they are out of the core's reach when memory is short. */
 export const HEAD_BYTES = 256 * 1024
@@ -52,10 +52,10 @@ const HEAD_MESSAGES = 32
 /** From here on a buffer takes its last message whole, however long a program makes it. */
 const SEND_BUFFER_LARGE = 256 * 1024
 
-export class Connection implements ConnectionUser, ConnectionEnd {
+export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
   readonly q: AnyQueue
-  readonly transport: Transport
+  readonly transport: TcpTransport
   /** Stays when the connection is over, for its names and the data that was not taken. */
   tcb: Tcb | null = null
   /** Why it is over; null while it lives. */
@@ -65,7 +65,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
   /** Nothing goes up any more: the program was notified of the end, or has closed. */
   silent = false
 
-  constructor(q: AnyQueue, transport: Transport) {
+  constructor(q: AnyQueue, transport: TcpTransport) {
     this.q = q
     this.transport = transport
     q.stream.setReadLimits(HEAD_BYTES, HEAD_BYTES)
@@ -135,7 +135,7 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     }
     while (this.hasRoom()) {
       const mp = takeUp(tcp, tcb)
-      if (mp === null) return this.tellEnd(tcb)
+      if (mp === null) return this.reportEnd(tcb)
       // The sender may wait for what the program is about to read.
       if (2 * ((tcb.rcvAdv - tcb.rcvNxt) | 0) <= tcb.rcvBuf) q.next!.forward.wantsWriter = true
       this.up(mp)
@@ -152,16 +152,16 @@ export class Connection implements ConnectionUser, ConnectionEnd {
     this.pull()
   }
 
-  private tellEnd(tcb: Tcb): void {
-    if (atEof(tcb) && (tcb.flags & F_EOF_TOLD) === 0) {
-      if (!this.tell(makePrimitive(this.arena, ORDREL_IND))) return
-      tcb.flags |= F_EOF_TOLD
+  private reportEnd(tcb: Tcb): void {
+    if (atEof(tcb) && (tcb.flags & F_EOF_REPORTED) === 0) {
+      if (!this.sendUp(makePrimitive(this.arena, ORDREL_IND))) return
+      tcb.flags |= F_EOF_REPORTED
     }
     if (this.reason === null) return
-    if (this.tell(makeDisconnect(this.arena, this.reason))) this.silent = true
+    if (this.sendUp(makeDisconnect(this.arena, this.reason))) this.silent = true
   }
 
-  private tell(mp: Mblk | null): boolean {
+  private sendUp(mp: Mblk | null): boolean {
     if (mp === null) this.transport.retryLater(this.q)
     else this.up(mp)
     return mp !== null

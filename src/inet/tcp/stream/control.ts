@@ -5,36 +5,40 @@
 
 import { destinationOf } from '../../../base/address.ts'
 import { StackError } from '../../../base/errors.ts'
-import { addressOf, fields, integer } from '../../../transport/arguments.ts'
+import { addressArgument, fields, integer } from '../../../transport/arguments.ts'
 import type { ConnectionEnd } from '../../../transport/ends.ts'
 import { readConnectionSettings, readTcpSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import {
   CONNECT_FIELDS,
-  type ConnectOptions,
   LISTEN_FIELDS,
-  type ListenOptions,
+  type TcpConnectOptions,
+  type TcpListenOptions,
 } from '../../../transport/tcp-options.ts'
 import type { ListenRequest } from '../open/listener.ts'
 import type { ConnectRequest } from '../open/open.ts'
 import type { ConnectionUser } from '../tcb.ts'
 import type { Listening } from './listening.ts'
-import type { Transport } from './transport.ts'
+import type { TcpTransport } from './transport.ts'
 
 /** Options of `Stream.open(runtime, 'tcp', { options })`: exactly one of them. */
 export type TcpOpenOptions =
-  | { readonly connect: ConnectOptions }
-  | { readonly listen: ListenOptions }
+  | { readonly connect: TcpConnectOptions }
+  | { readonly listen: TcpListenOptions }
   /** Takes the next connection of a listener that has one. */
   | { readonly accept: Listening }
 
-export function connectRequest(transport: Transport, options: unknown, user: ConnectionUser): ConnectRequest {
+export function connectRequest(
+  transport: TcpTransport,
+  options: unknown,
+  user: ConnectionUser,
+): ConnectRequest {
   const given = fields('connect', options, CONNECT_FIELDS)
   const { localAddress } = given
   const local =
-    localAddress === undefined ? undefined : transport.withZone(addressOf('connect', localAddress))
+    localAddress === undefined ? undefined : transport.withZone(addressArgument('connect', localAddress))
   return {
-    remote: destinationOf(transport.withZone(addressOf('connect', given['address'])), local ?? null),
+    remote: destinationOf(transport.withZone(addressArgument('connect', given['address'])), local ?? null),
     remotePort: integer('connect', 'port', given['port'], 1, 65_535),
     local,
     localPort: portOf('connect', 'localPort', given['localPort']),
@@ -44,12 +48,12 @@ export function connectRequest(transport: Transport, options: unknown, user: Con
   }
 }
 
-export function listenRequest(transport: Transport, options: unknown): ListenRequest {
+export function listenRequest(transport: TcpTransport, options: unknown): ListenRequest {
   const given = fields('listen', options, LISTEN_FIELDS)
   const { address, backlog } = given
   return {
     address:
-      address === undefined || address === '' ? null : transport.withZone(addressOf('listen', address)),
+      address === undefined || address === '' ? null : transport.withZone(addressArgument('listen', address)),
     port: portOf('listen', 'port', given['port']),
     ...(backlog === undefined ? {} : { backlog: integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1) }),
     ipv6Only: given['ipv6Only'] === true,
@@ -62,7 +66,7 @@ function portOf(command: string, name: string, value: unknown): number {
   return value === undefined ? 0 : integer(command, name, value, 0, 65_535)
 }
 
-function settingsOf(transport: Transport, given: unknown, before: ConnectionSettings): ConnectionSettings {
+function settingsOf(transport: TcpTransport, given: unknown, before: ConnectionSettings): ConnectionSettings {
   return given === undefined ? before : transport.share(readConnectionSettings(given, before))
 }
 
@@ -82,7 +86,7 @@ export function connectionRequest(c: ConnectionEnd, command: string, argument: u
 }
 
 /** Changes settings of the stack, all or none. @throws StackError `ERR_BAD_CONFIG` */
-export function setTcp(transport: Transport, given: unknown): Readonly<TcpSettings> {
+export function setTcp(transport: TcpTransport, given: unknown): Readonly<TcpSettings> {
   const { tcp } = transport
   Object.assign(tcp.settings, readTcpSettings(given, tcp.settings))
   tcp.halfOpen.limit = tcp.settings.synBacklog

@@ -5,21 +5,21 @@ import { FIN_WAIT_2, stateName } from '../../../transport/states.ts'
 import { tcpInfo } from '../info.ts'
 import { listenerName, localName, remoteName } from '../names.ts'
 import { F_ORPHAN, type Tcb } from '../tcb.ts'
-import { Connection } from './connection.ts'
+import { ConnectionStream } from './connection.ts'
 import type { Listening } from './listening.ts'
-import type { ListeningStream, Transport } from './transport.ts'
+import type { ListeningStream, TcpTransport } from './transport.ts'
 
 /** Connections that are shown one by one; all are counted. */
 const SHOWN_MAX = 256
 
 /** The name of a connection's stream, or a listener's. */
-export function streamName(state: Connection | Listening): string {
-  if (!(state instanceof Connection)) return `tcp:${nameText(listenerName(state.listener))}`
+export function streamName(state: ConnectionStream | Listening): string {
+  if (!(state instanceof ConnectionStream)) return `tcp:${nameText(listenerName(state.listener))}`
   const { tcb } = state
   return tcb === null ? 'tcp:closed' : `tcp:${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
 }
 
-export function describeConnection(c: Connection): object {
+export function describeConnection(c: ConnectionStream): object {
   const { tcb, transport, q } = c
   if (tcb === null) return { state: 'CLOSED' }
   return {
@@ -45,7 +45,7 @@ export function describeListening({ listener: l }: ListeningStream): object {
   }
 }
 
-export function describeTcp(transport: Transport): object {
+export function describeTcp(transport: TcpTransport): object {
   const { tcp } = transport
   const states: Record<string, number> = {}
   const connections: object[] = []
@@ -71,8 +71,8 @@ export function describeTcp(transport: Transport): object {
   }
 }
 
-function describeTcb(transport: Transport, tcb: Tcb): object {
-  if (tcb.user instanceof Connection) return describeConnection(tcb.user)
+function describeTcb(transport: TcpTransport, tcb: Tcb): object {
+  if (tcb.user instanceof ConnectionStream) return describeConnection(tcb.user)
   return {
     local: nameText(localName(tcb)),
     remote: nameText(remoteName(tcb)),

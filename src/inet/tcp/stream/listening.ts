@@ -11,20 +11,20 @@ import { listenerName } from '../names.ts'
 import { acceptNext, closeListener, listen } from '../open/listen.ts'
 import type { Listener, ListenRequest } from '../open/listener.ts'
 import type { Tcb } from '../tcb.ts'
-import type { Transport } from './transport.ts'
+import type { TcpTransport } from './transport.ts'
 
 export class Listening implements ListeningEnd {
   /** Read queue of the driver's end of its stream. */
   readonly q: AnyQueue
-  readonly transport: Transport
+  readonly transport: TcpTransport
   readonly listener: Listener
   readonly isOpen = true
   readonly error = null
   /** The program knows that connections wait. */
-  private told = false
+  private reported = false
 
   /** @throws StackError as {@link listen} */
-  constructor(q: AnyQueue, transport: Transport, request: ListenRequest) {
+  constructor(q: AnyQueue, transport: TcpTransport, request: ListenRequest) {
     this.q = q
     this.transport = transport
     transport.touch()
@@ -42,29 +42,29 @@ export class Listening implements ListeningEnd {
   }
 
   /** Connections wait. */
-  tell(): void {
-    if (this.told) return
+  notify(): void {
+    if (this.reported) return
     const mp = makePrimitive(this.transport.runtime.arena, CONN_IND)
     if (mp === null) return this.transport.retryLater(this.q)
-    this.told = true
+    this.reported = true
     putnext(this.q, mp)
   }
 
   /** The read queue's service procedure: there may be a block now. */
   serveRead(): void {
-    if (this.listener.waiting > 0) this.tell()
+    if (this.listener.waiting > 0) this.notify()
   }
 
   /** Repeats the notification, for a program that was not listening the first time. */
-  tellAgain(): void {
+  notifyAgain(): void {
     if (this.listener.waiting === 0) return
-    this.told = false
-    this.tell()
+    this.reported = false
+    this.notify()
   }
 
   /** Whether a connection is waiting; if not, the program will be notified when one is. */
   get hasNext(): boolean {
-    if (this.listener.waiting === 0) this.told = false
+    if (this.listener.waiting === 0) this.reported = false
     return this.listener.waiting > 0
   }
 

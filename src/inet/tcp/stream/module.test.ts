@@ -25,7 +25,7 @@ import {
 } from '../../../transport/primitives.ts'
 import { InetStack } from '../../stack.ts'
 import { emitTcp, RST, SYN } from '../../wire/tcp.ts'
-import type { Connection } from './connection.ts'
+import type { ConnectionStream } from './connection.ts'
 import type { TcpOpenOptions } from './control.ts'
 import type { Listening } from './listening.ts'
 import { tcpDriver } from './module.ts'
@@ -166,7 +166,7 @@ describe('inet/tcp/module: streams', () => {
 
   it('an end that no block is left for is told when there is one', () => {
     const { client } = listenAndConnect()
-    const c = client.bottom.state as Connection
+    const c = client.bottom.state as ConnectionStream
     const taken: Mblk[] = []
     for (let mp = allocb(t.arena, 1); mp !== null; mp = allocb(t.arena, 1)) taken.push(mp)
     c.abort()
@@ -183,7 +183,7 @@ describe('inet/tcp/module: streams', () => {
     client.putmsg(data('question'))
     client.putmsg(makePrimitive(t.arena, ORDREL_REQ)!)
     t.settle()
-    const connection = server.bottom.state as Connection
+    const connection = server.bottom.state as ConnectionStream
     expect(connection.unread()).toBe('question'.length)
     freemsg(getq(server.top)!)
     // The end waits in front of the program, which answers and closes without having heard it.
@@ -197,7 +197,7 @@ describe('inet/tcp/module: streams', () => {
 
   it('MUST-32: urgent data is announced in front of what waits', () => {
     const { client } = listenAndConnect()
-    const c = client.bottom.state as Connection
+    const c = client.bottom.state as ConnectionStream
     c.urgent()
     t.settle()
     expect(client.top.first?.type).toBe(M_PCPROTO)
@@ -290,7 +290,7 @@ describe('inet/tcp/module: turns', () => {
     expect(client.name).toMatch(/^tcp:127\.0\.0\.1:\d+-127\.0\.0\.1:7000$/)
     expect(server.name).toBe(client.name.replace(/tcp:(.*)-(.*)/, 'tcp:$2-$1'))
     const name = client.name
-    ;(client.bottom.state as Connection).abort()
+    ;(client.bottom.state as ConnectionStream).abort()
     t.settle()
     expect(client.name).toBe(name)
   })

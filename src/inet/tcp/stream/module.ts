@@ -22,11 +22,11 @@ import type { TcpCounters } from '../counters.ts'
 import { connect } from '../open/open.ts'
 import { NO_PATHS, type Paths } from '../paths.ts'
 import { errorIn } from '../receive/errors-in.ts'
-import { Connection } from './connection.ts'
+import { ConnectionStream } from './connection.ts'
 import { connectionRequest, connectRequest, listenRequest, setTcp, type TcpOpenOptions } from './control.ts'
 import { describeConnection, describeListening, describeTcp, streamName } from './describe.ts'
 import { Listening } from './listening.ts'
-import { Transport } from './transport.ts'
+import { TcpTransport } from './transport.ts'
 
 /** Data that the core has no room for waits on the write queue, which is full from its first byte on: the core's buffer is the bound. */
 const WRITE_HIWAT = 1
@@ -36,14 +36,14 @@ const LOWER_LOWAT = 64 * 1024
 
 /** State of the control stream. */
 export class TcpControl {
-  readonly transport: Transport
+  readonly transport: TcpTransport
 
-  constructor(transport: Transport) {
+  constructor(transport: TcpTransport) {
     this.transport = transport
   }
 }
 
-type TcpStream = Connection | Listening | TcpControl
+type TcpStream = ConnectionStream | Listening | TcpControl
 
 /** Options of the link below the control stream. */
 export interface TcpLinkOptions {
@@ -52,10 +52,10 @@ export interface TcpLinkOptions {
 
 /** The driver "tcp" of one stack. */
 export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpStream> {
-  let transport: Transport | null = null
+  let transport: TcpTransport | null = null
   let control: TcpControl | null = null
-  const transportFor = (runtime: Runtime): Transport => {
-    transport ??= new Transport(runtime, settings)
+  const transportFor = (runtime: Runtime): TcpTransport => {
+    transport ??= new TcpTransport(runtime, settings)
     if (transport.runtime !== runtime)
       throw new StackError('ERR_PLUMBING', 'this tcp belongs to another stack')
     return transport
@@ -89,7 +89,7 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
     write: {
       put: writePut,
       service: q => {
-        if (q.state instanceof Connection) q.state.serveWrite()
+        if (q.state instanceof ConnectionStream) q.state.serveWrite()
         else if (q.state instanceof TcpControl) transport!.serveFlush()
       },
     },
@@ -110,12 +110,12 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
     counters: (state): TcpCounters | Record<string, never> =>
       state instanceof TcpControl ? transport!.tcp.counters : {},
     describe: state => {
-      if (state instanceof Connection) return describeConnection(state)
+      if (state instanceof ConnectionStream) return describeConnection(state)
       return state instanceof Listening ? describeListening(state) : describeTcp(transport!)
     },
     configure(q, options) {
       if (q.state instanceof TcpControl) setTcp(transport!, options)
-      else if (q.state instanceof Connection) connectionRequest(q.state, 'tcp.set', options)
+      else if (q.state instanceof ConnectionStream) connectionRequest(q.state, 'tcp.set', options)
       else q.state.change((options ?? {}) as Partial<ConnectionSettings>)
     },
     streamName: state => (state instanceof TcpControl ? 'tcp' : streamName(state)),
@@ -123,13 +123,13 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
 }
 
 function openStream(
-  transport: Transport,
+  transport: TcpTransport,
   q: Queue<TcpStream>,
   options: TcpOpenOptions | undefined,
-): Connection | Listening {
+): ConnectionStream | Listening {
   if (options !== undefined && 'listen' in options)
     return new Listening(q, transport, listenRequest(transport, options.listen))
-  const c = new Connection(q, transport)
+  const c = new ConnectionStream(q, transport)
   if (options !== undefined && 'accept' in options) {
     const tcb = options.accept.accept()
     if (tcb === null) throw new StackError('ERR_WOULD_BLOCK', 'no connection waits to be accepted')
@@ -146,7 +146,7 @@ function writePut(q: Queue<TcpStream>, mp: Mblk): void {
   switch (mp.type) {
     case M_DATA:
     case M_PROTO:
-      if (q.state instanceof Connection) return q.state.write(mp)
+      if (q.state instanceof ConnectionStream) return q.state.write(mp)
       return freemsg(mp)
     case M_FLUSH:
       return driverFlush(q, mp)
@@ -162,7 +162,7 @@ function answerRequest(q: Queue<TcpStream>, mp: Mblk): void {
   const { state } = q
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => {
-    if (state instanceof Connection) return connectionRequest(state, command, argument)
+    if (state instanceof ConnectionStream) return connectionRequest(state, command, argument)
     if (state instanceof Listening && command === 'tcp.set') {
       state.change((argument ?? {}) as Partial<ConnectionSettings>)
       return state.listener.settings
@@ -178,7 +178,7 @@ function answerRequest(q: Queue<TcpStream>, mp: Mblk): void {
 // ---- the stream of IP below
 
 function linkIp(
-  transport: Transport,
+  transport: TcpTransport,
   upper: AnyQueue,
   q: AnyQueue,
   options: TcpLinkOptions | undefined,
@@ -191,7 +191,7 @@ function linkIp(
 }
 
 /** Resets all connections while the peers can still be reached. */
-function unlinkIp(transport: Transport): void {
+function unlinkIp(transport: TcpTransport): void {
   transport.touch()
   const all: Parameters<typeof abort>[1][] = []
   transport.tcp.connections.each(tcb => void all.push(tcb))
@@ -200,7 +200,7 @@ function unlinkIp(transport: Transport): void {
   transport.paths = NO_PATHS
 }
 
-function lowerPut(transport: Transport, q: AnyQueue, mp: Mblk): void {
+function lowerPut(transport: TcpTransport, q: AnyQueue, mp: Mblk): void {
   if (isUnitdata(mp)) {
     const kind = mp.dblk.arena.words[(mp.rptr >> 2) + KIND]
     if (kind === UNITDATA_IND) {
@@ -219,12 +219,12 @@ function lowerPut(transport: Transport, q: AnyQueue, mp: Mblk): void {
 }
 
 /** Processes segments that arrived while another was being handled. */
-function lowerService(transport: Transport, q: AnyQueue): void {
+function lowerService(transport: TcpTransport, q: AnyQueue): void {
   for (let mp = getq(q); mp !== null; mp = getq(q)) transport.receive(mp)
 }
 
 /** The control stream went: nothing leads down any more. */
-function endAll(transport: Transport): void {
+function endAll(transport: TcpTransport): void {
   for (const listening of transport.listening) {
     const mp = makeHangup(transport.runtime.arena)
     if (mp !== null) putnext(listening.q, mp)

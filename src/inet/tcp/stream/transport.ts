@@ -53,7 +53,7 @@ export interface ListeningStream {
   readonly q: AnyQueue
   readonly listener: Listener
   /** Connections wait. */
-  tell(): void
+  notify(): void
 }
 
 /** Null before the connection is accepted (`user` is the listener then) and after its program closed it. */
@@ -61,7 +61,7 @@ function streamOf({ user, flags }: Tcb): ConnectionStream | null {
   return (flags & F_UNACCEPTED) === 0 ? (user as ConnectionStream | null) : null
 }
 
-export class Transport implements TcpHost {
+export class TcpTransport implements TcpHost {
   readonly runtime: Runtime
   readonly tcp: Tcp
   /** Write queue of the control stream: its service procedure flushes. Null while there is no control stream. */
@@ -261,7 +261,7 @@ export class Transport implements TcpHost {
 
   acceptable({ user }: Listener): void {
     const stream = user as ListeningStream | null
-    stream?.tell()
+    stream?.notify()
   }
 
   unread(tcb: Tcb): number {

@@ -6,14 +6,14 @@ import { Timer } from '../../../base/timers.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts'
 import { ServiceLimit } from '../../service-limit.ts'
-import type { Places } from './places.ts'
+import type { BackendTargets } from './places.ts'
 
 /** Clients' connections to one farm. */
 export const SESSIONS_MAX = 16_384
 const TEND_MS = 50
 
 /** A client's connection. */
-export interface Session {
+export interface FrontSession {
   /** To be called now and then. @param now - milliseconds */
   tend(now: number): void
   close(): void
@@ -24,9 +24,9 @@ export interface FrontOptions {
   readonly ports: readonly number[]
 }
 
-export class Front<S extends Session> {
+export class Front<S extends FrontSession> {
   readonly sessions = new Set<S>()
-  readonly places: Places
+  readonly places: BackendTargets
   private readonly host: SocketHost
   private readonly options: FrontOptions
   private readonly begin: (client: TcpConnection) => S
@@ -35,7 +35,12 @@ export class Front<S extends Session> {
   private listeners: readonly TcpListener[] = []
 
   /** @param begin - takes a connection over */
-  constructor(host: SocketHost, places: Places, options: FrontOptions, begin: (client: TcpConnection) => S) {
+  constructor(
+    host: SocketHost,
+    places: BackendTargets,
+    options: FrontOptions,
+    begin: (client: TcpConnection) => S,
+  ) {
     this.host = host
     this.places = places
     this.options = options

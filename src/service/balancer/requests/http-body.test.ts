@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { Body } from './http-body.ts'
+import { HttpBody } from './http-body.ts'
 
-const pass = (text: string): { readonly passed: string; readonly body: Body } => {
-  const body = new Body({ kind: 'chunked' }, 'request')
+const pass = (text: string): { readonly passed: string; readonly body: HttpBody } => {
+  const body = new HttpBody({ kind: 'chunked' }, 'request')
   const end = body.pass(Buffer.from(text, 'latin1'), 0, text.length)
   return { passed: text.slice(0, end), body }
 }

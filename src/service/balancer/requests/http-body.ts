@@ -41,7 +41,7 @@ type ChunkPart =
  */
 export type BodyKind = 'request' | 'response' | 'decoded'
 
-export class Body {
+export class HttpBody {
   /** All of it has passed. */
   isOver: boolean
   /** It is malformed: the connection has to end. */

@@ -2,7 +2,7 @@
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
 import { type HttpFarm, HttpSession } from './http-session.ts'
-import { Places } from './places.ts'
+import { BackendTargets } from './places.ts'
 import type { RequestFront } from './request-front.ts'
 import { Upstreams } from './upstream.ts'
 
@@ -11,7 +11,7 @@ export function httpFront(
   options: FrontOptions,
   limits: Pick<HttpFarm, 'answerMs' | 'idleMs'>,
 ): RequestFront {
-  const places = new Places()
+  const places = new BackendTargets()
   const upstreams = new Upstreams(host.runtime)
   const farm: HttpFarm = {
     ...{ places, upstreams, ...limits },

@@ -3,7 +3,7 @@
  * ways, the server can be made to see two. Responses are read as leniently as the RFC allows. Both are written anew before they are passed on.
  */
 
-export interface Field {
+export interface HttpField {
   /** In lower case. */
   readonly name: string
   readonly value: string
@@ -14,14 +14,14 @@ export interface RequestHead {
   readonly target: string
   /** 0 for HTTP/1.0, 1 for all later versions of HTTP/1 (RFC 9110 §2.5). */
   readonly minor: number
-  readonly fields: readonly Field[]
+  readonly fields: readonly HttpField[]
 }
 
 export interface ResponseHead {
   readonly status: number
   readonly minor: number
   readonly reason: string
-  readonly fields: readonly Field[]
+  readonly fields: readonly HttpField[]
   /** Its lines needed no repair. */
   readonly isStrict: boolean
 }
@@ -85,9 +85,9 @@ export function readResponse(text: string): ResponseHead | null {
   return { status: Number(match[2]), minor, reason: match[3] ?? '', fields, isStrict }
 }
 
-function readFields(lines: readonly string[], badValue: RegExp): Field[] | null {
+function readFields(lines: readonly string[], badValue: RegExp): HttpField[] | null {
   if (lines.length > FIELDS_MAX + 1) return null
-  const fields: Field[] = []
+  const fields: HttpField[] = []
   for (let i = 1; i < lines.length; i++) {
     const line = lines[i]!
     const colon = line.indexOf(':')
@@ -110,7 +110,7 @@ function trimmed(value: string): string {
 const isSpace = (code: number): boolean => code === 32 || code === 9
 
 /** All values of a field as one list; '' if it is not there. */
-export function fieldOf(fields: readonly Field[], name: string): string {
+export function httpField(fields: readonly HttpField[], name: string): string {
   let found = ''
   for (const field of fields)
     if (field.name === name) found = found === '' ? field.value : `${found}, ${field.value}`
@@ -122,7 +122,7 @@ export const listOf = (value: string): string[] =>
   value === '' ? [] : value.split(',').map(each => trimmed(each).toLowerCase())
 
 /** RFC 9112 §6.3: the same length may be given several times. @returns null without one, NaN if it is invalid or if they differ */
-export function lengthOf(fields: readonly Field[]): number | null {
+export function contentLength(fields: readonly HttpField[]): number | null {
   let bytes: number | null = null
   for (const { name, value } of fields) {
     if (name !== 'content-length') continue
@@ -138,7 +138,7 @@ export function lengthOf(fields: readonly Field[]): number | null {
 const isFraming = (name: string): boolean => name === 'content-length' || name === 'transfer-encoding'
 
 /** Replaces all fields that say where the body ends by this one, so that the receiver reads what we have read. */
-export function withFraming(fields: readonly Field[], framing: Field | null): Field[] {
+export function withFraming(fields: readonly HttpField[], framing: HttpField | null): HttpField[] {
   const first = fields.findIndex(({ name }) => isFraming(name))
   const others = fields.filter(({ name }) => !isFraming(name))
   if (framing !== null) others.splice(first, 0, framing)
@@ -146,14 +146,14 @@ export function withFraming(fields: readonly Field[], framing: Field | null): Fi
 }
 
 /** Whether the connection may be used again after this message (RFC 9112 §9.3). */
-export function isKept(fields: readonly Field[], minor: number): boolean {
-  const options = listOf(fieldOf(fields, 'connection'))
+export function isKept(fields: readonly HttpField[], minor: number): boolean {
+  const options = listOf(httpField(fields, 'connection'))
   return minor === 1 ? !options.includes('close') : options.includes('keep-alive')
 }
 
 /** The fields to forward: all except the hop-by-hop ones. */
-export function passedOn(fields: readonly Field[]): Field[] {
-  const named = listOf(fieldOf(fields, 'connection'))
+export function forwardedFields(fields: readonly HttpField[]): HttpField[] {
+  const named = listOf(httpField(fields, 'connection'))
   return fields.filter(({ name }) => !HOP_BY_HOP.has(name) && !isNamed(name, named))
 }
 
@@ -161,7 +161,7 @@ export function passedOn(fields: readonly Field[]): Field[] {
 const isNamed = (name: string, named: readonly string[]): boolean =>
   named.includes(name) && !isFraming(name) && name !== 'host'
 
-export function headText(first: string, fields: readonly Field[]): string {
+export function headText(first: string, fields: readonly HttpField[]): string {
   let text = `${first}\r\n`
   for (const { name, value } of fields) text += `${name}: ${value}\r\n`
   return `${text}\r\n`

@@ -1,6 +1,6 @@
 /** What the other side gets of a request or a response, by RFC 9112. */
 import { describe, expect, it } from 'vitest'
-import { Body } from './http-body.ts'
+import { HttpBody } from './http-body.ts'
 import { HttpRequest } from './http-request.ts'
 import { responseTo } from './http-response.ts'
 
@@ -56,7 +56,7 @@ describe('a request', () => {
     ['0|a: 1| b: 2', false],
   ])('with the chunks %j is valid: %s', (text, isValid) => {
     const bytes = Buffer.from(head(text), 'latin1')
-    const body = new Body({ kind: 'chunked' }, 'request')
+    const body = new HttpBody({ kind: 'chunked' }, 'request')
     for (let at = 0; at < bytes.length; at++) body.pass(bytes, at, at + 1)
     expect([body.isOver, body.isBroken]).toEqual([isValid, !isValid])
   })

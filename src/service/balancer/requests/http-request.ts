@@ -1,21 +1,21 @@
 /** One request, as a backend is to get it, perhaps more than once. */
 
-import { Body } from './http-body.ts'
+import { HttpBody } from './http-body.ts'
 import {
+  contentLength,
   EMPTY,
-  type Field,
   type Framing,
-  fieldOf,
+  forwardedFields,
+  type HttpField,
   headText,
+  httpField,
   isKept,
-  lengthOf,
   listOf,
-  passedOn,
   type RequestHead,
   readRequest,
   withFraming,
 } from './http-head.ts'
-import type { Place } from './places.ts'
+import type { BackendTarget } from './places.ts'
 
 /** Most bytes of a body that are kept so that it can be resent. */
 const HELD_BYTES_MAX = 64 * 1024
@@ -29,17 +29,17 @@ const ABSOLUTE = /^https?:\/\/([^/?]+)(.*)$/i
 const OTHER_VERSION = /^\S+ \S+ HTTP\/[02-9]\.[0-9]\r?\n/
 
 /** A status with the reason that the client gets to read. */
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: string
   readonly why: string
 }
 
-const bad = (why: string): Refusal => ({ status: '400 Bad Request', why })
+const bad = (why: string): HttpRefusal => ({ status: '400 Bad Request', why })
 
 export class HttpRequest {
   readonly method: string
   readonly minor: number
-  readonly body: Body
+  readonly body: HttpBody
   /** The head for the backend. */
   readonly text: string
   /** Whether the client may send another request on its connection. */
@@ -48,12 +48,12 @@ export class HttpRequest {
   /** Not for us to read: all goes to one backend. */
   readonly isTunnel: boolean
   /** Backends that did not answer it. */
-  readonly tried: Place[] = []
+  readonly tried: BackendTarget[] = []
   /** The body sent so far; null if it was too large to keep. */
   held: Uint8Array[] | null = []
   private heldBytes = 0
 
-  private constructor(head: RequestHead, body: Body, text: string, upgrades: boolean, isTunnel: boolean) {
+  private constructor(head: RequestHead, body: HttpBody, text: string, upgrades: boolean, isTunnel: boolean) {
     this.method = head.method
     this.minor = head.minor
     this.body = body
@@ -64,10 +64,10 @@ export class HttpRequest {
   }
 
   /** @param text - a head with the empty line; @param client - its address */
-  static read(text: string, client: string): HttpRequest | Refusal {
+  static read(text: string, client: string): HttpRequest | HttpRefusal {
     if (text === HTTP2) {
       const head = { method: 'PRI', target: '*', minor: 1, fields: [] }
-      return new HttpRequest(head, new Body(EMPTY, 'request'), text, false, true)
+      return new HttpRequest(head, new HttpBody(EMPTY, 'request'), text, false, true)
     }
     const head = readRequest(text)
     if (head === null && OTHER_VERSION.test(text))
@@ -80,12 +80,12 @@ export class HttpRequest {
     const addressed = addressOf(head)
     if ('why' in addressed) return addressed
     const { target, fields } = addressed
-    const upgrade = fieldOf(fields, 'upgrade')
+    const upgrade = httpField(fields, 'upgrade')
     // RFC 9110 §7.8: HTTP/1.0 has no upgrades.
     const upgrades =
-      upgrade !== '' && minor === 1 && listOf(fieldOf(fields, 'connection')).includes('upgrade')
+      upgrade !== '' && minor === 1 && listOf(httpField(fields, 'connection')).includes('upgrade')
     const sent = [
-      ...forwardedFor(withFraming(passedOn(fields), framingField(framing)), client, minor),
+      ...forwardedFor(withFraming(forwardedFields(fields), framingField(framing)), client, minor),
       ...(upgrades
         ? [
             { name: 'connection', value: 'upgrade' },
@@ -94,7 +94,7 @@ export class HttpRequest {
         : []),
     ]
     const out = headText(`${method} ${target} HTTP/1.${minor}`, sent)
-    return new HttpRequest(head, new Body(framing, 'request'), out, upgrades, false)
+    return new HttpRequest(head, new HttpBody(framing, 'request'), out, upgrades, false)
   }
 
   /** Whether it can be resent even though a backend may have executed it. */
@@ -115,9 +115,9 @@ export class HttpRequest {
 }
 
 /** RFC 9112 §6.1 and §6.3. */
-function framingOf({ fields, minor }: RequestHead): Framing | Refusal {
+function framingOf({ fields, minor }: RequestHead): Framing | HttpRefusal {
   const unclear = bad('it is not clear where the body ends')
-  const bytes = lengthOf(fields)
+  const bytes = contentLength(fields)
   // An empty field counts too: other parsers may look at the first one alone, or at the last.
   const codings = fields.flatMap(({ name, value }) =>
     name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
@@ -131,7 +131,7 @@ function framingOf({ fields, minor }: RequestHead): Framing | Refusal {
   return { kind: 'chunked' }
 }
 
-function framingField(framing: Framing): Field | null {
+function framingField(framing: Framing): HttpField | null {
   if (framing === EMPTY) return null
   if (framing.kind === 'length') return { name: 'content-length', value: `${framing.bytes}` }
   return { name: 'transfer-encoding', value: 'chunked' }
@@ -143,7 +143,7 @@ function addressOf({
   method,
   minor,
   target,
-}: RequestHead): Pick<RequestHead, 'target' | 'fields'> | Refusal {
+}: RequestHead): Pick<RequestHead, 'target' | 'fields'> | HttpRefusal {
   const hosts = fields.filter(({ name }) => name === 'host')
   if (hosts.length > 1 || (hosts.length === 0 && minor === 1)) return bad('a request needs one Host field')
   if (!HOST.test(hosts[0]?.value ?? '')) return bad('the Host field is no host')
@@ -159,16 +159,16 @@ function addressOf({
 }
 
 /** RFC 7239, and what came before it; RFC 9110 §7.6.3. */
-function forwardedFor(fields: readonly Field[], client: string, minor: number): Field[] {
+function forwardedFor(fields: readonly HttpField[], client: string, minor: number): HttpField[] {
   const node = client.includes(':') ? `"[${client}]"` : client
-  const added: readonly Field[] = [
+  const added: readonly HttpField[] = [
     { name: 'x-forwarded-for', value: client },
     { name: 'forwarded', value: `for=${node}` },
     { name: 'via', value: `1.${minor} putnext` },
   ]
   const others = fields.filter(({ name }) => added.every(each => each.name !== name))
   const joined = added.map(({ name, value }) => {
-    const before = fieldOf(fields, name)
+    const before = httpField(fields, name)
     return { name, value: before === '' ? value : `${before}, ${value}` }
   })
   return [...others, ...joined]

@@ -1,15 +1,15 @@
 /** The head of one response, as the client is to get it. */
-import { Body } from './http-body.ts'
+import { HttpBody } from './http-body.ts'
 import {
+  contentLength,
   EMPTY,
-  type Field,
   type Framing,
-  fieldOf,
+  forwardedFields,
+  type HttpField,
   headText,
+  httpField,
   isKept,
-  lengthOf,
   listOf,
-  passedOn,
   type ResponseHead,
   readResponse,
   withFraming,
@@ -22,7 +22,7 @@ export type HttpResponse =
   | {
       readonly kind: 'final'
       readonly text: string
-      readonly body: Body
+      readonly body: HttpBody
       /** Whether the backend's connection, and the client's, may carry another request. */
       readonly keepsUpstream: boolean
       readonly keepsClient: boolean
@@ -31,7 +31,7 @@ export type HttpResponse =
 /** Where a body ends, and the field that says so; null if none does. */
 interface Framed {
   readonly framing: Framing
-  readonly field: Field | null
+  readonly field: HttpField | null
 }
 
 /** @param text - a head with its empty line @returns null if it is malformed or ambiguous */
@@ -42,7 +42,7 @@ export function responseTo(request: HttpRequest, text: string): HttpResponse | n
   const first = `HTTP/1.1 ${status} ${head.reason}`
   if (status === 101) return request.upgrades ? { kind: 'upgrade', text: headText(first, head.fields) } : null
   if (status < 200) {
-    const fields = withFraming(passedOn(head.fields), null)
+    const fields = withFraming(forwardedFields(head.fields), null)
     return { kind: 'interim', text: request.minor === 0 ? '' : headText(first, fields) }
   }
   const declared = framedBy(head, request.minor)
@@ -55,19 +55,19 @@ export function responseTo(request: HttpRequest, text: string): HttpResponse | n
   const isSure = head.isStrict && (status !== 204 || !promisesBody(head.fields))
   const keepsUpstream = isWhole && isSure && request.minor === 1 && isKept(head.fields, head.minor)
   const keepsClient = isWhole && request.isKept && !isDecoded
-  const fields = withFraming(passedOn(head.fields), status === 204 ? null : (declared?.field ?? null))
+  const fields = withFraming(forwardedFields(head.fields), status === 204 ? null : (declared?.field ?? null))
   if (!keepsClient) fields.push({ name: 'connection', value: 'close' })
   else if (request.minor === 0) fields.push({ name: 'connection', value: 'keep-alive' })
-  const body = new Body(framing, isDecoded ? 'decoded' : 'response')
+  const body = new HttpBody(framing, isDecoded ? 'decoded' : 'response')
   return { kind: 'final', text: headText(first, fields), body, keepsUpstream, keepsClient }
 }
 
-const promisesBody = (fields: readonly Field[]): boolean =>
-  fieldOf(fields, 'transfer-encoding') !== '' || (lengthOf(fields) ?? 0) !== 0
+const promisesBody = (fields: readonly HttpField[]): boolean =>
+  httpField(fields, 'transfer-encoding') !== '' || (contentLength(fields) ?? 0) !== 0
 
 /** RFC 9112 §6.3. @returns null if it is ambiguous, or in a coding that this client cannot know */
 function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed | null {
-  const bytes = lengthOf(fields)
+  const bytes = contentLength(fields)
   if (!fields.some(({ name }) => name === 'transfer-encoding')) {
     if (bytes === null) return { framing: { kind: 'rest' }, field: null }
     if (Number.isNaN(bytes)) return null
@@ -75,7 +75,7 @@ function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed 
   }
   if (bytes !== null || minor === 0) return null
   // RFC 2616 §3.6 had `identity` for no coding.
-  const codings = listOf(fieldOf(fields, 'transfer-encoding')).filter(
+  const codings = listOf(httpField(fields, 'transfer-encoding')).filter(
     each => each !== '' && each !== 'identity',
   )
   const isChunked = codings.at(-1) === 'chunked'

@@ -6,13 +6,13 @@ import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
-import type { Body } from './http-body.ts'
+import type { HttpBody } from './http-body.ts'
 import { headText } from './http-head.ts'
-import { HttpRequest, type Refusal } from './http-request.ts'
+import { type HttpRefusal, HttpRequest } from './http-request.ts'
 import { responseTo } from './http-response.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
-import type { Place, Places } from './places.ts'
+import type { BackendTarget, BackendTargets } from './places.ts'
 import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
 
 /** Backends that get one request, one after the other. */
@@ -29,7 +29,7 @@ const LEAVING_MS = 2_000
 
 /** State shared by the sessions of one farm. */
 export interface HttpFarm {
-  readonly places: Places
+  readonly places: BackendTargets
   readonly upstreams: Upstreams
   /** For the head of an answer. */
   readonly answerMs: number
@@ -54,7 +54,7 @@ export class HttpSession implements UpstreamUser {
   private request: HttpRequest | null = null
   private upstream: Upstream | null = null
   /** Body of the response that the client is receiving. */
-  private answer: Body | null = null
+  private answer: HttpBody | null = null
   /** Whether the backend's connection, and the client's, may carry another request after this response. */
   private keepsUpstream = false
   private keepsClient = false
@@ -217,7 +217,7 @@ export class HttpSession implements UpstreamUser {
     }
   }
 
-  private passAnswer(answer: Body, upstream: Upstream): boolean {
+  private passAnswer(answer: HttpBody, upstream: Upstream): boolean {
     while (this.outlet.hasRoom) {
       const mp = upstream.inlet.body(answer)
       if (mp === null) break
@@ -285,7 +285,7 @@ export class HttpSession implements UpstreamUser {
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(place: Place): void {
+  troubled(place: BackendTarget): void {
     const { request, upstream } = this
     if (upstream?.place !== place || request === null) return
     if (place.isDead) return this.upstreamLost()
@@ -331,7 +331,7 @@ export class HttpSession implements UpstreamUser {
     else this.close()
   }
 
-  private refuse({ status, why }: Refusal): void {
+  private refuse({ status, why }: HttpRefusal): void {
     this.leaveUpstream(false, false)
     const isHead = this.request?.method === 'HEAD'
     const fields = [

@@ -8,7 +8,7 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
 import { putbq, qenable } from '../../../streams/queue.ts'
-import type { Body } from './http-body.ts'
+import type { HttpBody } from './http-body.ts'
 
 /** Largest head in bytes, including its empty line. */
 export const HEAD_BYTES_MAX = 32 * 1024
@@ -62,7 +62,7 @@ export class Inlet {
   }
 
   /** @returns what waits of a body, owned; null if nothing does, or if it is over or broken */
-  body(body: Body): Mblk | null {
+  body(body: HttpBody): Mblk | null {
     while (!body.isOver && !body.isBroken) {
       const mp = this.tcp.getmsg()
       if (mp === null) break

@@ -1,7 +1,7 @@
 /** The backends of one farm, for balancing requests: which one is next, and how many requests each has pending. */
 import type { PacketMember, PacketMemberView, PacketService } from '../packets.ts'
 
-export interface Place {
+export interface BackendTarget {
   readonly address: string
   /** 0 for the port that the client asked for. */
   readonly port: number
@@ -20,16 +20,16 @@ export interface Place {
   turn: number
 }
 
-export class Places implements PacketService {
+export class BackendTargets implements PacketService {
   /** Told of backends from which nothing more is to be expected, or that are doubted. */
-  onTrouble: (place: Place) => void = () => {}
+  onTrouble: (place: BackendTarget) => void = () => {}
   onSilent: (address: string, port: number) => void = () => {}
-  private all: readonly Place[] = []
+  private all: readonly BackendTarget[] = []
 
   set(members: readonly PacketMember[]): void {
     const before = this.all
     const turn = Math.max(0, ...before.filter(({ weight }) => weight > 0).map(each => each.turn))
-    const troubled: Place[] = []
+    const troubled: BackendTarget[] = []
     this.all = members.map(({ address, isDead, isDoubted, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
       const place = known ?? {
@@ -57,8 +57,8 @@ export class Places implements PacketService {
    * @param may - false for a backend that was already tried
    * @returns null if no backend is left
    */
-  next(may: (place: Place) => boolean): Place | null {
-    let best: Place | null = null
+  next(may: (place: BackendTarget) => boolean): BackendTarget | null {
+    let best: BackendTarget | null = null
     let least = Number.POSITIVE_INFINITY
     for (const place of this.all) {
       if (place.weight === 0 || !may(place)) continue
@@ -72,12 +72,12 @@ export class Places implements PacketService {
   }
 
   /** A backend that may still answer, even if it gets no new requests. */
-  living(may: (place: Place) => boolean): Place | null {
+  living(may: (place: BackendTarget) => boolean): BackendTarget | null {
     return this.all.find(place => !place.isDead && may(place)) ?? null
   }
 
   /** Whether {@link next} would find a backend. */
-  hasNext(may: (place: Place) => boolean): boolean {
+  hasNext(may: (place: BackendTarget) => boolean): boolean {
     return this.all.some(place => place.weight > 0 && may(place))
   }
 
@@ -91,4 +91,4 @@ export class Places implements PacketService {
 }
 
 /** The port at which a backend is contacted. */
-export const portOf = ({ port }: Place, asked: number): number => port || asked
+export const backendPort = ({ port }: BackendTarget, asked: number): number => port || asked

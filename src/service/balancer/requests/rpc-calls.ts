@@ -24,10 +24,10 @@ import { XdrDecoder, XdrEncoder } from '../../../rpc/xdr/index.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Arena } from '../../../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../streams/mblk/mblk.ts'
-import type { Place } from './places.ts'
+import type { BackendTarget } from './places.ts'
 
 /** A call that a backend has, or is to get. */
-export interface Call {
+export interface ForwardedCall {
   readonly xid: number
   /** Which life of a server has its session; null if it has none. */
   readonly life: string | null
@@ -38,10 +38,10 @@ export interface Call {
   /** How often it was sent again to the server of its session. */
   repeats: number
   /** Backends that did not answer it, or do not know its session. */
-  readonly tried: Place[]
+  readonly tried: BackendTarget[]
 }
 
-export function freeRecord(call: Call): void {
+export function freeRecord(call: ForwardedCall): void {
   if (call.record !== null) freemsg(call.record)
   call.record = null
 }
@@ -97,7 +97,7 @@ export class RpcReader {
   }
 
   /** The reply of a server that cannot run the call. @throws XdrError `xdr-no-buffers` */
-  nobodyIsWell(xid: number): Mblk {
+  noBackendReply(xid: number): Mblk {
     this.encoder.start()
     writeAccepted(this.encoder, xid, SYSTEM_ERR)
     return this.encoder.finish()

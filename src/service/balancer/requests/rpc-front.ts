@@ -1,7 +1,7 @@
 /** A farm whose backends take turns with calls of ONC RPC. */
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
-import { type Place, Places } from './places.ts'
+import { type BackendTarget, BackendTargets } from './places.ts'
 import type { RequestFront } from './request-front.ts'
 import { RpcReader } from './rpc-calls.ts'
 import { type RpcFarm, RpcSession } from './rpc-session.ts'
@@ -15,8 +15,8 @@ export function rpcFront(
   options: FrontOptions,
   idempotent: readonly number[],
 ): RequestFront {
-  const places = new Places()
-  const lives = new Map<string, Place>()
+  const places = new BackendTargets()
+  const lives = new Map<string, BackendTarget>()
   const farm: RpcFarm = {
     ...{ host, places, lives, idempotent: new Set(idempotent) },
     reader: new RpcReader(host.runtime.arena),

@@ -8,9 +8,9 @@ import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
-import type { Session } from './front.ts'
-import type { Place, Places } from './places.ts'
-import { type Call, freeRecord, type RpcReader } from './rpc-calls.ts'
+import type { FrontSession } from './front.ts'
+import type { BackendTarget, BackendTargets } from './places.ts'
+import { type ForwardedCall, freeRecord, type RpcReader } from './rpc-calls.ts'
 import { RpcUpstream } from './rpc-upstream.ts'
 
 /** Calls of one client that are under way. */
@@ -30,22 +30,22 @@ const NULL_PROCEDURE = 0
 /** State shared by the sessions of one farm. */
 export interface RpcFarm {
   readonly host: SocketHost
-  readonly places: Places
+  readonly places: BackendTargets
   readonly reader: RpcReader
   /** Which backend has the sessions of which life of a server. */
-  readonly lives: Map<string, Place>
+  readonly lives: Map<string, BackendTarget>
   readonly idempotent: ReadonlySet<number>
   /** Milliseconds. */
   readonly now: number
-  learn(life: string, place: Place): void
+  learn(life: string, place: BackendTarget): void
   ended(session: RpcSession): void
 }
 
-export class RpcSession implements Session {
+export class RpcSession implements FrontSession {
   private readonly farm: RpcFarm
   private readonly client: StreamChannel
   private readonly port: number
-  private readonly upstreams = new Map<Place, RpcUpstream>()
+  private readonly upstreams = new Map<BackendTarget, RpcUpstream>()
   /** An answer that the client does not take yet. */
   private answer: Mblk | null = null
   /** Behind it. */
@@ -102,7 +102,7 @@ export class RpcSession implements Session {
   }
 
   /** @param mp - consumed */
-  private send(call: Call, mp: Mblk): void {
+  private send(call: ForwardedCall, mp: Mblk): void {
     const place = call.tried.length < TRIES_MAX || call.life !== null ? this.placeOf(call) : null
     const upstream = place === null ? null : this.upstreamOf(place)
     if (upstream === null) {
@@ -113,7 +113,7 @@ export class RpcSession implements Session {
     if (upstream.wasOpen && !call.isIdempotent && call.life === null) freeRecord(call)
   }
 
-  private placeOf({ life, tried }: Call): Place | null {
+  private placeOf({ life, tried }: ForwardedCall): BackendTarget | null {
     const { lives, places } = this.farm
     const known = life === null ? undefined : lives.get(life)
     if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
@@ -123,7 +123,7 @@ export class RpcSession implements Session {
     return places.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
   }
 
-  private upstreamOf(place: Place): RpcUpstream | null {
+  private upstreamOf(place: BackendTarget): RpcUpstream | null {
     const known = this.upstreams.get(place)
     if (known !== undefined) return known
     try {
@@ -142,11 +142,11 @@ export class RpcSession implements Session {
   }
 
   /** Refuses a call that no backend has or has run. */
-  private refuse(call: Call): void {
+  private refuse(call: ForwardedCall): void {
     const { reader } = this.farm
     freeRecord(call)
     try {
-      this.tell(call.life === null ? reader.nobodyIsWell(call.xid) : reader.sessionIsGone(call.xid))
+      this.sendToClient(call.life === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid))
     } catch {
       this.leave()
     }
@@ -181,11 +181,11 @@ export class RpcSession implements Session {
     }
     place.answered++
     freeRecord(call)
-    this.tell(mp)
+    this.sendToClient(mp)
   }
 
   /** @returns false if there is no other backend */
-  private askAnother(call: Call, place: Place): boolean {
+  private askAnother(call: ForwardedCall, place: BackendTarget): boolean {
     call.tried.push(place)
     const mp = call.record === null || this.placeOf(call) === null ? null : dupmsg(call.record)
     if (mp !== null) this.send(call, mp)
@@ -193,7 +193,7 @@ export class RpcSession implements Session {
   }
 
   /** @param mp - consumed: an answer */
-  private tell(mp: Mblk): void {
+  private sendToClient(mp: Mblk): void {
     // Answers of our own may come while another one waits; there are as many as calls.
     if (this.answer !== null) this.more.push(mp)
     else this.answer = mp
@@ -232,7 +232,7 @@ export class RpcSession implements Session {
   }
 
   /** A backend will not answer a call. */
-  private again(call: Call, place: Place, mayHaveRun: boolean): void {
+  private again(call: ForwardedCall, place: BackendTarget, mayHaveRun: boolean): void {
     place.unanswered++
     const isSameServer = call.life !== null && !place.isDead && call.repeats++ < TRIES_MAX
     const mp = call.record === null ? null : dupmsg(call.record)
@@ -259,7 +259,7 @@ export class RpcSession implements Session {
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(place: Place): void {
+  troubled(place: BackendTarget): void {
     const upstream = this.upstreams.get(place)
     if (upstream === undefined) return
     if (place.isDead || !upstream.wasOpen) return this.lost(upstream)

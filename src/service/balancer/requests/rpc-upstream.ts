@@ -3,14 +3,14 @@ import { StreamChannel } from '../../../rpc/stream-channel.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { type Place, portOf } from './places.ts'
-import { type Call, freeRecord } from './rpc-calls.ts'
+import { type BackendTarget, backendPort } from './places.ts'
+import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
 
 export class RpcUpstream {
-  readonly place: Place
+  readonly place: BackendTarget
   readonly channel: StreamChannel
   /** By their numbers, which the client gave. */
-  readonly calls = new Map<number, Call>()
+  readonly calls = new Map<number, ForwardedCall>()
   /** It was there: what was sent may have run. */
   wasOpen = false
   /** Since when it owes an answer, in milliseconds. */
@@ -22,13 +22,13 @@ export class RpcUpstream {
   /** @throws StackError as `TcpConnection.connect` */
   constructor(
     host: SocketHost,
-    place: Place,
+    place: BackendTarget,
     port: number,
     move: () => void,
     lost: (one: RpcUpstream) => void,
   ) {
     this.place = place
-    this.channel = StreamChannel.connect(host, { address: place.address, port: portOf(place, port) })
+    this.channel = StreamChannel.connect(host, { address: place.address, port: backendPort(place, port) })
     this.channel.onReadable = this.channel.onWritable = move
     this.channel.onOpen = () => {
       this.wasOpen = true
@@ -38,7 +38,7 @@ export class RpcUpstream {
   }
 
   /** @param mp - consumed; to be called if {@link flush} was true */
-  send(call: Call, mp: Mblk, now: number): void {
+  send(call: ForwardedCall, mp: Mblk, now: number): void {
     if (this.calls.size === 0) this.askedAt = now
     this.place.busy++
     this.calls.set(call.xid, call)
@@ -61,7 +61,7 @@ export class RpcUpstream {
   }
 
   /** A call is no longer here. */
-  forget(call: Call): void {
+  forget(call: ForwardedCall): void {
     if (this.calls.delete(call.xid)) this.place.busy--
   }
 

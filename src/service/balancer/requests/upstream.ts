@@ -6,7 +6,7 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
-import { type Place, portOf } from './places.ts'
+import { type BackendTarget, backendPort } from './places.ts'
 
 /** Most idle connections to one backend. */
 const IDLE_MAX = 64
@@ -24,7 +24,7 @@ export interface UpstreamUser {
 }
 
 export class Upstream {
-  readonly place: Place
+  readonly place: BackendTarget
   readonly port: number
   readonly tcp: TcpConnection
   readonly inlet: Inlet
@@ -37,11 +37,11 @@ export class Upstream {
   idleSince = 0
 
   /** @throws StackError as `TcpConnection.connect` */
-  constructor(runtime: Runtime, place: Place, port: number, onUnused: (upstream: Upstream) => void) {
+  constructor(runtime: Runtime, place: BackendTarget, port: number, onUnused: (upstream: Upstream) => void) {
     this.place = place
     this.port = port
     this.tcp = TcpConnection.connect(runtime, {
-      ...{ address: place.address, port: portOf(place, port) },
+      ...{ address: place.address, port: backendPort(place, port) },
       settings: { noDelay: true },
     })
     this.inlet = new Inlet(this.tcp)
@@ -66,7 +66,7 @@ export class Upstream {
 
 export class Upstreams {
   private readonly runtime: Runtime
-  private readonly idle = new Map<Place, Upstream[]>()
+  private readonly idle = new Map<BackendTarget, Upstream[]>()
   private readonly cleaning = new Timer(() => this.clean())
 
   constructor(runtime: Runtime) {
@@ -78,7 +78,7 @@ export class Upstreams {
   }
 
   /** @param isNew - it must not have had a request; @throws StackError as `TcpConnection.connect` */
-  take(place: Place, port: number, isNew: boolean, user: UpstreamUser): Upstream {
+  take(place: BackendTarget, port: number, isNew: boolean, user: UpstreamUser): Upstream {
     const waiting = this.idle.get(place) ?? []
     // The last one is the warmest; the others may become too many.
     const at = isNew ? -1 : waiting.findLastIndex(each => each.port === port)
@@ -129,7 +129,7 @@ export class Upstreams {
   }
 
   /** Ends all that wait; of one backend, if it is given. */
-  close(place?: Place): void {
+  close(place?: BackendTarget): void {
     for (const waiting of [...this.idle.values()])
       for (const upstream of [...waiting])
         if (place === undefined || upstream.place === place) this.forget(upstream)

@@ -24,7 +24,7 @@ export const member = messageType('etcdserverpb.Member', {
   clientUrls: repeated(string(4, 'clientURLs')),
   isLearner: bool(5, 'isLearner'),
 })
-export type Member = MessageOf<typeof member>
+export type MemberMessage = MessageOf<typeof member>
 const members = (number: number) => repeated(message(number, () => member))
 
 export const memberAddRequest = messageType('etcdserverpb.MemberAddRequest', {

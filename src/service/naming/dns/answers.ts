@@ -6,9 +6,9 @@ import { type CopyContext, copyBytes } from '../../../streams/mblk/copy.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
 import { appendOpt } from './edns.ts'
 import { readName } from './names-text.ts'
-import { LOWER, Question, u16 } from './question.ts'
+import { DnsQuestion, LOWER, u16 } from './question.ts'
 import { DnsWriter } from './writer.ts'
-import type { Found, Zone } from './zone.ts'
+import type { Zone, ZoneAnswer } from './zone.ts'
 
 /** Names and types that are prepared at the same time: about a megabyte. */
 const PREPARED_MAX = 4_096
@@ -40,7 +40,7 @@ export class DnsAnswers {
   /** Whether queries for other names are forwarded. */
   private readonly forwards: boolean
   private readonly prepared = new Map<number, Prepared>()
-  readonly question = new Question()
+  readonly question = new DnsQuestion()
 
   /** @param copies - what is copied is counted there: an arena */
   constructor(zone: Zone, copies: CopyContext, forwards: boolean) {
@@ -181,13 +181,13 @@ export class DnsAnswers {
   private encode(
     name: string,
     question: Uint8Array,
-    found: Found,
-    additional: Found['additional'],
+    found: ZoneAnswer,
+    additional: ZoneAnswer['additional'],
   ): Uint8Array {
     const { answers, rcode } = found
     const writer = new DnsWriter()
     writer.asked(question)
-    const write = (records: Found['answers']): number =>
+    const write = (records: ZoneAnswer['answers']): number =>
       records.filter(each => !writer.isFull && writer.record(each)).length
     const answered = write(answers)
     // RFC 2308: how long others may believe that there is nothing.

@@ -4,7 +4,7 @@ import type { SocketHost } from '../../../socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
 import { withOpt } from './edns.ts'
 import { askServers, type Inquiry, type ServerAddress } from './exchange.ts'
-import { LOWER, Question } from './question.ts'
+import { DnsQuestion, LOWER } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
 export type { ServerAddress } from './exchange.ts'
@@ -27,7 +27,7 @@ export class Forwarder {
   /** Answers without OPT records, by flags and question; the oldest first. */
   private readonly kept = new Map<string, Kept>()
   private readonly asked = new Map<string, Promise<Uint8Array | null>>()
-  private readonly question = new Question()
+  private readonly question = new DnsQuestion()
   private isClosed = false
 
   constructor(host: SocketHost, servers: readonly ServerAddress[]) {

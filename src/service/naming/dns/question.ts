@@ -25,7 +25,7 @@ export const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 65 && byte <= 90 ? byte + 32 : byte,
 )
 
-export class Question {
+export class DnsQuestion {
   /** Where the name begins, and where the question ends. */
   nameAt = 0
   end = 0

@@ -27,7 +27,7 @@ interface Kept {
   readonly until: Instant
 }
 
-export class Resolver {
+export class DnsResolver {
   private readonly host: SocketHost
   private readonly known: () => Known
   private readonly kept = new Map<string, Kept>()

@@ -24,7 +24,7 @@ export interface ZoneOptions {
   readonly addresses: () => readonly string[]
 }
 
-export interface Found {
+export interface ZoneAnswer {
   readonly rcode: number
   readonly answers: readonly DnsRecord[]
   /** Records that the client would ask for next. */
@@ -40,10 +40,10 @@ const SOA_TIMES = [3_600, 600, 86_400] as const
 
 /** The instances that get new work: only healthy ones, unless there are none. */
 export function available(instances: readonly Instance[]): readonly Instance[] {
-  const well = instances.filter(({ health }) => health === 'well')
-  if (well.length > 0) return well
-  const ill = instances.filter(({ health }) => health === 'ill')
-  return ill.length > 0 ? ill : instances
+  const healthy = instances.filter(({ health }) => health === 'well')
+  if (healthy.length > 0) return healthy
+  const unhealthy = instances.filter(({ health }) => health === 'ill')
+  return unhealthy.length > 0 ? unhealthy : instances
 }
 
 /** An answer may have no room for the last ones: those are the ones that get least. */
@@ -105,7 +105,7 @@ export class Zone {
   }
 
   /** @param name - in lower case @returns null if others may know it */
-  find(name: string, type: number): Found | null {
+  find(name: string, type: number): ZoneAnswer | null {
     const { domain } = this.options
     const addresses = this.hostAddresses(name)
     if (addresses !== null) return this.some(name, type, this.addressRecords(name, addresses))
@@ -171,7 +171,7 @@ export class Zone {
     type: number,
     records: readonly DnsRecord[],
     additional: readonly DnsRecord[] = NONE,
-  ): Found {
+  ): ZoneAnswer {
     // RFC 8482 §4.2: the answer to a query of type ANY.
     const hinfo: DnsRecord = {
       ...{ name, type: TYPE.HINFO, ttl: HINFO_TTL },
@@ -209,7 +209,7 @@ export class Zone {
     })
   }
 
-  private service(name: string, labels: readonly string[], type: number): Found | null {
+  private service(name: string, labels: readonly string[], type: number): ZoneAnswer | null {
     const { services = new Map<string, readonly Instance[]>() } = this.options.names ?? {}
     const last = labels.at(-1)!
     if (labels.join('.') === BROWSING) return this.kinds(name, type, services)
@@ -237,7 +237,7 @@ export class Zone {
     labels: readonly string[],
     type: number,
     services: ServiceBook['services'],
-  ): Found | null {
+  ): ZoneAnswer | null {
     const protocol = labels.at(-1) === '_udp' ? 'udp' : 'tcp'
     if (labels.length === 1) return this.some(name, type, NONE)
     const service = labels.at(-2)!
@@ -259,7 +259,7 @@ export class Zone {
   }
 
   /** RFC 6763 §9: what there is to browse. */
-  private kinds(name: string, type: number, services: ServiceBook['services']): Found {
+  private kinds(name: string, type: number, services: ServiceBook['services']): ZoneAnswer {
     const { domain, ttl } = this.options
     const kinds = [...services].flatMap(([service, instances]) =>
       instances.map(({ protocol }) => `_${service}._${protocol}.${domain}`),
@@ -301,7 +301,7 @@ export class Zone {
     return instances.flatMap(each => this.addressRecords(this.nameOf(each), each.addresses))
   }
 
-  private reverse(name: string, type: number): Found | null {
+  private reverse(name: string, type: number): ZoneAnswer | null {
     this.owners ??= this.findOwners()
     const owners = this.owners.get(name)
     if (owners === undefined) return null

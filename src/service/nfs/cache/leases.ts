@@ -9,7 +9,7 @@ import { FILES } from './cache-types.ts'
 const SESSIONS_MAX = 1_024
 const HOLDS_MAX = 8_192
 
-export interface Session {
+export interface CacheSession {
   endsAt: Instant
   readonly holds: Map<string, Handle>
   /** Files that others wait for. */
@@ -25,8 +25,8 @@ export interface Session {
 export class LeaseTable {
   /** Called when leases have gone. */
   onChange: () => void = () => {}
-  private readonly sessions = new Map<string, Session>()
-  private readonly holders = new Map<string, Set<Session>>()
+  private readonly sessions = new Map<string, CacheSession>()
+  private readonly holders = new Map<string, Set<CacheSession>>()
   private readonly changing = new Map<string, number>()
 
   get isUsed(): boolean {
@@ -43,18 +43,18 @@ export class LeaseTable {
   /** @returns whether there was room */
   begin(id: string, endsAt: Instant): boolean {
     if (this.sessions.size >= SESSIONS_MAX) return false
-    const told = { number: 0, keys: [] }
+    const reported = { number: 0, keys: [] }
     const nobody = { wake: () => {}, listeners: 0 }
-    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), told, ...nobody })
+    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), told: reported, ...nobody })
     return true
   }
 
-  find(id: string): Session | null {
+  find(id: string): CacheSession | null {
     return this.sessions.get(id) ?? null
   }
 
   /** @param key - the same for all handles of a file */
-  hold(session: Session, key: string, handle: Handle): boolean {
+  hold(session: CacheSession, key: string, handle: Handle): boolean {
     if (this.changing.has(key) || session.wanted.has(key) || session.told.keys.includes(key)) return false
     if (!session.holds.has(key) && session.holds.size >= HOLDS_MAX) return false
     session.holds.set(key, handle)
@@ -72,14 +72,14 @@ export class LeaseTable {
   }
 
   /** The client has dropped the files of the last answer. */
-  giveBack(session: Session): void {
+  giveBack(session: CacheSession): void {
     const { keys, number } = session.told
     session.told = { number, keys: [] }
     for (const key of keys) this.release(session, key)
   }
 
   /** The answer to a listener: the files that others want, or those of the last answer again if that was lost. */
-  call(session: Session, isNext: boolean): Called {
+  call(session: CacheSession, isNext: boolean): Called {
     if (isNext) {
       const keys = [...session.wanted].slice(0, FILES)
       session.told = { number: session.told.number + 1, keys }
@@ -89,7 +89,7 @@ export class LeaseTable {
     return { isKnown: true, number, files: keys.flatMap(key => session.holds.get(key) ?? []) }
   }
 
-  private release(session: Session, key: string): void {
+  private release(session: CacheSession, key: string): void {
     session.holds.delete(key)
     session.wanted.delete(key)
     const holders = this.holders.get(key)

@@ -17,7 +17,7 @@ import type { Exported } from '../exported.ts'
 import { exportIdIn } from '../handle.ts'
 import type { NfsV3Service } from '../protocol/nfs3-server.ts'
 import { Createmode3, type NfsFh3, Nfsstat3 } from '../protocol/nfs3-types.ts'
-import type { Site } from '../site.ts'
+import type { NfsSite } from '../site.ts'
 import { type CacheV1Service, cacheV1Service } from './cache-server.ts'
 import type { Begun, Called, Handle } from './cache-types.ts'
 import { LeaseTable } from './leases.ts'
@@ -27,7 +27,7 @@ export const LEASE_MS = 6_000
 
 export class CacheLeases implements CacheV1Service {
   readonly service: RpcService = cacheV1Service(this)
-  private readonly site: Site
+  private readonly site: NfsSite
   private readonly termMs: number
   private readonly table = new LeaseTable()
   private readonly timer = new Timer(now => this.timeIsUp(now))
@@ -38,7 +38,7 @@ export class CacheLeases implements CacheV1Service {
   private quietUntil: Instant
   private isClosed = false
 
-  constructor(site: Site, termMs = LEASE_MS) {
+  constructor(site: NfsSite, termMs = LEASE_MS) {
     this.site = site
     this.termMs = termMs
     this.quietUntil = this.in(termMs)
