@@ -6,7 +6,7 @@ import { kvMethods, type RequestOp } from '../service/etcd/messages/kv.ts'
 import { GrpcClient } from '../service/grpc/client.ts'
 import type { SocketHost } from '../socket/host.ts'
 import { foundGroup, Group } from '../store/client/group.ts'
-import type { StoreAddress } from '../store/client/leader-link.ts'
+import type { MemberAddress } from '../store/client/leader-link.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
@@ -90,7 +90,7 @@ export async function foundMembers(host: SocketHost, addresses: readonly string[
   }
 }
 
-export const localPlaces = (ports: readonly number[]): StoreAddress[] =>
+export const localPlaces = (ports: readonly number[]): MemberAddress[] =>
   ports.map(port => ({ address: '127.0.0.1', port }))
 
 /** Longest time between two answers, in milliseconds, for a client that makes one call at a time. */
@@ -137,7 +137,7 @@ async function withinTime<T>(answer: Promise<T>): Promise<T> {
 /** Puts by gRPC, of a member that leads, which spares etcd a way. */
 export async function grpcPuts(
   host: SocketHost,
-  members: readonly StoreAddress[],
+  members: readonly MemberAddress[],
   clients: number,
 ): Promise<OneCall> {
   const place = await grpcLeader(host, members)
@@ -158,7 +158,7 @@ const grpcPut = (key: string): RequestOp => ({
 /** Puts so many keys, some in each transaction. */
 export async function grpcFill(
   host: SocketHost,
-  members: readonly StoreAddress[],
+  members: readonly MemberAddress[],
   keys: number,
 ): Promise<void> {
   const client = await GrpcClient.connect(host, await grpcLeader(host, members))
@@ -182,7 +182,7 @@ const grpcKey = (number: number): string => `key/${String(number).padStart(9, '0
 /** Resolves when a key can be read. */
 export async function grpcGet(
   host: SocketHost,
-  members: readonly StoreAddress[],
+  members: readonly MemberAddress[],
   key: number,
 ): Promise<void> {
   const client = await GrpcClient.connect(host, await grpcLeader(host, members))
@@ -192,7 +192,7 @@ export async function grpcGet(
 }
 
 /** Resolves when every member has applied what the others have. */
-export async function grpcSettled(host: SocketHost, members: readonly StoreAddress[]): Promise<void> {
+export async function grpcSettled(host: SocketHost, members: readonly MemberAddress[]): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const applied = await Promise.all(members.map(place => appliedAt(host, place)))
     if (Math.max(...applied) === Math.min(...applied)) return
@@ -202,7 +202,7 @@ export async function grpcSettled(host: SocketHost, members: readonly StoreAddre
 }
 
 /** @returns NaN if it does not answer */
-async function appliedAt(host: SocketHost, place: StoreAddress): Promise<number> {
+async function appliedAt(host: SocketHost, place: MemberAddress): Promise<number> {
   try {
     const client = await GrpcClient.connect(host, place)
     const { raftAppliedIndex } = await client.call(maintenanceMethods.status, {})
@@ -213,7 +213,10 @@ async function appliedAt(host: SocketHost, place: StoreAddress): Promise<number>
   }
 }
 
-export async function grpcLeader(host: SocketHost, members: readonly StoreAddress[]): Promise<StoreAddress> {
+export async function grpcLeader(
+  host: SocketHost,
+  members: readonly MemberAddress[],
+): Promise<MemberAddress> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     for (const place of members)
       try {

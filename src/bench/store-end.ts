@@ -12,7 +12,7 @@ import { ETCD_PORT } from '../service/etcd/settings.ts'
 import { startEtcd } from '../service/etcd/start.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import type { StoreAddress } from '../store/client/leader-link.ts'
+import type { MemberAddress } from '../store/client/leader-link.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { openStore } from '../store/server/open.ts'
 import { StoreServer } from '../store/server/server.ts'
@@ -152,7 +152,7 @@ const addressesOf = (members: MembersPlace): readonly string[] =>
   'addresses' in members ? members.addresses : []
 
 /** Where members have the interface of etcd, and from where they are asked. */
-async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: StoreAddress[]]> {
+async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: MemberAddress[]]> {
   if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
   await foundMembers(host!, members.addresses)
   return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]

@@ -13,7 +13,7 @@ const RETRY = milliseconds(5)
 const CLOSE_MS = 1_000
 
 /** A socket of Node's, or a server. */
-export interface KernelHandle {
+export interface SocketHandle {
   unref(): unknown
   destroy?(): unknown
 }
@@ -42,7 +42,7 @@ export class KernelSockets {
     'no-buffers',
     'send-refused',
   ])
-  private readonly open = new Set<KernelHandle>()
+  private readonly open = new Set<SocketHandle>()
   private readonly starved = new Set<AnyQueue>()
   private readonly retry: Timer
 
@@ -53,12 +53,12 @@ export class KernelSockets {
   }
 
   /** The socket's stream, or its user, keeps the program running; the socket itself does so only while it writes. */
-  add(handle: KernelHandle): void {
+  add(handle: SocketHandle): void {
     this.open.add(handle)
     handle.unref()
   }
 
-  remove(handle: KernelHandle): void {
+  remove(handle: SocketHandle): void {
     this.open.delete(handle)
   }
 

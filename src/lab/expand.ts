@@ -252,7 +252,12 @@ function overlapText(topology: Topology, node: LabNode, address: string, taken: 
   )
 }
 
-function checkOwnAddresses({ ethernet }: Topology, node: LabNode, path: LabKeyPath, complain: Complain): void {
+function checkOwnAddresses(
+  { ethernet }: Topology,
+  node: LabNode,
+  path: LabKeyPath,
+  complain: Complain,
+): void {
   for (const family of [4, 6])
     if (ethernet !== true && node.addresses.filter(address => familyOf(address) === family).length > 1)
       complain(path, `${node.name} has more than one IPv${family} address`)

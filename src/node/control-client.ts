@@ -18,7 +18,7 @@ import type {
   PlumbingRequest,
   RpcOptions,
   ServeOptions,
-  TcpListenOptions,
+  TcpListenInput,
 } from './control-requests.ts'
 import type { ServeLine } from './control-serve.ts'
 import type { ListenLine } from './control-tcp.ts'
@@ -218,7 +218,7 @@ export class ControlClient {
     }
   }
 
-  listenStreams(options: TcpListenOptions, signal?: AbortSignal): AsyncGenerator<ListenLine> {
+  listenStreams(options: TcpListenInput, signal?: AbortSignal): AsyncGenerator<ListenLine> {
     return this.follow('POST', '/tcp/listen', options, signal)
   }
 

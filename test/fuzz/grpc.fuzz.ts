@@ -5,7 +5,7 @@ import type { Random } from '../../src/base/prng.ts'
 import { Pacer } from '../../src/base/steps.ts'
 import { txnRequest } from '../../src/service/etcd/messages/kv.ts'
 import { watchRequest, watchResponse } from '../../src/service/etcd/messages/watch.ts'
-import { ClientCall } from '../../src/service/grpc/client-call.ts'
+import { GrpcClientCall } from '../../src/service/grpc/client-call.ts'
 import { exchanges } from '../../src/service/grpc/exchange.ts'
 import { framed } from '../../src/service/grpc/message-reader.ts'
 import { GrpcServerCall } from '../../src/service/grpc/server-call.ts'
@@ -97,7 +97,7 @@ function client(input: Uint8Array, random: Random): string {
     onEnd: (error: { status: string } | null) => void ends.push(error?.status ?? 'OK'),
   }
   for (const isEnd of [true, false])
-    new ClientCall(http2.open(REQUEST), METHOD, program, 10_000).send(TXN, isEnd)
+    new GrpcClientCall(http2.open(REQUEST), METHOD, program, 10_000).send(TXN, isEnd)
   const outcome = talk(http2, input, random)
   assert(ends.length === 2, 'a call does not end exactly once')
   return `${ends} ${outcome}`

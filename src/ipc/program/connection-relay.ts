@@ -7,7 +7,7 @@ import { loadShim } from '../../host/shim.ts'
 import { Socket } from '../../socket/net-socket.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, post } from './answers.ts'
-import type { Connect, SocketAddress } from './messages.ts'
+import type { AddressAndPort, Connect } from './messages.ts'
 import { NearEnd } from './near-end.ts'
 
 /** Sockets have `setTypeOfService` from Node 24 on. A program that calls it runs on the same Node. */
@@ -154,12 +154,12 @@ export class ConnectionRelay {
   }
 }
 
-const localOf = (socket: FarEnd): SocketAddress => ({
+const localOf = (socket: FarEnd): AddressAndPort => ({
   address: socket.localAddress ?? '',
   port: socket.localPort ?? 0,
 })
 
-const remoteOf = (socket: FarEnd, otherwise: SocketAddress): SocketAddress => ({
+const remoteOf = (socket: FarEnd, otherwise: AddressAndPort): AddressAndPort => ({
   address: socket.remoteAddress ?? otherwise.address,
   port: socket.remotePort ?? otherwise.port,
 })

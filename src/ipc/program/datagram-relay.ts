@@ -3,6 +3,7 @@ import { DatagramSocket } from '../../socket/dgram.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, nodeDown, post } from './answers.ts'
 import {
+  type AddressAndPort,
   type DatagramState,
   GROUP_OPTIONS,
   QUEUED,
@@ -10,7 +11,6 @@ import {
   queuedCost,
   type Send,
   type Setting,
-  type SocketAddress,
   UDP_IPV6ONLY,
   UDP_REUSEADDR,
   type UdpOption,
@@ -31,7 +31,7 @@ class ProgramSocket extends DatagramSocket {
     })
   }
 
-  join(to: SocketAddress): Promise<void> {
+  join(to: AddressAndPort): Promise<void> {
     return new Promise((resolve, reject) => {
       this.connect(to.port, to.address, (error?: Error) => (error ? reject(error) : resolve()))
     })
@@ -82,7 +82,7 @@ export class DatagramRelay {
     return [...this.all.keys()]
   }
 
-  nameOf(id: number): SocketAddress | null {
+  nameOf(id: number): AddressAndPort | null {
     return this.all.get(id)?.state.at ?? null
   }
 
@@ -123,7 +123,7 @@ export class DatagramRelay {
   }
 
   /** @returns the local name */
-  async join(id: number, peer: SocketAddress | null): Promise<SocketAddress> {
+  async join(id: number, peer: AddressAndPort | null): Promise<AddressAndPort> {
     const [bound, socket] = this.use(id)
     if (peer === null) socket.disconnect()
     else await socket.join(peer)

@@ -5,7 +5,7 @@
  */
 import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
-import type { SocketAddress } from './messages.ts'
+import type { AddressAndPort } from './messages.ts'
 import { fillName, hiddenField, type NameOut, type UdpHandle } from './node-handles.ts'
 import type { Ends, SharedServer, TcpPart } from './tcp.ts'
 import type { SharedSocket, UdpPart } from './udp.ts'
@@ -38,7 +38,7 @@ type Message =
   | { readonly cmd: 'NODE_PUTNEXT_SOCKET'; readonly envelope: Envelope; readonly socket: SharedSocket }
   | {
       readonly cmd: 'NODE_PUTNEXT_UNREAD'
-      readonly unread: readonly { base64: string; from: SocketAddress }[]
+      readonly unread: readonly { base64: string; from: AddressAndPort }[]
     }
   | { readonly cmd: 'NODE_HANDLE' | 'NODE_HANDLE_ACK' }
 

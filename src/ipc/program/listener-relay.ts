@@ -5,7 +5,7 @@ import type { IpcClient } from '../interface.ts'
 import type { PortListenOptions } from '../protocol.ts'
 import { codeOf } from './answers.ts'
 import type { ConnectionRelay } from './connection-relay.ts'
-import type { Listen, SocketAddress } from './messages.ts'
+import type { AddressAndPort, Listen } from './messages.ts'
 
 class ProgramServer extends Server {
   readonly #client: IpcClient
@@ -44,7 +44,7 @@ export class ListenerRelay {
     return [...this.all.keys()]
   }
 
-  nameOf(id: number): SocketAddress | null {
+  nameOf(id: number): AddressAndPort | null {
     return this.all.get(id)?.order.at ?? null
   }
 

@@ -6,7 +6,7 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
  * Messages between a program's thread and its relay. The relay is another thread of the same process, attached to the
  * node. This lets calls that Node expects to be synchronous be answered within the call.
  */
-export interface SocketAddress {
+export interface AddressAndPort {
   readonly address: string
   readonly port: number
 }
@@ -33,10 +33,10 @@ export interface Setting {
 
 /** All that is needed to make a UDP socket again: in another process, or after the node has restarted. */
 export interface DatagramState {
-  readonly at: SocketAddress
+  readonly at: AddressAndPort
   readonly family: FamilyNumber
   readonly flags: number
-  readonly peer: SocketAddress | null
+  readonly peer: AddressAndPort | null
   readonly settings: readonly Setting[]
 }
 
@@ -52,7 +52,7 @@ export const queuedCost = (data: Uint8Array): number => data.length + 256
 export interface Listen {
   readonly kind: 'listen'
   readonly id: number
-  readonly at: SocketAddress
+  readonly at: AddressAndPort
   readonly isOnly6: boolean
   readonly backlog: number
   /** See `PortListenOptions`. */
@@ -63,8 +63,8 @@ export interface Listen {
 export interface Connect {
   readonly kind: 'connect'
   readonly id: number
-  readonly to: SocketAddress
-  readonly from: SocketAddress | null
+  readonly to: AddressAndPort
+  readonly from: AddressAndPort | null
   readonly family: FamilyNumber
 }
 
@@ -73,7 +73,7 @@ export interface Send {
   readonly id: number
   readonly data: Uint8Array
   /** Null for the connected peer. */
-  readonly to: SocketAddress | null
+  readonly to: AddressAndPort | null
 }
 
 /** From the program's thread, without an answer. Each socket has a number of its own. */
@@ -101,13 +101,13 @@ export type RelayQuestion =
   | { readonly kind: 'bind'; readonly id: number; readonly state: DatagramState; readonly queue: Int32Array }
   | { readonly kind: 'set'; readonly id: number; readonly setting: Setting }
   /** Connects a UDP socket; null disconnects it. */
-  | { readonly kind: 'join'; readonly id: number; readonly to: SocketAddress | null }
+  | { readonly kind: 'join'; readonly id: number; readonly to: AddressAndPort | null }
   /** Lets another process bind to the port of this UDP socket. */
   | { readonly kind: 'share'; readonly id: number }
   /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** For the port of this host's loopback that leads to a name server. */
-  | { readonly kind: 'askServer'; readonly server: SocketAddress }
+  | { readonly kind: 'askServer'; readonly server: AddressAndPort }
   /** The program ends. `taken` counts the connections that it was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
@@ -121,7 +121,7 @@ export interface Answers {
   readonly bind: number
   readonly set: unknown
   /** The local address, which a connected socket has even if it was bound to none. */
-  readonly join: SocketAddress
+  readonly join: AddressAndPort
   readonly share: DatagramState
   readonly sort: readonly string[]
   readonly askServer: number
@@ -159,16 +159,16 @@ export type News =
       readonly kind: 'connected'
       readonly id: number
       readonly fd: number
-      readonly local: SocketAddress
-      readonly remote: SocketAddress
+      readonly local: AddressAndPort
+      readonly remote: AddressAndPort
     }
   | {
       readonly kind: 'accepted'
       readonly listener: number
       readonly id: number
       readonly fd: number
-      readonly local: SocketAddress
-      readonly remote: SocketAddress
+      readonly local: AddressAndPort
+      readonly remote: AddressAndPort
     }
   /** An error of a socket. The program answers that of an established connection with `close`. */
   | { readonly kind: 'broken'; readonly id: number; readonly code: string; readonly isConnection?: true }
@@ -178,7 +178,7 @@ export type News =
       readonly kind: 'datagram'
       readonly id: number
       readonly data: Uint8Array
-      readonly from: SocketAddress
+      readonly from: AddressAndPort
     }
 
 export interface RelayData {

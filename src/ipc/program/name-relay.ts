@@ -8,7 +8,7 @@ import { resetSocket } from '../../base/reset-socket.ts'
 import { createSocket, type DatagramSocket } from '../../socket/dgram.ts'
 import { netOn } from '../../socket/net.ts'
 import type { IpcClient } from '../interface.ts'
-import type { SocketAddress } from './messages.ts'
+import type { AddressAndPort } from './messages.ts'
 
 const LOOPBACK = '127.0.0.1'
 /** Name servers that one program asks. */
@@ -32,7 +32,7 @@ export class NameRelay {
   private readonly ports = new Map<string, Promise<number>>()
 
   /** @returns the port at which the kernel's loopback leads to this server */
-  portTo(server: SocketAddress): Promise<number> {
+  portTo(server: AddressAndPort): Promise<number> {
     const key = `${server.address} ${server.port}`
     let port = this.ports.get(key)
     if (port === undefined) {
@@ -44,7 +44,7 @@ export class NameRelay {
     return port
   }
 
-  private async open(server: SocketAddress): Promise<number> {
+  private async open(server: AddressAndPort): Promise<number> {
     for (let tries = 1; ; tries++) {
       const datagrams = kernelDgram.createSocket('udp4')
       const port = await new Promise<number>((resolve, reject) => {
@@ -64,7 +64,7 @@ export class NameRelay {
     }
   }
 
-  private relayDatagrams(own: kernelDgram.Socket, server: SocketAddress): void {
+  private relayDatagrams(own: kernelDgram.Socket, server: AddressAndPort): void {
     const askers = new Map<number, DatagramSocket>()
     const askerAt = (client: IpcClient, port: number): DatagramSocket => {
       const known = askers.get(port)
@@ -102,7 +102,7 @@ export class NameRelay {
     })
   }
 
-  private relayStreams(own: kernelNet.Server, server: SocketAddress): void {
+  private relayStreams(own: kernelNet.Server, server: AddressAndPort): void {
     own.on('connection', near => {
       if (this.client === null) return void near.resetAndDestroy()
       const far = netOn(this.client).connect({ host: server.address, port: server.port, allowHalfOpen: true })

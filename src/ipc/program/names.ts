@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
-import { type LookupConfig, NO_NAMES, type SocketAddress } from './messages.ts'
+import { type AddressAndPort, type LookupConfig, NO_NAMES } from './messages.ts'
 import { bindingOf, type LookupRequest, type ResolverHandle, type ServerWords } from './node-handles.ts'
 
 const DNS_PORT = 53
@@ -40,7 +40,7 @@ export function leadNames(link: RelayLink): void {
   const applied = new WeakMap<ResolverHandle, string>()
   const ports = new Map<string, number>()
 
-  const portTo = (server: SocketAddress): number => {
+  const portTo = (server: AddressAndPort): number => {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known

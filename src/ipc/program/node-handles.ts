@@ -1,6 +1,6 @@
 /** The libuv handles under Node's own sockets, as its modules use them. The same from Node 20 to 26. */
 import { ERRNO } from '../../host/host-error.ts'
-import type { SocketAddress } from './messages.ts'
+import type { AddressAndPort } from './messages.ts'
 
 export interface NodeHandle {
   /** Negative without a descriptor. */
@@ -122,7 +122,7 @@ interface Bindings {
 export const bindingOf = <K extends keyof Bindings>(name: K): Bindings[K] =>
   (process as unknown as { binding(name: K): Bindings[K] }).binding(name)
 
-export function fillName({ address, port }: SocketAddress, out: NameOut): number {
+export function fillName({ address, port }: AddressAndPort, out: NameOut): number {
   out.address = address
   out.family = address.includes(':') ? 'IPv6' : 'IPv4'
   out.port = port

@@ -5,7 +5,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { ERRNO } from '../../host/host-error.ts'
 import type { RelayLink } from './link.ts'
-import type { SocketAddress } from './messages.ts'
+import type { AddressAndPort } from './messages.ts'
 import {
   bindingOf,
   fillName,
@@ -19,8 +19,8 @@ import {
 
 interface State {
   readonly id: number
-  local: SocketAddress | null
-  remote: SocketAddress | null
+  local: AddressAndPort | null
+  remote: AddressAndPort | null
   isOnly6: boolean
   isListening: boolean
   typeOfService: number
@@ -45,13 +45,13 @@ interface Reservation {
 
 /** Both ends of a connection. */
 export interface Ends {
-  readonly local: SocketAddress
-  readonly remote: SocketAddress
+  readonly local: AddressAndPort
+  readonly remote: AddressAndPort
 }
 
 /** A server, as it is passed to another process. */
 export interface SharedServer {
-  readonly at: SocketAddress
+  readonly at: AddressAndPort
   readonly isOnly6: boolean
   /** False if the sender could not have the port: then `listen` fails in the receiver, too. */
   readonly isOpen: boolean
@@ -95,7 +95,7 @@ export function leadTcp(link: RelayLink): TcpPart {
   const connect = (
     handle: NodeTcpHandle,
     request: NodeConnectRequest,
-    to: SocketAddress,
+    to: AddressAndPort,
     family: 4 | 6,
   ): number => {
     const state = stateOf(handle)

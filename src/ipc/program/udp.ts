@@ -3,6 +3,7 @@ import { ERRNO } from '../../host/host-error.ts'
 import { UDP_PAYLOAD_MAX_V4, UDP_PAYLOAD_MAX_V6 } from '../../transport/unitdata.ts'
 import type { RelayLink } from './link.ts'
 import {
+  type AddressAndPort,
   type DatagramState,
   type FamilyNumber,
   GROUP_OPTIONS,
@@ -10,7 +11,6 @@ import {
   QUEUED_MAX,
   queuedCost,
   type Send,
-  type SocketAddress,
   UDP_OPTIONS,
   UDP_REUSEADDR,
   type UdpOption,
@@ -26,13 +26,13 @@ import {
 
 export interface ReceivedDatagram {
   readonly data: Uint8Array
-  readonly from: SocketAddress
+  readonly from: AddressAndPort
 }
 
 interface State {
   readonly id: number
-  local: SocketAddress | null
-  remote: SocketAddress | null
+  local: AddressAndPort | null
+  remote: AddressAndPort | null
   /** It keeps the program running while it receives. */
   holds: boolean
   isRefed: boolean
@@ -134,7 +134,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     family: FamilyNumber,
   ): number =>
     open(handle, { at: { address, port: Number(port) & 0xffff }, family, flags, peer: null, settings: [] })
-  const join = (handle: UdpHandle, to: SocketAddress | null): number => {
+  const join = (handle: UdpHandle, to: AddressAndPort | null): number => {
     const state = stateOf(handle)
     const { status, value: local } = link.ask({ kind: 'join', id: state.id, to })
     if (local !== null) Object.assign(state, { local, remote: to })

@@ -3,16 +3,16 @@ import { NOTHING, RuledSite, type SiteProtocol, type SiteRules } from '../../sto
 import {
   begin,
   MESSAGES,
-  type Message,
+  type ThreePhaseMessage,
   notice,
-  type Phase,
+  type ThreePhasePhase,
   receive,
   restart,
-  type Site,
+  type ThreePhaseSite,
   startSite,
 } from './three-phase.ts'
 
-const RULES: SiteRules<Site, Message> = {
+const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
   begin,
   receive,
   goOn: notice,
@@ -24,6 +24,6 @@ const RULES: SiteRules<Site, Message> = {
 export const THREE_PHASE: SiteProtocol = {
   start: (self, count, isWilling) => new RuledSite(RULES, startSite(self, count, isWilling)),
   restart: ({ self, sites, phase }) =>
-    new RuledSite(RULES, restart({ ...startSite(self, sites.length, true), kept: phase as Phase }).site),
+    new RuledSite(RULES, restart({ ...startSite(self, sites.length, true), kept: phase as ThreePhasePhase }).site),
   decision: isCommitted => RULES.write(isCommitted ? 'commit' : 'abort'),
 }

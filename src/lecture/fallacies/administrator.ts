@@ -45,10 +45,10 @@ async function administer(
     await Promise.all(people.map((node, person) => addAll(node, stores[person]!)))
     const there = read((await stores[0]!.get(KEY))!.value).users.length
     const added = times * people.length
-    const isWell = there === added
+    const isHealthy = there === added
     const who = people.map(({ name }) => name).join(' and ')
-    const lost = isWell ? 'and all are there' : `and ${added - there} of them are gone`
-    return { isWell, text: `let ${who} add ${added} users, ${lost}`, figures: { added, there } }
+    const lost = isHealthy ? 'and all are there' : `and ${added - there} of them are gone`
+    return { isWell: isHealthy, text: `let ${who} add ${added} users, ${lost}`, figures: { added, there } }
   } finally {
     for (const store of stores) await store.close()
   }

@@ -62,7 +62,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
     await server.close()
   }
   const { shown, skipped, noMemory, late, oldestMs, waitingMax } = figures
-  const isWell = shown > 0 && noMemory + late === 0 && oldestMs <= AGE_MAX_MS
+  const isHealthy = shown > 0 && noMemory + late === 0 && oldestMs <= AGE_MAX_MS
   const parts = [
     `${shown} were seen, up to ${secondsText(oldestMs)} after they were taken`,
     ...(skipped > 0 ? [`${skipped} were skipped`] : []),
@@ -70,7 +70,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
     ...(late > 0 ? [`${late} were given up`] : []),
   ]
   const text = `took ${times} pictures: ${parts.join('; ')}. At most ${waitingMax} waited at once`
-  return { isWell, text, figures }
+  return { isWell: isHealthy, text, figures }
 }
 
 export const bandwidth: Fallacy = {

@@ -42,12 +42,12 @@ async function measure(
     await server.close()
   }
   const spent = { packets: world.trace.packets - packets, bytes: world.trace.bytes - bytes }
-  const isWell = recorded === times && spent.bytes <= CONTRACT_BYTES
-  const limit = isWell ? 'within' : 'more than'
+  const isHealthy = recorded === times && spent.bytes <= CONTRACT_BYTES
+  const limit = isHealthy ? 'within' : 'more than'
   const text =
     `sent ${times} readings of 4 bytes, which took ${spent.packets} packets with ${spent.bytes} bytes: ` +
     `${limit} the ${CONTRACT_BYTES} of its contract`
-  return { isWell, text, figures: { times, recorded, ...spent } }
+  return { isWell: isHealthy, text, figures: { times, recorded, ...spent } }
 }
 
 export const cost: Fallacy = {

@@ -37,12 +37,12 @@ async function shop(
     const beganMs = world.nowMs
     const sum = await sumOf(store, times)
     const tookMs = Math.round(world.nowMs - beganMs)
-    const isWell = tookMs <= PATIENCE_MS && sum === 2 * times
-    const after = isWell
+    const isHealthy = tookMs <= PATIENCE_MS && sum === 2 * times
+    const after = isHealthy
       ? 'and the customer pays'
       : `and the customer left after ${secondsText(PATIENCE_MS)}`
     const text = `summed up ${times} prices in ${secondsText(tookMs)}, ${after}`
-    return { isWell, text, figures: { times, tookMs } }
+    return { isWell: isHealthy, text, figures: { times, tookMs } }
   } finally {
     await store.close()
   }

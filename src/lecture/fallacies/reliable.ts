@@ -45,13 +45,13 @@ async function count(
     counter.close()
     await server.close()
   }
-  const isWell = total === times
+  const isHealthy = total === times
   const why =
     total < times
       ? `: ${times - total} did not arrive at all`
       : `: ${total - times} calls had run, and their answers did not come in time`
-  const text = `added 1 to a counter ${times} times, and it says ${total}${isWell ? '' : why}`
-  return { isWell, text, figures: { times, total } }
+  const text = `added 1 to a counter ${times} times, and it says ${total}${isHealthy ? '' : why}`
+  return { isWell: isHealthy, text, figures: { times, total } }
 }
 
 export const reliable: Fallacy = {

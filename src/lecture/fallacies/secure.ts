@@ -2,7 +2,15 @@ import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrBool, xdrInt, xdrVoid } from '../../rpc/xdr/index.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { Leases } from '../../store/lease/index.ts'
-import { sceneAddress, type Ending, type Fallacy, procedure, type Scene, type SceneNode, serveScene } from './scene.ts'
+import {
+  type Ending,
+  type Fallacy,
+  procedure,
+  type Scene,
+  type SceneNode,
+  sceneAddress,
+  serveScene,
+} from './scene.ts'
 
 const LOCK = procedure('LOCK', 1, xdrVoid, xdrInt)
 const OPEN = procedure('OPEN', 2, xdrInt, xdrBool)

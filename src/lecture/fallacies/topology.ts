@@ -2,13 +2,13 @@ import { RpcClient, rpcHandler } from '../../rpc/index.ts'
 import { xdrVoid } from '../../rpc/xdr/index.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import {
-  sceneAddress,
   type Ending,
   type Fallacy,
   PORT,
   procedure,
   type Scene,
   type SceneNode,
+  sceneAddress,
   serveScene,
   sleep,
 } from './scene.ts'
@@ -77,9 +77,9 @@ async function play(scene: Scene, find: Find, attempts: number): Promise<Ending>
   } finally {
     await end()
   }
-  const isWell = answered === times
+  const isHealthy = answered === times
   const text = `asked ${times} questions, and got ${answered} answers`
-  return { isWell, text, figures: { times, answered } }
+  return { isWell: isHealthy, text, figures: { times, answered } }
 }
 
 /** The naive version: the address is hard-coded. */

@@ -9,7 +9,7 @@ import { RpcError, type SocketHost } from '../../rpc/index.ts'
 import { pause } from '../../store/client/leader-link.ts'
 import { kvMethods, type ResponseHeader, rangeRequest, responseHeader } from '../etcd/messages/kv.ts'
 import { GrpcClient } from '../grpc/client.ts'
-import type { ClientCall, ClientProgram } from '../grpc/client-call.ts'
+import type { ClientProgram, GrpcClientCall } from '../grpc/client-call.ts'
 import type { GrpcMethod } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
@@ -136,7 +136,7 @@ export class EtcdLink {
     client: GrpcClient,
     method: GrpcMethod<Q, A>,
     program: ClientProgram<A>,
-  ): { readonly call: ClientCall<Q, A>; readonly end: () => void } {
+  ): { readonly call: GrpcClientCall<Q, A>; readonly end: () => void } {
     const call = client.open(method, program)
     this.watching++
     void this.look()

@@ -11,7 +11,7 @@ import {
   watchMethods,
 } from '../etcd/messages/watch.ts'
 import type { GrpcClient } from '../grpc/client.ts'
-import type { ClientCall } from '../grpc/client-call.ts'
+import type { GrpcClientCall } from '../grpc/client-call.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
 import type { EtcdLink } from './link.ts'
@@ -33,7 +33,7 @@ export type ChangesFound = ChangesTold | { readonly compacted: bigint }
 
 export class ChangesQuery {
   private readonly batch: ChangeBatch
-  private readonly call: ClientCall<WatchRequest, WatchResponse>
+  private readonly call: GrpcClientCall<WatchRequest, WatchResponse>
   private readonly finish: () => void
   private passed: (() => void) | null = null
   private lastId = MAIN

@@ -12,7 +12,7 @@ export interface ClientProgram<A> {
   onEnd(error: GrpcError | null): void
 }
 
-export class ClientCall<Q, A extends object> {
+export class GrpcClientCall<Q, A extends object> {
   private readonly stream: Http2Stream
   private readonly method: GrpcMethod<Q, A>
   private readonly program: ClientProgram<A>

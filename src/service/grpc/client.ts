@@ -4,7 +4,7 @@ import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
-import { ClientCall, type ClientProgram } from './client-call.ts'
+import { type ClientProgram, GrpcClientCall } from './client-call.ts'
 import type { GrpcMethod } from './exchange.ts'
 import { GrpcError } from './status.ts'
 
@@ -102,11 +102,11 @@ export class GrpcClient {
   }
 
   /** Begins a call with many messages. @throws GrpcError `UNAVAILABLE` */
-  open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientProgram<A>): ClientCall<Q, A> {
+  open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientProgram<A>): GrpcClientCall<Q, A> {
     if (this.connection.http2.isShortOfIds && this.ended === null) this.renew()
     const { http2 } = this.connection
     if (!http2.hasRoom) throw new GrpcError('UNAVAILABLE', this.ended ?? 'the server takes no more calls now')
-    return new ClientCall(http2.open(this.headersOf(method.path)), method, program, this.maxBytes)
+    return new GrpcClientCall(http2.open(this.headersOf(method.path)), method, program, this.maxBytes)
   }
 
   private headersOf(path: string): Buffer {

@@ -3,7 +3,7 @@ import type { Random } from '../../base/prng.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { StoreClient } from '../../store/client/client.ts'
 import { Group } from '../../store/client/group.ts'
-import type { StoreAddress } from '../../store/client/leader-link.ts'
+import type { MemberAddress } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Recorder } from '../checkers/recorder.ts'
@@ -22,7 +22,7 @@ export interface CampaignStore {
   /** In the history. */
   readonly name: string
   /** Addresses of its members, if it is replicated. */
-  readonly places: readonly StoreAddress[]
+  readonly places: readonly MemberAddress[]
   /** These members are waiting to be made one store. */
   readonly isWaiting?: boolean
 }
@@ -72,7 +72,7 @@ export class Clients {
 
   /** Makes one store of several nodes, whatever happens to them meanwhile. */
   private async found(node: SocketHost, store: CampaignStore): Promise<void> {
-    const [first, ...others] = store.places as [StoreAddress, ...StoreAddress[]]
+    const [first, ...others] = store.places as [MemberAddress, ...MemberAddress[]]
     while (this.unfounded.has(store))
       try {
         const group = await Group.at(node, first)
@@ -97,7 +97,7 @@ export class Clients {
   }
 
   private async connectTo(node: SocketHost, { name, places }: CampaignStore): Promise<StoreClient> {
-    const [{ address, port }, ...others] = places as [StoreAddress, ...StoreAddress[]]
+    const [{ address, port }, ...others] = places as [MemberAddress, ...MemberAddress[]]
     const options = { address, port, others: others.map(other => other.address), timeoutMs: TIMEOUT_MS }
     for (;;)
       try {

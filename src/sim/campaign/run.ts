@@ -3,7 +3,7 @@ import { Prng } from '../../base/prng.ts'
 import { cidrAddress } from '../../lab/addressing.ts'
 import type { LabEvent, LabNode, Topology } from '../../lab/topology.ts'
 import type { Node } from '../../node/node.ts'
-import type { StoreAddress } from '../../store/client/leader-link.ts'
+import type { MemberAddress } from '../../store/client/leader-link.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import type { HistoryEvent } from '../checkers/history.ts'
 import { Recorder } from '../checkers/recorder.ts'
@@ -49,7 +49,7 @@ function storeOf({ name, services, addresses }: LabNode): StoreOfNode | null {
   return { name, address: cidrAddress(addresses[0]!), port, isReplicated: store['replicated'] === true }
 }
 
-interface StoreOfNode extends StoreAddress {
+interface StoreOfNode extends MemberAddress {
   readonly name: string
   readonly isReplicated: boolean
 }

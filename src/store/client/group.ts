@@ -3,7 +3,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreV1Client } from '../protocol/store-client.ts'
 import { type MemberRequest, MemberStage, type MembersTold, MemberWish } from '../protocol/store-types.ts'
-import { LeaderLink, pause, type StoreAddress } from './leader-link.ts'
+import { LeaderLink, type MemberAddress, pause } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 
 export interface GroupOptions {
@@ -31,7 +31,7 @@ export class Group {
   }
 
   /** @throws RpcError nothing answers there */
-  static async at(host: SocketHost, place: StoreAddress, options: GroupOptions = {}): Promise<Group> {
+  static async at(host: SocketHost, place: MemberAddress, options: GroupOptions = {}): Promise<Group> {
     const link = await LeaderLink.connect(host, [place])
     const back = async (): Promise<void> => {
       await link.back()
@@ -69,7 +69,7 @@ export class Group {
   }
 
   /** Takes a node in, and waits until it has the log and a vote. */
-  async add({ address, port }: StoreAddress): Promise<void> {
+  async add({ address, port }: MemberAddress): Promise<void> {
     await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
     // One whose disk was lost is a member, too, until the new one takes its place.
     const isIn = ({ members }: MembersTold): boolean => {
@@ -155,7 +155,7 @@ const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'membe
 /** Makes one store of nodes that wait for that. The first one founds it. */
 export async function foundGroup(
   host: SocketHost,
-  places: readonly [StoreAddress, ...StoreAddress[]],
+  places: readonly [MemberAddress, ...MemberAddress[]],
   options: GroupOptions = {},
 ): Promise<void> {
   const [first, ...others] = places

@@ -10,7 +10,7 @@ import { StoreV1Client } from '../protocol/store-client.ts'
 import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
-export interface StoreAddress {
+export interface MemberAddress {
   readonly address: string
   readonly port: number
 }
@@ -32,7 +32,7 @@ const ASK_MS = 250
 export type WaitsFor = keyof typeof SILENCE_MS
 
 interface Known {
-  readonly place: StoreAddress
+  readonly place: MemberAddress
   client: RpcClient | null
   isAsked: boolean
 }
@@ -40,7 +40,7 @@ interface Known {
 export class LeaderLink {
   /** Client of the member that led at the last query. */
   api: StoreV1Client
-  place: StoreAddress
+  place: MemberAddress
   /** How often another member took over. */
   moves = 0
   /** The leader's term. A member that claims to lead in an earlier one has not yet noticed that it was replaced. */
@@ -59,7 +59,7 @@ export class LeaderLink {
   /** The member that was asked last belongs to no store yet. */
   isWaiting = false
 
-  private constructor(host: SocketHost, places: readonly StoreAddress[], client: RpcClient) {
+  private constructor(host: SocketHost, places: readonly MemberAddress[], client: RpcClient) {
     this.host = host
     for (const place of places) this.learn(place)
     this.place = places[0]!
@@ -74,7 +74,7 @@ export class LeaderLink {
    */
   static async connect(
     host: SocketHost,
-    places: readonly StoreAddress[],
+    places: readonly MemberAddress[],
     timeoutMs?: number,
   ): Promise<LeaderLink> {
     let failure: unknown
@@ -103,7 +103,7 @@ export class LeaderLink {
     return this.leaderlessAt !== null && this.now < after(this.leaderlessAt, milliseconds(2 * SILENCE_MS_MAX))
   }
 
-  private learn(place: StoreAddress): Known {
+  private learn(place: MemberAddress): Known {
     const key = keyOf(place)
     let known = this.known.get(key)
     if (known === undefined) this.known.set(key, (known = { place, client: null, isAsked: false }))
@@ -252,4 +252,4 @@ export function pause({ clock, timers }: LeaseTime, ms: number): Promise<void> {
   return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
-const keyOf = ({ address, port }: StoreAddress): string => `${address} ${port}`
+const keyOf = ({ address, port }: MemberAddress): string => `${address} ${port}`

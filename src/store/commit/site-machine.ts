@@ -1,7 +1,7 @@
 /** A site of either protocol, as a store runs it: its messages as they travel, and what a store keeps of it. */
 import type { SiteSays, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
-import type { Envelope, SiteSet, Step } from './sites.ts'
+import type { Envelope, SiteSet, SiteStep } from './sites.ts'
 
 export type SiteRecord = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
 
@@ -32,10 +32,10 @@ export interface SiteProtocol {
 }
 
 export interface SiteRules<S, M> {
-  begin(site: S): Step<S, M>
-  receive(site: S, envelope: Envelope<M>): Step<S, M>
-  goOn(site: S, reached: SiteSet): Step<S, M>
-  kept(site: S): Kept
+  begin(site: S): SiteStep<S, M>
+  receive(site: S, envelope: Envelope<M>): SiteStep<S, M>
+  goOn(site: S, reached: SiteSet): SiteStep<S, M>
+  kept(site: S): SiteRecord
   write(message: M): SiteSays
   /** @returns null for what no site says */
   read(says: SiteSays): M | null
@@ -77,7 +77,7 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
 
 export const NOTHING: SiteSays = { kind: '', phase: '', round: 0, attempt: 0 }
 
-const E3PC_RULES: SiteRules<e3pc.Site, e3pc.Message> = {
+const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
   begin: e3pc.begin,
   receive: e3pc.receive,
   goOn: e3pc.elect,
@@ -116,7 +116,7 @@ const isPhase = (text: string): text is e3pc.E3pcPhase => e3pc.PHASES.includes(t
 export const E3PC: SiteProtocol = {
   start: (self, count, isWilling) => new RuledSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
   restart: ({ self, sites, phase, elected, attempt }) => {
-    const kept = { phase: phase as e3pc.Phase, elected, attempt }
+    const kept = { phase: phase as e3pc.E3pcPhase, elected, attempt }
     return new RuledSite(E3PC_RULES, e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept }))
   },
   decision: isCommitted =>

@@ -19,7 +19,7 @@ import type { Replica } from './replica.ts'
 /** Until another node is given up that is to be added. */
 const ASK_MS = 3_000
 
-export interface GroupMembership {
+export interface MembershipService {
   leader(): LeaderTold
   members(): MembersTold
   /** @throws StoreRefusal */
@@ -34,7 +34,7 @@ const refuse = (reason: RefusalReason): never => {
 }
 
 /** The membership of a store that one node has alone. */
-export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>): GroupMembership {
+export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>): MembershipService {
   const none = {
     self: 0n,
     address: '',
@@ -53,7 +53,7 @@ export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>)
   }
 }
 
-export class ReplicaMembership implements GroupMembership {
+export class ReplicaMembership implements MembershipService {
   private readonly host: SocketHost
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal

@@ -37,7 +37,7 @@ import {
 } from '../protocol/store-types.ts'
 import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
 import { leaseTime } from './leases-by-id.ts'
-import { aloneWith, type GroupMembership } from './membership.ts'
+import { aloneWith, type MembershipService } from './membership.ts'
 import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
 
@@ -54,7 +54,7 @@ export class StoreService implements StoreV1Service {
   private readonly name: string
   private readonly questions: Questions
   private readonly parts: CommitParts | null
-  private readonly membership: GroupMembership
+  private readonly membership: MembershipService
 
   /** @param current - another one after the disk refused something */
   constructor(
@@ -62,7 +62,7 @@ export class StoreService implements StoreV1Service {
     name: string,
     time: { readonly clock: Clock; readonly timers: Timers },
     parts: CommitParts | null = null,
-    membership: GroupMembership = aloneWith(() => ({ cluster: current().cluster, name })),
+    membership: MembershipService = aloneWith(() => ({ cluster: current().cluster, name })),
   ) {
     this.parts = parts
     this.membership = membership

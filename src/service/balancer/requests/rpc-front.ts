@@ -4,7 +4,7 @@ import { Front, type FrontOptions } from './front.ts'
 import { type BackendTarget, BackendTargets } from './places.ts'
 import type { RequestFront } from './request-front.ts'
 import { RpcReader } from './rpc-calls.ts'
-import { type RpcFarm, RpcSession } from './rpc-session.ts'
+import { type RpcFarm, RpcFrontSession } from './rpc-session.ts'
 
 /** Lives of servers that are remembered. One that is not is found by asking. */
 const LIVES_MAX = 4_096
@@ -29,7 +29,12 @@ export function rpcFront(
     },
     ended: session => front.sessions.delete(session),
   }
-  const front: Front<RpcSession> = new Front(host, places, options, client => new RpcSession(farm, client))
+  const front: Front<RpcFrontSession> = new Front(
+    host,
+    places,
+    options,
+    client => new RpcFrontSession(farm, client),
+  )
   places.onTrouble = place => {
     for (const session of [...front.sessions]) session.troubled(place)
   }

@@ -38,10 +38,10 @@ export interface RpcFarm {
   /** Milliseconds. */
   readonly now: number
   learn(life: string, place: BackendTarget): void
-  ended(session: RpcSession): void
+  ended(session: RpcFrontSession): void
 }
 
-export class RpcSession implements FrontSession {
+export class RpcFrontSession implements FrontSession {
   private readonly farm: RpcFarm
   private readonly client: StreamChannel
   private readonly port: number

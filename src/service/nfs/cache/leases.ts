@@ -1,6 +1,6 @@
 /**
  * Tracks which client holds which file, so that no file changes before its holder is notified (Gray and Cheriton,
- * 1989). Every method takes the time; an operation that has to wait is retried after {@link LeaseTable.onChange}.
+ * 1989). Every method takes the time; an operation that has to wait is retried after {@link CacheLeaseTable.onChange}.
  */
 import type { Instant } from '../../../base/time.ts'
 import type { Called, Handle } from './cache-types.ts'
@@ -22,7 +22,7 @@ export interface CacheSession {
   listeners: number
 }
 
-export class LeaseTable {
+export class CacheLeaseTable {
   /** Called when leases have gone. */
   onChange: () => void = () => {}
   private readonly sessions = new Map<string, CacheSession>()

@@ -20,7 +20,7 @@ import { Createmode3, type NfsFh3, Nfsstat3 } from '../protocol/nfs3-types.ts'
 import type { NfsSite } from '../site.ts'
 import { type CacheV1Service, cacheV1Service } from './cache-server.ts'
 import type { Begun, Called, Handle } from './cache-types.ts'
-import { LeaseTable } from './leases.ts'
+import { CacheLeaseTable } from './leases.ts'
 
 /** Term of a lease in ms: the longest that a change waits for a client that has gone. */
 export const LEASE_MS = 6_000
@@ -29,7 +29,7 @@ export class CacheLeases implements CacheV1Service {
   readonly service: RpcService = cacheV1Service(this)
   private readonly site: NfsSite
   private readonly termMs: number
-  private readonly table = new LeaseTable()
+  private readonly table = new CacheLeaseTable()
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly markedAt = new Map<Exported, Instant>()
   private waiting: (() => void)[] = []
