@@ -23,7 +23,7 @@ import {
 } from './fragment-check.ts'
 
 /** A fragment that waits. Only the one at offset 0 still has its headers. */
-export interface Piece {
+export interface HeldFragment {
   readonly mp: Mblk
   readonly fields: FragmentFields
 }
@@ -107,7 +107,7 @@ export function combineCodepoints(seen: number): number {
 }
 
 /** Links the pieces behind `head`, walking each only once. */
-export function chainPieces(head: Mblk, pieces: readonly Piece[]): void {
+export function chainPieces(head: Mblk, pieces: readonly HeldFragment[]): void {
   let tail = head
   for (const { mp } of pieces) {
     while (tail.cont !== null) tail = tail.cont

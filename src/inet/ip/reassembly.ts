@@ -24,7 +24,7 @@ import {
   combineCodepoints,
   copyIntoFrames,
   ECN_CONFLICT,
-  type Piece,
+  type HeldFragment,
   pinnedBytes,
   removeFragmentHeader,
   repairHeader4,
@@ -138,7 +138,7 @@ interface Datagram {
   readonly sender: Sender
   readonly expiresAt: Instant
   /** Fragments in the order of their data. Empty once the datagram is discarded: later fragments are dropped. */
-  readonly pieces: Piece[]
+  readonly pieces: HeldFragment[]
   /** Memory that the pieces pin, in bytes. */
   bytes: number
   /** Bytes of data that have arrived, without headers. */
@@ -416,7 +416,7 @@ export class Reassembly {
 }
 
 /** Number of pieces that begin before `offset`. A binary search: the sender chooses the order (CVE-2018-5391). */
-function positionOf(pieces: readonly Piece[], offset: number): number {
+function positionOf(pieces: readonly HeldFragment[], offset: number): number {
   let low = 0
   for (let high = pieces.length; low < high; ) {
     const middle = (low + high) >> 1

@@ -3,13 +3,13 @@ import { NOTHING, RuledSite, type SiteProtocol, type SiteRules } from '../../sto
 import {
   begin,
   MESSAGES,
-  type ThreePhaseMessage,
   notice,
-  type ThreePhasePhase,
   receive,
   restart,
-  type ThreePhaseSite,
   startSite,
+  type ThreePhaseMessage,
+  type ThreePhasePhase,
+  type ThreePhaseSite,
 } from './three-phase.ts'
 
 const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
@@ -24,6 +24,9 @@ const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
 export const THREE_PHASE: SiteProtocol = {
   start: (self, count, isWilling) => new RuledSite(RULES, startSite(self, count, isWilling)),
   restart: ({ self, sites, phase }) =>
-    new RuledSite(RULES, restart({ ...startSite(self, sites.length, true), kept: phase as ThreePhasePhase }).site),
+    new RuledSite(
+      RULES,
+      restart({ ...startSite(self, sites.length, true), kept: phase as ThreePhasePhase }).site,
+    ),
   decision: isCommitted => RULES.write(isCommitted ? 'commit' : 'abort'),
 }
