@@ -1,5 +1,6 @@
 /** IP addresses as bytes in network order, as netlink and packets have them. */
 import { formatV4Word, formatV6Words, parseAddress, parsePrefix } from './address.ts'
+import { i32 } from './bytes.ts'
 import { StackError } from './errors.ts'
 
 export interface IpPrefix {
@@ -36,7 +37,6 @@ export function prefixBytes(text: string): IpPrefix {
 
 /** Text of 4 or 16 bytes; IPv6 as RFC 5952 recommends. */
 export function addressText(bytes: Uint8Array): string {
-  const word = (at: number): number =>
-    (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
-  return bytes.length === 4 ? formatV4Word(word(0)) : formatV6Words(word(0), word(4), word(8), word(12))
+  if (bytes.length === 4) return formatV4Word(i32(bytes, 0))
+  return formatV6Words(i32(bytes, 0), i32(bytes, 4), i32(bytes, 8), i32(bytes, 12))
 }

@@ -1,4 +1,6 @@
 /** VLAN tags of Ethernet frames (IEEE 802.1Q, 802.1ad). `at` is where the frame begins. */
+
+import { u16 } from './bytes.ts'
 import type { ReadonlyBytes } from './checksum.ts'
 
 export const TAG_BYTES = 4
@@ -13,7 +15,7 @@ export const isTagType = (type: number): boolean => type === 0x8100 || type === 
 export function tagBytes(bytes: ReadonlyBytes, at: number, end: number): number {
   let size = 0
   for (let tag = at + TAG_AT; size < TAGS_MAX * TAG_BYTES && tag + TAG_BYTES <= end; tag += TAG_BYTES) {
-    if (!isTagType((bytes[tag]! << 8) | bytes[tag + 1]!)) break
+    if (!isTagType(u16(bytes, tag))) break
     size += TAG_BYTES
   }
   return size
@@ -21,4 +23,4 @@ export function tagBytes(bytes: ReadonlyBytes, at: number, end: number): number 
 
 /** The VLAN of a frame's first tag; 0 without a tag, or with one that has only a priority. */
 export const vlanOf = (bytes: ReadonlyBytes, at: number, end: number): number =>
-  tagBytes(bytes, at, end) === 0 ? 0 : ((bytes[at + TAG_AT + 2]! << 8) | bytes[at + TAG_AT + 3]!) & 0xfff
+  tagBytes(bytes, at, end) === 0 ? 0 : u16(bytes, at + TAG_AT + 2) & 0xfff

@@ -8,7 +8,7 @@
  *   of one MSS, made by TCP, and their checksums are summed here. `c` copies at all three boundaries, `d` at the last (what is contiguous
  *   crosses the device as one piece), `e` nowhere: a packet is a chain of headers and views of the program's bytes.
  * - `f` is `e` on a link that finishes checksums. On TUN this also spares the kernel the sum at its end.
- * - `p` is `f` on a link of {@link MTU_USUAL}, as networks are: what each layer costs by packet is paid 45 times as often. TCP makes the segments itself
+ * - `p` is `f` on a link of {@link MTU_DEFAULT}, as networks are: what each layer costs by packet is paid 45 times as often. TCP makes the segments itself
  *   (`Tcp.offload` is off): were IP to cut super-segments, the upper boundaries would be crossed seldom all the same.
  * - `q` is `p` with a copy at every boundary: what three copies matter where packets are small. It leads to no other arm.
  * - `g` is `p` on a link that cuts super-segments of up to 64 KiB. A device gives that only together with checksum offload, which `p` has.
@@ -16,6 +16,8 @@
  * - `own` is `g` with a module of the user's between IP and link, if one is given.
  * - `a` and `b` run on the stack of `g`, so that they differ from it by the way between program and stack, and by nothing else.
  */
+
+import { MTU_DEFAULT } from '../base/wire.ts'
 import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../streams/link-info.ts'
 import type { CopiesArmId, InProcessArm } from './copies-result.ts'
 import type { CopyHow } from './copy-module.ts'
@@ -34,7 +36,6 @@ export interface CopySteps {
 
 /** The largest of a TUN device that IPv4 can fill with whole words. */
 const MTU_LARGE = 65_520
-const MTU_USUAL = 1_500
 
 const PASS = { head: 'pass', transport: 'pass', link: 'pass' } as const
 const COPY = { head: 'copy', transport: 'copy', link: 'copy' } as const
@@ -44,11 +45,11 @@ export const STEPS: Readonly<Record<InProcessArm, CopySteps>> = {
   d: { ...PASS, link: 'linearise', offload: 'none', mtu: MTU_LARGE },
   e: { ...PASS, offload: 'none', mtu: MTU_LARGE },
   f: { ...PASS, offload: 'checksum', mtu: MTU_LARGE },
-  p: { ...PASS, offload: 'checksum', mtu: MTU_USUAL },
-  q: { ...COPY, offload: 'checksum', mtu: MTU_USUAL },
-  g: { ...PASS, offload: 'segmentation', mtu: MTU_USUAL },
-  h: { ...PASS, link: 'copy', offload: 'segmentation', mtu: MTU_USUAL },
-  own: { ...PASS, offload: 'segmentation', mtu: MTU_USUAL },
+  p: { ...PASS, offload: 'checksum', mtu: MTU_DEFAULT },
+  q: { ...COPY, offload: 'checksum', mtu: MTU_DEFAULT },
+  g: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
+  h: { ...PASS, link: 'copy', offload: 'segmentation', mtu: MTU_DEFAULT },
+  own: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
 }
 
 export const IN_PROCESS = Object.keys(STEPS) as readonly InProcessArm[]

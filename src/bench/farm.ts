@@ -5,10 +5,11 @@
 import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
 import { instant } from '../base/time.ts'
+import { ACK, IPPROTO_TCP, IPV4_HEADER_SIZE, SYN, TCP_HEADER_SIZE } from '../base/wire.ts'
 import { discardDriver } from '../driver/null.ts'
 import { InetStack } from '../inet/stack.ts'
-import { emitIpv4, IPV4_HEADER_SIZE } from '../inet/wire/ipv4.ts'
-import { ACK, emitTcp, IPPROTO_TCP, SYN, TCP_HEADER_BYTES } from '../inet/wire/tcp.ts'
+import { emitIpv4 } from '../inet/wire/ipv4.ts'
+import { emitTcp } from '../inet/wire/tcp.ts'
 import { Arena } from '../streams/mblk/arena.ts'
 import { allocb, HEADROOM_BYTES } from '../streams/mblk/index.ts'
 import { putnext } from '../streams/putnext.ts'
@@ -27,7 +28,7 @@ const BACKENDS = 100
 const CLIENTS = 256
 const CONNECTIONS = 4_096
 const PAYLOAD_BYTES = 24
-const PACKET_BYTES = IPV4_HEADER_SIZE + TCP_HEADER_BYTES + PAYLOAD_BYTES
+const PACKET_BYTES = IPV4_HEADER_SIZE + TCP_HEADER_SIZE + PAYLOAD_BYTES
 const PORT = 80
 const VIRTUAL = '10.0.0.200'
 const VIRTUAL_WORD = 0x0a0000c8
@@ -130,7 +131,7 @@ function segment(connection: number, to: number): Uint8Array {
   const bytes = new Uint8Array(PACKET_BYTES)
   const client = CLIENT_WORD + (connection % CLIENTS) + 1
   emitIpv4(bytes, 0, 0, PACKET_BYTES, connection, 0, 64, IPPROTO_TCP, client, to)
-  emitTcp(bytes, IPV4_HEADER_SIZE, 10_000 + connection, PORT, 1, 1, TCP_HEADER_BYTES, ACK, 1_000)
+  emitTcp(bytes, IPV4_HEADER_SIZE, 10_000 + connection, PORT, 1, 1, TCP_HEADER_SIZE, ACK, 1_000)
   return bytes
 }
 

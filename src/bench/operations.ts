@@ -1,5 +1,6 @@
 /** The calls on messages that `bench modules` prices, each as a loop over messages that are there already. */
 import { assert } from '../base/assert.ts'
+import { IPV4_HEADER_SIZE } from '../base/wire.ts'
 import { discardDriver } from '../driver/null.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import {
@@ -35,7 +36,6 @@ interface Operations {
 }
 
 const PAYLOAD_BYTES = 64
-const IP_HEADER_BYTES = 20
 const COPY_BYTES = [64, 1_500, 65_536] as const
 
 export function makeOperations(runtime: Runtime): Operations {
@@ -101,22 +101,22 @@ function split(mp: Mblk, count: number): void {
 
 function prependInPlace(mp: Mblk, count: number): void {
   for (let i = 0; i < count; i++) {
-    const same = prepend(mp, IP_HEADER_BYTES)
+    const same = prepend(mp, IPV4_HEADER_SIZE)
     assert(same === mp, 'prepend did not find its headroom')
-    mp.rptr += IP_HEADER_BYTES
+    mp.rptr += IPV4_HEADER_SIZE
   }
 }
 
 function trim(mp: Mblk, count: number): void {
   for (let i = 0; i < count; i++) {
-    adjmsg(mp, IP_HEADER_BYTES)
-    mp.rptr -= IP_HEADER_BYTES
+    adjmsg(mp, IPV4_HEADER_SIZE)
+    mp.rptr -= IPV4_HEADER_SIZE
   }
 }
 
 /** A header of 20 bytes with data behind it. */
 function makeChain(arena: Arena): Mblk {
-  const head = filled(arena, IP_HEADER_BYTES)
+  const head = filled(arena, IPV4_HEADER_SIZE)
   linkb(head, filled(arena, PAYLOAD_BYTES))
   return head
 }

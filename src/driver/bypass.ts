@@ -3,8 +3,11 @@
  * the device carries a note of where they are. So they stay in order with all others, a cable that is cut stops them, and a frame is copied once:
  * nodes on its way that route or switch pass the same memory on.
  */
+
+import { i32le, putI32le } from '../base/bytes.ts'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
 import type { SharedFiles } from '../host/shared-memory.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
@@ -22,7 +25,6 @@ import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader }
 /** Below this the kernel's copies cost less than the note. */
 const LARGE_BYTES = 4_096
 
-const ETHERNET_HEADER_BYTES = 14
 const TYPE = 12
 /** IEEE 802, local experimental. No kernel looks into it. */
 const NOTE_TYPE_HIGH = 0x88
@@ -36,7 +38,7 @@ const PLACE = 0
 const NUMBER = 4
 const SIZE = 8
 const ENTRY_BYTES = 12
-const NOTE_BYTES_MAX = ETHERNET_HEADER_BYTES + FRAMES_MAX * ENTRY_BYTES
+const NOTE_BYTES_MAX = ETHERNET_HEADER_SIZE + FRAMES_MAX * ENTRY_BYTES
 
 const COUNTERS = [
   'frames-out',
@@ -148,7 +150,7 @@ function writePut(q: Queue<Bypass>, mp: Mblk): void {
 }
 
 function isLarge(mp: Mblk): boolean {
-  if (mp.type !== M_DATA || mp.wptr - mp.rptr < ETHERNET_HEADER_BYTES) return false
+  if (mp.type !== M_DATA || mp.wptr - mp.rptr < ETHERNET_HEADER_SIZE) return false
   const size = messageBytes(mp)
   return size >= LARGE_BYTES && size <= SLOT_BYTES - VIRTIO_HEADER_SIZE
 }
@@ -179,7 +181,7 @@ function writeService(q: Queue<Bypass>): void {
 }
 
 function sendNote(q: Queue<Bypass>, note: UniqueMblk): void {
-  if (note.wptr - note.rptr > ETHERNET_HEADER_BYTES) putnext(q, note)
+  if (note.wptr - note.rptr > ETHERNET_HEADER_SIZE) putnext(q, note)
   else freemsg(note)
 }
 
@@ -221,9 +223,9 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   freemsg(mp)
   const { bytes } = note.dblk
   const at = note.wptr
-  putWord(bytes, at + PLACE, place)
-  putWord(bytes, at + NUMBER, number)
-  putWord(bytes, at + SIZE, size)
+  putI32le(bytes, at + PLACE, place)
+  putI32le(bytes, at + NUMBER, number)
+  putI32le(bytes, at + SIZE, size)
   note.wptr += ENTRY_BYTES
   counters['frames-out']++
   return true
@@ -305,14 +307,14 @@ function readService(q: Queue<Bypass>): void {
 
 function takeFrames(q: Queue<Bypass>, note: Mblk): void {
   const { bytes, wptr } = note
-  for (let at = note.rptr + ETHERNET_HEADER_BYTES; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES)
-    takeFrame(q, wordAt(bytes, at + PLACE), wordAt(bytes, at + NUMBER), wordAt(bytes, at + SIZE))
+  for (let at = note.rptr + ETHERNET_HEADER_SIZE; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES)
+    takeFrame(q, i32le(bytes, at + PLACE), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
   freemsg(note)
 }
 
 const isNote = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
   type === M_DATA &&
-  wptr - rptr >= ETHERNET_HEADER_BYTES &&
+  wptr - rptr >= ETHERNET_HEADER_SIZE &&
   bytes[rptr + TYPE] === NOTE_TYPE_HIGH &&
   bytes[rptr + TYPE + 1] === NOTE_TYPE_LOW
 
@@ -333,7 +335,7 @@ function takeFrame(q: Queue<Bypass>, place: number, number: number, size: number
   const whole = Math.min(Math.max(size, 0) + VIRTIO_HEADER_SIZE, SLOT_BYTES)
   mp.rptr = start
   mp.wptr = start + whole
-  const fault = readVirtioHeader(mp, whole, ETHERNET_HEADER_BYTES)
+  const fault = readVirtioHeader(mp, whole, ETHERNET_HEADER_SIZE)
   if (fault !== null) {
     counters[fault]++
     return freemsg(mp)
@@ -341,13 +343,3 @@ function takeFrame(q: Queue<Bypass>, place: number, number: number, size: number
   counters['frames-in']++
   putnext(q, mp)
 }
-
-function putWord(to: Uint8Array, at: number, word: number): void {
-  to[at] = word
-  to[at + 1] = word >>> 8
-  to[at + 2] = word >>> 16
-  to[at + 3] = word >>> 24
-}
-
-const wordAt = (b: Mblk['bytes'], at: number): number =>
-  b[at]! | (b[at + 1]! << 8) | (b[at + 2]! << 16) | (b[at + 3]! << 24)

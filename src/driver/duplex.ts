@@ -4,8 +4,10 @@
  * because a program may keep a chunk for ever.
  */
 import type { Duplex } from 'node:stream'
+import { putU16 } from '../base/bytes.ts'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, MTU_MAX, MTU_MIN } from '../base/wire.ts'
 import {
   type AnyDriver,
   canputnext,
@@ -36,11 +38,9 @@ export interface DuplexOptions {
   readonly protocolHeader?: boolean
 }
 
-const MTU_MIN = 68
-const MTU_MAX = 65_535
 /** struct tun_pi of linux/if_tun.h: flags, then the EtherType. */
 const PI_BYTES = 4
-const ETHERTYPE = { 4: 0x0800, 6: 0x86dd } as const
+const ETHERTYPE = { 4: ETHERTYPE_IPV4, 6: ETHERTYPE_IPV6 } as const
 
 const COUNTERS = [
   'rx-packets',
@@ -220,8 +220,7 @@ function transmit(link: DuplexLink, mp: Mblk): void {
   freemsg(mp)
   if (headerBytes > 0) {
     const type = ETHERTYPE[chunk[headerBytes]! >> 4 === 6 ? 6 : 4]
-    chunk[2] = type >>> 8
-    chunk[3] = type & 0xff
+    putU16(chunk, 2, type)
   }
   counters['tx-packets']++
   counters['tx-bytes'] += size

@@ -3,8 +3,26 @@
  * says where the innermost checksum begins, so no device could finish such a packet for us later. The driver finishes
  * it as it arrives. Above the driver, offload therefore always concerns TCP or UDP right behind the first IP header.
  */
-import { fold, type ReadonlyBytes, sumBytes } from '../base/checksum.ts'
+
+import { putU16, u16 } from '../base/bytes.ts'
+import { fold, sumBytes } from '../base/checksum.ts'
 import { crc32c } from '../base/crc32c.ts'
+import {
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPPROTO_GRE,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_CHECKSUM,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  NH_DESTINATION,
+  NH_HOP_BY_HOP,
+  NH_ROUTING,
+  TCP_CSUM_OFFSET,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+} from '../base/wire.ts'
 import { completeChecksum } from '../module/impair-packet.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import {
@@ -21,37 +39,15 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 import { segmentOf } from '../streams/mblk/segments.ts'
 
-const ETHERTYPE_IPV4 = 0x0800
-const ETHERTYPE_IPV6 = 0x86dd
-const IPV4_BYTES = 20
-const IPV6_BYTES = 40
-const UDP_BYTES = 8
 const GRE_BYTES = 4
 const GRE_HAS_CHECKSUM = 0x80
-// Protocol numbers.
-const HOP_BY_HOP = 0
-const TCP = 6
-const UDP = 17
-const ROUTING = 43
-const GRE = 47
-const DESTINATION_OPTIONS = 60
 // Where the checksum lies in a header.
-const IPV4_CHECKSUM = 10
-const TCP_CHECKSUM = 16
-const UDP_CHECKSUM = 6
 const GRE_CHECKSUM = 4
 const SCTP_CHECKSUM = 8
 /** IP headers of one super-packet. */
 const LAYERS_MAX = 4
 
 export type NestedDrop = 'virtio-gso-header' | 'virtio-gso-version' | 'rx-no-buffers'
-
-const u16 = (bytes: ReadonlyBytes, at: number): number => (bytes[at]! << 8) | bytes[at + 1]!
-
-function putU16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >> 8
-  bytes[at + 1] = value
-}
 
 /**
  * Whether a packet has open offload work that the stack cannot pass on.
@@ -60,13 +56,13 @@ function putU16(bytes: Uint8Array, at: number, value: number): void {
 export function hasNestedOffload(mp: BorrowedMblk, linkBytes: number): boolean {
   const { bytes, csumOffset, offload } = mp
   if ((offload & OFFLOAD_CSUM_NEEDED) === 0) return false
-  if (csumOffset !== TCP_CHECKSUM && csumOffset !== UDP_CHECKSUM) return true
+  if (csumOffset !== TCP_CSUM_OFFSET && csumOffset !== UDP_CSUM_OFFSET) return true
   const at = mp.rptr + linkBytes
   const isV4 = bytes[at]! >> 4 === 4
   if (linkBytes > 0 && u16(bytes, at - 2) !== (isV4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6)) return true
   return (
-    mp.csumStart - linkBytes !== (isV4 ? 4 * (bytes[at]! & 15) : IPV6_BYTES) ||
-    bytes[at + (isV4 ? 9 : 6)] !== (csumOffset === TCP_CHECKSUM ? TCP : UDP) ||
+    mp.csumStart - linkBytes !== (isV4 ? 4 * (bytes[at]! & 15) : IPV6_HEADER_SIZE) ||
+    bytes[at + (isV4 ? 9 : 6)] !== (csumOffset === TCP_CSUM_OFFSET ? IPPROTO_TCP : IPPROTO_UDP) ||
     (offload & (isV4 ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4)) !== 0
   )
 }
@@ -102,11 +98,11 @@ export class NestedOffload {
     const { bytes, rptr, csumStart, gsoSize, offload } = whole
     const size = messageBytes(whole)
     const isUdp = (offload & OFFLOAD_GSO_UDP) !== 0
-    const headerBytes = csumStart + (isUdp ? UDP_BYTES : 4 * (bytes[rptr + csumStart + 12]! >> 4))
+    const headerBytes = csumStart + (isUdp ? UDP_HEADER_SIZE : 4 * (bytes[rptr + csumStart + 12]! >> 4))
     if (headerBytes > whole.wptr - rptr || !this.findLayers(whole, linkBytes, size))
       return 'virtio-gso-header'
     const innermost = this.layers - 1
-    if (this.protocols[innermost] !== (isUdp ? UDP : TCP)) return 'virtio-gso-header'
+    if (this.protocols[innermost] !== (isUdp ? IPPROTO_UDP : IPPROTO_TCP)) return 'virtio-gso-header'
     const isV4 = bytes[rptr + this.starts[innermost]!]! >> 4 === 4
     if ((offload & (isV4 ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4)) !== 0) return 'virtio-gso-version'
     for (let start = headerBytes, number = 0; start < size; start += gsoSize, number++) {
@@ -128,7 +124,7 @@ export class NestedOffload {
   private findLayers(whole: BorrowedMblk, linkBytes: number, size: number): boolean {
     const { csumStart } = whole
     this.layers = 0
-    for (let at = linkBytes; at + IPV4_BYTES <= csumStart && this.layers < LAYERS_MAX; ) {
+    for (let at = linkBytes; at + IPV4_HEADER_SIZE <= csumStart && this.layers < LAYERS_MAX; ) {
       if (!this.readLayer(whole, at, size)) {
         at += 2
         continue
@@ -136,7 +132,7 @@ export class NestedOffload {
       at = this.payloads[this.layers]!
       const protocol = this.protocols[this.layers++]
       if (at === csumStart) return true
-      at += protocol === UDP ? UDP_BYTES : protocol === GRE ? GRE_BYTES : 0
+      at += protocol === IPPROTO_UDP ? UDP_HEADER_SIZE : protocol === IPPROTO_GRE ? GRE_BYTES : 0
     }
     return false
   }
@@ -145,9 +141,9 @@ export class NestedOffload {
   private readLayer({ bytes, rptr, csumStart }: BorrowedMblk, start: number, size: number): boolean {
     const at = rptr + start
     const version = bytes[at]! >> 4
-    let payload = start + (version === 4 ? 4 * (bytes[at]! & 15) : IPV6_BYTES)
+    let payload = start + (version === 4 ? 4 * (bytes[at]! & 15) : IPV6_HEADER_SIZE)
     let protocol = bytes[at + (version === 4 ? 9 : 6)]!
-    if (payload < start + IPV4_BYTES || payload > csumStart) return false
+    if (payload < start + IPV4_HEADER_SIZE || payload > csumStart) return false
     if (version === 4) {
       if (start + u16(bytes, at + 2) !== size || fold(sumBytes(bytes, at, rptr + payload)) !== 0xffff)
         return false
@@ -180,25 +176,25 @@ export class NestedOffload {
       const at = rptr + this.starts[layer]!
       const payload = rptr + this.payloads[layer]!
       const protocol = payload === transport ? -1 : this.protocols[layer]
-      if (protocol === UDP) {
+      if (protocol === IPPROTO_UDP) {
         putU16(bytes, payload + 4, rptr + size - payload)
-        const open = u16(bytes, payload + UDP_CHECKSUM)
+        const open = u16(bytes, payload + UDP_CSUM_OFFSET)
         // RFC 768, RFC 6935: 0 means that the tunnel has no checksum.
         if (open !== 0) {
           const start = fold(open + (0xffff - shorter) + transportSum)
           putU16(
             bytes,
-            payload + UDP_CHECKSUM,
-            checksumOf(bytes, payload, UDP_CHECKSUM, transport, start) || 0xffff,
+            payload + UDP_CSUM_OFFSET,
+            checksumOf(bytes, payload, UDP_CSUM_OFFSET, transport, start) || 0xffff,
           )
         }
-      } else if (protocol === GRE && (bytes[payload]! & GRE_HAS_CHECKSUM) !== 0)
+      } else if (protocol === IPPROTO_GRE && (bytes[payload]! & GRE_HAS_CHECKSUM) !== 0)
         putU16(
           bytes,
           payload + GRE_CHECKSUM,
           checksumOf(bytes, payload, GRE_CHECKSUM, transport, transportSum),
         )
-      if (bytes[at]! >> 4 === 6) putU16(bytes, at + 4, rptr + size - at - IPV6_BYTES)
+      if (bytes[at]! >> 4 === 6) putU16(bytes, at + 4, rptr + size - at - IPV6_HEADER_SIZE)
       else {
         putU16(bytes, at + 2, rptr + size - at)
         putU16(bytes, at + 4, u16(bytes, at + 4) + number)
@@ -209,7 +205,7 @@ export class NestedOffload {
 }
 
 const isExtension = (protocol: number): boolean =>
-  protocol === HOP_BY_HOP || protocol === ROUTING || protocol === DESTINATION_OPTIONS
+  protocol === NH_HOP_BY_HOP || protocol === NH_ROUTING || protocol === NH_DESTINATION
 
 /** The checksum of the bytes from `start` to `end`, with its own field cleared. @param sum - of what else it covers */
 function checksumOf(bytes: Uint8Array, start: number, field: number, end: number, sum: number): number {

@@ -9,6 +9,7 @@ import { StackError } from '../base/errors.ts'
 import { isGroupMac, type MacAddress, parseMac } from '../base/mac.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
+import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
 import { openPacketSocket } from '../host/packet.ts'
 import { POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
@@ -67,9 +68,6 @@ export const TUN_COUNTERS = [
 ] as const
 export type TunCounters = Counters<(typeof TUN_COUNTERS)[number]>
 
-/** Between the virtio header and the IP packet of a frame. */
-const ETHERNET_HEADER_BYTES = 14
-
 /** State of one open TUN or TAP stream. */
 export class Tun {
   readonly host: TunHost
@@ -101,7 +99,7 @@ export class Tun {
   constructor(q: Queue<Tun>, host: TunHost, kind: DeviceKind, options: TunOpenOptions) {
     this.host = host
     this.kind = kind
-    this.linkBytes = kind === 'tun' ? 0 : ETHERNET_HEADER_BYTES
+    this.linkBytes = kind === 'tun' ? 0 : ETHERNET_HEADER_SIZE
     this.options = options
     this.mac = parseMac(options.mac ?? '')
     const up = q.isRead ? q : q.other

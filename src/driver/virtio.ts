@@ -3,7 +3,17 @@
  * the offload fields of the message. Read linux/virtio_net.h and wireguard-go's checks for the same header first.
  * The header's words are in the host's order, little-endian on every machine the shim is built for.
  */
+
+import { putU16le } from '../base/bytes.ts'
 import type { ReadonlyBytes } from '../base/checksum.ts'
+import {
+  IPV4_HEADER_SIZE,
+  TCP_CSUM_OFFSET,
+  TCP_HEADER_SIZE,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+  UDP_SEGMENTS_MAX,
+} from '../base/wire.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import {
   OFFLOAD_CSUM_NEEDED,
@@ -29,14 +39,6 @@ const GSO_TCPV4 = 1
 const GSO_TCPV6 = 4
 const GSO_UDP_L4 = 5
 const GSO_ECN = 0x80
-
-const TCP_CSUM_OFFSET = 16
-const UDP_CSUM_OFFSET = 6
-const TCP_HEADER_SIZE = 20
-const IP_HEADER_MIN = 20
-const UDP_HEADER_SIZE = 8
-/** Datagrams in one super-datagram; the kernel itself makes at most 128 (UDP_MAX_SEGMENTS). */
-export const UDP_SEGMENTS_MAX = 128
 
 export const VIRTIO_DROPS = [
   'virtio-short',
@@ -72,7 +74,7 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
   if ((flags & F_NEEDS_CSUM) !== 0) {
     const start = u16le(b, at + CSUM_START)
     const offset = u16le(b, at + CSUM_OFFSET)
-    if (start + offset + 2 > packetBytes || start < linkBytes + IP_HEADER_MIN) return 'virtio-csum-range'
+    if (start + offset + 2 > packetBytes || start < linkBytes + IPV4_HEADER_SIZE) return 'virtio-csum-range'
     if ((offset & 1) !== 0) return 'virtio-csum-offset'
     mp.offload = OFFLOAD_CSUM_NEEDED
     mp.csumStart = start
@@ -125,23 +127,18 @@ export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
   const needsCsum = (offload & OFFLOAD_CSUM_NEEDED) !== 0
   const csumStart = needsCsum ? mp.csumStart - VIRTIO_HEADER_SIZE : 0
   to[at + FLAGS] = needsCsum ? F_NEEDS_CSUM : 0
-  put16le(to, at + CSUM_START, csumStart)
-  put16le(to, at + CSUM_OFFSET, needsCsum ? mp.csumOffset : 0)
+  putU16le(to, at + CSUM_START, csumStart)
+  putU16le(to, at + CSUM_OFFSET, needsCsum ? mp.csumOffset : 0)
   if ((offload & OFFLOAD_GSO) === 0) {
     to[at + GSO_TYPE] = GSO_NONE
-    put16le(to, at + HDR_LEN, 0)
-    put16le(to, at + GSO_SIZE, 0)
+    putU16le(to, at + HDR_LEN, 0)
+    putU16le(to, at + GSO_SIZE, 0)
     return
   }
   const udp = (offload & OFFLOAD_GSO_UDP) !== 0
   const transport = at + VIRTIO_HEADER_SIZE + csumStart
   const headerBytes = udp ? UDP_HEADER_SIZE : (to[transport + 12]! >> 4) * 4
   to[at + GSO_TYPE] = udp ? GSO_UDP_L4 : (offload & OFFLOAD_GSO_TCP4) !== 0 ? GSO_TCPV4 : GSO_TCPV6
-  put16le(to, at + HDR_LEN, csumStart + headerBytes)
-  put16le(to, at + GSO_SIZE, mp.gsoSize)
-}
-
-function put16le(to: Uint8Array, at: number, value: number): void {
-  to[at] = value
-  to[at + 1] = value >>> 8
+  putU16le(to, at + HDR_LEN, csumStart + headerBytes)
+  putU16le(to, at + GSO_SIZE, mp.gsoSize)
 }

@@ -6,6 +6,7 @@
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { tagBytes } from '../base/vlan.ts'
+import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN } from '../base/wire.ts'
 import {
   type AnyDriver,
   type AnyQueue,
@@ -46,9 +47,6 @@ export const WIRE_MTU_DEFAULT = 1_500
 /** Everything: nothing is sent over a medium, so nothing has to be cut or summed. */
 export const WIRE_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
 
-const MTU_MIN = 68
-const MTU_MAX = 65_535
-const ETHERNET_HEADER_BYTES = 14
 const HIWAT = 1024 * 1024
 const LOWAT = 256 * 1024
 
@@ -116,7 +114,7 @@ export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDri
     alwaysUp: options.alwaysUp ?? false,
     takes: options.takes ?? null,
     mtu,
-    messageBytesMax: frames ? mtu + ETHERNET_HEADER_BYTES : mtu,
+    messageBytesMax: frames ? mtu + ETHERNET_HEADER_SIZE : mtu,
     capabilities: (options.capabilities ?? WIRE_CAPABILITIES) | (frames ? LINK_FRAMES : 0),
     counters: makeCounters(COUNTERS),
   })

@@ -7,12 +7,12 @@ import type { IpAddress } from '../base/address.ts'
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { formatMac } from '../base/mac.ts'
+import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
-import { IPPROTO_UDP } from '../transport/unitdata.ts'
 import type { Balancer } from './balancer/balancer.ts'
 import { makeEtherModule } from './ether/module.ts'
 import { makeIcmpDriver } from './icmp/module.ts'
@@ -47,8 +47,6 @@ import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
 import { TcpControl, tcpDriver } from './tcp/stream/module.ts'
 import type { ConnectionMirror } from './tcp/tables/demux.ts'
 import { udpDriver } from './udp/module.ts'
-import { PROTOCOL_ICMP, PROTOCOL_ICMPV6 } from './wire/icmp.ts'
-import { IPPROTO_TCP } from './wire/tcp.ts'
 
 const REGISTERED = ['ip', 'loop', 'ether', 'tcp', 'udp', 'icmp']
 
@@ -129,7 +127,7 @@ export class InetStack {
     const ipForUdp = below('ip-udp', IPPROTO_UDP)
     this.udpControl.link(ipForUdp, { sources: { ...sources, links }, groups: groupsOf(ip) })
     this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
-    const ipForIcmp = below('ip-icmp', PROTOCOL_ICMP, PROTOCOL_ICMPV6)
+    const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)
     this.icmpControl.link(ipForIcmp)
     this.own = [
       this.tcpControl,

@@ -5,6 +5,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { formatAddress, type IpAddress, isUnspecified, parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
+import { IPPROTO_UDP } from '../base/wire.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -19,7 +20,6 @@ import {
   ERROR_CODE,
   ERROR_IND,
   FAMILY,
-  IPPROTO_UDP,
   LOCAL,
   LOCAL_PORT,
   PROTOCOL,

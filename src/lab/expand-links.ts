@@ -1,12 +1,12 @@
 /** The links of a lab file: what is written short or left out, as interfaces, subnets and addresses. */
+
+import { MTU_DEFAULT } from '../base/wire.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { DEFAULT_POOLS, hostAt, type Pool, type PoolName, readableV6Subnet, subnetAt } from './addressing.ts'
 import { attempt, type Complain, type LabKeyPath } from './complaints.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'
 import type { ImpairInput, LabInput, LinkInput } from './schema.ts'
 import type { LabLink, LabNode, LinkEnd } from './topology.ts'
-
-export const DEFAULT_MTU_BYTES = 1_500
 
 /** Nodes that a message lists; of more it names the nearest. */
 const NAMED_MAX = 12
@@ -96,7 +96,7 @@ export function expandLinks(
         complain,
       ),
       subnets,
-      mtu: raw.mtu ?? input.defaults?.link?.mtu ?? DEFAULT_MTU_BYTES,
+      mtu: raw.mtu ?? input.defaults?.link?.mtu ?? MTU_DEFAULT,
       impair: raw.impair ?? input.defaults?.link?.impair ?? null,
       ...(raw.modules === undefined ? {} : { modules: raw.modules }),
     }

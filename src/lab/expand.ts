@@ -1,5 +1,6 @@
 /** Fills in what a lab file leaves open (addresses, interface names, defaults) and refuses what does not fit together. */
 
+import { MTU_DEFAULT } from '../base/wire.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { suggestion } from '../node/did-you-mean.ts'
 import {
@@ -21,7 +22,7 @@ import { placeAddresses } from './chosen-addresses.ts'
 import { attempt, type Complain, type Complaint, type LabKeyPath } from './complaints.ts'
 import { dependencyCircle } from './dependencies.ts'
 import { readEvent } from './events.ts'
-import { DEFAULT_MTU_BYTES, expandLinks, linkSubnets, poolOf } from './expand-links.ts'
+import { expandLinks, linkSubnets, poolOf } from './expand-links.ts'
 import { type GivenNumbers, Numbers, stillNeeded } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { type LabInput, NODES_MAX, type NodeInput } from './schema.ts'
@@ -143,7 +144,7 @@ function expandNode(
     kind: node.kind,
     addresses,
     kernel,
-    mtu: node.mtu ?? defaults.mtu ?? DEFAULT_MTU_BYTES,
+    mtu: node.mtu ?? defaults.mtu ?? MTU_DEFAULT,
     offload: node.offload ?? defaults.offload ?? true,
     services: node.services ?? (isStack ? (defaults.services ?? {}) : {}),
     modules: node.modules ?? [],

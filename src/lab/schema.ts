@@ -1,14 +1,12 @@
 /** The schema of a lab file. The committed JSON Schema for editors is made from this. */
 import { isIP } from 'node:net'
 import * as v from 'valibot'
+import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { isCidr } from './addressing.ts'
 
 /** A namespace is called LAB-NODE, and a node's name is also an interface's (at most 15 bytes). */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
-/** RFC 8200 §5 asks 1280 of every link; 65535 is what a TUN device takes. */
-const MTU_MIN_BYTES = 1_280
-const MTU_MAX_BYTES = 65_535
 export const NODES_MAX = 256
 const LINKS_MAX = 1_024
 const EVENTS_MAX = 4_096
@@ -26,8 +24,8 @@ const cidr = v.pipe(
 const mtu = v.pipe(
   v.number(),
   v.integer(),
-  v.minValue(MTU_MIN_BYTES),
-  v.maxValue(MTU_MAX_BYTES),
+  v.minValue(IPV6_MTU_MIN),
+  v.maxValue(MTU_MAX),
   v.description('Bytes of the largest IP packet'),
 )
 

@@ -1,9 +1,17 @@
 /** Packet helpers for impair: matching the other end's address, and flipping a bit. */
 
 import type { IpPrefix } from '../base/address-bytes.ts'
+import { putU16 } from '../base/bytes.ts'
 import { fold } from '../base/checksum.ts'
 import type { MacAddress } from '../base/mac.ts'
 import type { Random } from '../base/prng.ts'
+import {
+  IPV4_DESTINATION,
+  IPV4_SOURCE,
+  IPV6_DESTINATION,
+  IPV6_SOURCE,
+  UDP_CSUM_OFFSET,
+} from '../base/wire.ts'
 import {
   type BorrowedMblk,
   copymsg,
@@ -16,9 +24,8 @@ import {
   sumMessage,
   unshare,
 } from '../streams/index.ts'
-import { byteAt, V4_DESTINATION, V4_SOURCE, V6_DESTINATION, V6_SOURCE } from './packet-fields.ts'
+import { byteAt } from '../streams/mblk/byte-at.ts'
 
-const UDP_CSUM_OFFSET = 6
 const FRAME_SOURCE = 6
 
 /** Whether the address at `offset` is in a prefix of its family. @param mp - borrowed */
@@ -41,8 +48,8 @@ export function remoteMatches(mp: BorrowedMblk, out: boolean, prefixes: readonly
   const version = byteAt(mp, 0) >> 4
   if (version !== 4 && version !== 6) return false
   const addressBytes = version === 4 ? 4 : 16
-  const source = version === 4 ? V4_SOURCE : V6_SOURCE
-  const destination = version === 4 ? V4_DESTINATION : V6_DESTINATION
+  const source = version === 4 ? IPV4_SOURCE : IPV6_SOURCE
+  const destination = version === 4 ? IPV4_DESTINATION : IPV6_DESTINATION
   for (let i = 0; i < prefixes.length; i++) {
     const prefix = prefixes[i]!
     if (prefix.address.length !== addressBytes) continue
@@ -77,8 +84,7 @@ export function completeChecksum(mp: Mblk): Mblk | null {
   if (own === null) return null
   let sum = ~fold(sumMessage(own, csumStart, size - csumStart)) & 0xffff
   if (sum === 0 && csumOffset === UDP_CSUM_OFFSET) sum = 0xffff
-  own.dblk.bytes[own.rptr + field] = sum >>> 8
-  own.dblk.bytes[own.rptr + field + 1] = sum & 0xff
+  putU16(own.dblk.bytes, own.rptr + field, sum)
   own.offload &= ~OFFLOAD_CSUM_NEEDED
   return own
 }

@@ -1,31 +1,19 @@
 /** Looks into packets without changing or joining their blocks: what a filter asks for. */
+
+import {
+  IPPROTO_SCTP,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV6_HEADER_SIZE,
+  NH_DESTINATION,
+  NH_FRAGMENT,
+  NH_HOP_BY_HOP,
+  NH_ROUTING,
+} from '../base/wire.ts'
 import type { BorrowedMblk } from '../streams/index.ts'
+import { byteAt } from '../streams/mblk/byte-at.ts'
 
-/** Where the addresses lie (RFC 791 §3.1, RFC 8200 §3). */
-export const V4_SOURCE = 12
-export const V4_DESTINATION = 16
-export const V6_SOURCE = 8
-export const V6_DESTINATION = 24
-
-const V6_HEADER_BYTES = 40
 const EXTENSIONS_MAX = 8
-const HOP_BY_HOP = 0
-const ROUTING = 43
-const FRAGMENT = 44
-const DESTINATION_OPTIONS = 60
-const TCP = 6
-const UDP = 17
-const SCTP = 132
-
-/** The byte at `offset` into a chain, -1 beyond its end. */
-export function byteAt(mp: BorrowedMblk, offset: number): number {
-  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
-    const have = bp.wptr - bp.rptr
-    if (offset < have) return bp.bytes[bp.rptr + offset]!
-    offset -= have
-  }
-  return -1
-}
 
 function u16At(mp: BorrowedMblk, offset: number): number {
   const low = byteAt(mp, offset + 1)
@@ -60,7 +48,8 @@ export function readFields(mp: BorrowedMblk, fields: FlowFields): void {
   fields.destinationPort = -1
   const transport = version === 4 ? readV4(mp, first, fields) : version === 6 ? readV6(mp, fields) : -1
   const { protocol } = fields
-  if (transport < 0 || (protocol !== TCP && protocol !== UDP && protocol !== SCTP)) return
+  if (transport < 0 || (protocol !== IPPROTO_TCP && protocol !== IPPROTO_UDP && protocol !== IPPROTO_SCTP))
+    return
   fields.sourcePort = u16At(mp, transport)
   fields.destinationPort = u16At(mp, transport + 2)
 }
@@ -74,14 +63,14 @@ function readV4(mp: BorrowedMblk, first: number, fields: FlowFields): number {
 
 function readV6(mp: BorrowedMblk, fields: FlowFields): number {
   let next = byteAt(mp, 6)
-  let at = V6_HEADER_BYTES
+  let at = IPV6_HEADER_SIZE
   let later = false
   for (let i = 0; i < EXTENSIONS_MAX; i++) {
-    if (next === FRAGMENT) {
+    if (next === NH_FRAGMENT) {
       later ||= (u16At(mp, at + 2) & 0xfff8) !== 0
       next = byteAt(mp, at)
       at += 8
-    } else if (next === HOP_BY_HOP || next === ROUTING || next === DESTINATION_OPTIONS) {
+    } else if (next === NH_HOP_BY_HOP || next === NH_ROUTING || next === NH_DESTINATION) {
       const length = byteAt(mp, at + 1)
       next = byteAt(mp, at)
       at += 8 * (length + 1)

@@ -11,10 +11,10 @@ import {
   prefixContains,
 } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
+import { IPV6_MTU_MIN } from '../base/wire.ts'
 import { hasZone } from '../base/zone.ts'
 import { ADDRESSES_MAX, addressFault } from '../inet/ip/addresses.ts'
 import { HOPS_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
-import { IPV6_MTU_MIN } from '../inet/wire/ipv6.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { MODULES_MAX } from '../streams/plumbing.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config-schema.ts'

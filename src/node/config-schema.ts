@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { parsePrefix } from '../base/address.ts'
 import { isHostMac, parseMac } from '../base/mac.ts'
+import { MTU_MAX, MTU_MIN } from '../base/wire.ts'
 import { FILES_MAX } from '../driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
@@ -11,9 +12,6 @@ import { size } from '../service/options.ts'
 import { servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
 
-/** RFC 791 and RFC 8200 §5: what every link must carry; 65,535 is what a TUN device takes. */
-const MTU_MIN_BYTES = 68
-const MTU_MAX_BYTES = 65_535
 export const LINKS_MAX = 64
 const HOSTS_MAX = 4_096
 const SERVERS_MAX = 8
@@ -123,7 +121,7 @@ const linkEntries = {
     ),
   ),
   mtu: v.pipe(
-    v.optional(integer(MTU_MIN_BYTES, MTU_MAX_BYTES, 'Largest IP packet in bytes'), 1_500),
+    v.optional(integer(MTU_MIN, MTU_MAX, 'Largest IP packet in bytes'), 1_500),
     described('Largest IP packet in bytes'),
   ),
 }

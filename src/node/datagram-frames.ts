@@ -1,4 +1,5 @@
 /** Datagrams on a byte stream: two bytes of length, big-endian, then the datagram. */
+import { u16 } from '../base/bytes.ts'
 
 /** The name in the `Upgrade` header. */
 export const DATAGRAMS_PROTOCOL = 'putnext-datagrams'
@@ -25,7 +26,7 @@ export class DatagramReader {
     const found: Uint8Array[] = []
     let at = 0
     while (at + LENGTH_BYTES <= bytes.length) {
-      const end = at + LENGTH_BYTES + ((bytes[at]! << 8) | bytes[at + 1]!)
+      const end = at + LENGTH_BYTES + u16(bytes, at)
       if (end > bytes.length) break
       found.push(bytes.slice(at + LENGTH_BYTES, end))
       at = end

@@ -7,6 +7,7 @@
  * {@link RecordSplitter.looseMax} for the record that is not complete yet; those beyond are copied (at the place `stack`).
  */
 import { assert } from '../base/assert.ts'
+import { i32, putI32 } from '../base/bytes.ts'
 import { allocb, dupb, freeb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
@@ -146,7 +147,7 @@ export class RecordSplitter {
   private readMark(bp: Mblk): boolean {
     const { bytes, rptr } = bp
     if (this.markBytes === 0 && bp.wptr - rptr >= MARK_BYTES) {
-      this.mark = (bytes[rptr]! << 24) | (bytes[rptr + 1]! << 16) | (bytes[rptr + 2]! << 8) | bytes[rptr + 3]!
+      this.mark = i32(bytes, rptr)
       bp.rptr = rptr + MARK_BYTES
       return true
     }
@@ -341,8 +342,5 @@ export function putRecordMark(mp: UniqueMblk, at: number, size: number): void {
 
 function putMark(mp: UniqueMblk, at: number, word: number): void {
   const { bytes } = mp.dblk
-  bytes[at] = word >>> 24
-  bytes[at + 1] = word >>> 16
-  bytes[at + 2] = word >>> 8
-  bytes[at + 3] = word
+  putI32(bytes, at, word)
 }

@@ -8,6 +8,8 @@
  * - A call in a session has a verifier of the flavor {@link AUTH_SESSION}: a {@link SessionCall}.
  * - A server that does not know the handle (any more) answers MSG_DENIED, AUTH_REJECTEDCRED.
  */
+
+import { i32, putI32 } from '../base/bytes.ts'
 import { type OpaqueAuth, type SysCredentials, sysAuth } from './auth.ts'
 import { utf8Bytes } from './xdr/text.ts'
 
@@ -128,8 +130,8 @@ export class SessionCall {
   /** @returns false if the body is not that */
   read(body: Uint8Array): boolean {
     if (body.length !== SESSION_CALL_BYTES) return false
-    this.oldestXid = word(body, 0)
-    this.millisecondsLeft = word(body, 4) >>> 0
+    this.oldestXid = i32(body, 0)
+    this.millisecondsLeft = i32(body, 4) >>> 0
     return true
   }
 }
@@ -141,18 +143,7 @@ export class SessionVerifier implements OpaqueAuth {
 
   /** @param oldestXid - an int32 */
   set(oldestXid: number, millisecondsLeft: number): void {
-    putWord(this.body, 0, oldestXid)
-    putWord(this.body, 4, millisecondsLeft)
+    putI32(this.body, 0, oldestXid)
+    putI32(this.body, 4, millisecondsLeft)
   }
-}
-
-function word(body: Uint8Array, at: number): number {
-  return (body[at]! << 24) | (body[at + 1]! << 16) | (body[at + 2]! << 8) | body[at + 3]!
-}
-
-function putWord(body: Uint8Array, at: number, value: number): void {
-  body[at] = value >>> 24
-  body[at + 1] = value >>> 16
-  body[at + 2] = value >>> 8
-  body[at + 3] = value
 }

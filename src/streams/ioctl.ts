@@ -2,6 +2,8 @@
  * Control messages: M_IOCTL down, M_IOCACK or M_IOCNAK back. The first block holds {@link IOC_HEADER_BYTES} of header
  * and the command's name; the argument, or the answer, is JSON text in the blocks behind it. @see iocblk(9S)
  */
+
+import { i32 } from '../base/bytes.ts'
 import { StackError } from '../base/errors.ts'
 import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Arena } from './mblk/arena.ts'
@@ -51,8 +53,7 @@ export function makeIoctl(arena: Arena, id: number, command: string, argument: u
 /** Reads an M_IOCTL, M_IOCACK or M_IOCNAK; an argument that is no JSON is `undefined`. */
 export function readIoctl(mp: BorrowedMblk): Ioctl {
   const { bytes, rptr } = mp
-  const id =
-    ((bytes[rptr]! << 24) | (bytes[rptr + 1]! << 16) | (bytes[rptr + 2]! << 8) | bytes[rptr + 3]!) >>> 0
+  const id = i32(bytes, rptr) >>> 0
   const name = new Uint8Array(bytes[rptr + 4]!)
   readMessage(mp, IOC_HEADER_BYTES, name, 0, name.length, 'edge')
   return { id, command: decoder.decode(name), argument: mp.cont === null ? undefined : readJson(mp.cont) }

@@ -3,6 +3,8 @@
  * something changes. Modules in between pass both on; one that cannot handle super-segments clears the bits on the way
  * up. It plays the part of DL_INFO_ACK and DL_NOTE_* in DLPI.
  */
+
+import { i32, putI32 } from '../base/bytes.ts'
 import { allocb } from './mblk/alloc.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from './mblk/mblk.ts'
@@ -38,9 +40,7 @@ export function controlCode(mp: BorrowedMblk): number {
 }
 
 function word(mp: BorrowedMblk, index: number): number {
-  const { bytes } = mp
-  const i = mp.rptr + 4 * index
-  return (bytes[i]! << 24) | (bytes[i + 1]! << 16) | (bytes[i + 2]! << 8) | bytes[i + 3]!
+  return i32(mp.bytes, mp.rptr + 4 * index)
 }
 
 function control(arena: Arena, words: readonly number[]): Mblk | null {
@@ -82,5 +82,5 @@ export function narrowLink(mp: Mblk, bytes: number): void {
 }
 
 function setWord(mp: Mblk, index: number, value: number): void {
-  for (let i = 0; i < 4; i++) mp.dblk.bytes[mp.rptr + 4 * index + i] = value >>> (24 - 8 * i)
+  putI32(mp.dblk.bytes, mp.rptr + 4 * index, value)
 }

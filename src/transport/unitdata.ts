@@ -69,8 +69,6 @@ export const UD_GROUP_NO_LOOP = 0x20
 /** Request to a group: nothing leaves this stack. */
 export const UD_GROUP_STAYS = 0x40
 
-/** {@link PROTOCOL} of UDP. */
-export const IPPROTO_UDP = 17
 /** Data of one datagram over IPv4: 65,535 less both headers. */
 export const UDP_PAYLOAD_MAX_V4 = 65_507
 /** Data of one datagram over IPv6, whose length field does not count the IP header. */

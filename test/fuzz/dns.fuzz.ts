@@ -1,10 +1,10 @@
 /** DNS: queries that reach the server, and answers that reach the resolver and the forwarder. */
 import { isIP } from 'node:net'
 import { assert } from '../../src/base/assert.ts'
+import { u16 } from '../../src/base/bytes.ts'
 import { DnsAnswers } from '../../src/service/naming/dns/answers.ts'
 import { FLAG, TYPE, UDP_BYTES } from '../../src/service/naming/dns/constants.ts'
 import { withOpt, withoutOpt } from '../../src/service/naming/dns/edns.ts'
-import { u16 } from '../../src/service/naming/dns/question.ts'
 import { recordsOf } from '../../src/service/naming/dns/records.ts'
 import { addressesIn } from '../../src/service/naming/dns/resolver.ts'
 import { aged, shortestTtl } from '../../src/service/naming/dns/ttl.ts'

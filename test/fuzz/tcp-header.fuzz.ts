@@ -1,15 +1,11 @@
 import { assert } from '../../src/base/assert.ts'
 import type { Random } from '../../src/base/prng.ts'
+import { ACK, SYN, TCP_DATA_OFFSET, TCP_FLAGS, TCP_HEADER_SIZE } from '../../src/base/wire.ts'
 import { makeTcpCounters } from '../../src/inet/tcp/counters.ts'
 import { OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from '../../src/inet/tcp/options.ts'
 import { Segment } from '../../src/inet/tcp/segment.ts'
 import {
-  ACK,
-  CONTROL,
-  DATA_OFFSET,
   emitTcp,
-  SYN,
-  TCP_HEADER_BYTES,
   tcpAcknowledgment,
   tcpDestinationPort,
   tcpHeaderBytes,
@@ -36,14 +32,14 @@ interface Read {
 function readHeader(bytes: Uint8Array, at: number, size: number): Read | string {
   const headerBytes = tcpHeaderBytes(bytes, at, at + size, size)
   if (typeof headerBytes === 'string') return headerBytes
-  assert(headerBytes >= TCP_HEADER_BYTES && headerBytes <= size, 'a header beyond the segment')
+  assert(headerBytes >= TCP_HEADER_SIZE && headerBytes <= size, 'a header beyond the segment')
   const segment = new Segment()
   for (const name of COUNTED) counters[name] = 0
-  segment.control = bytes[at + CONTROL]!
+  segment.control = bytes[at + TCP_FLAGS]!
   segment.seq = tcpSequence(bytes, at)
   segment.ack = tcpAcknowledgment(bytes, at)
   segment.ports = (tcpDestinationPort(bytes, at) << 16) | tcpSourcePort(bytes, at)
-  readOptions(counters, segment, bytes, at + TCP_HEADER_BYTES, at + headerBytes)
+  readOptions(counters, segment, bytes, at + TCP_HEADER_SIZE, at + headerBytes)
   return { segment, counted: COUNTED.map(name => counters[name]).join(' ') }
 }
 
@@ -64,7 +60,7 @@ const optionsOf = (segment: Segment): string => {
 
 /** What was read, written and read again, is the same. */
 function checkRewritten(read: Segment): void {
-  const bytes = new Uint8Array(TCP_HEADER_BYTES + OPTIONS_MAX)
+  const bytes = new Uint8Array(TCP_HEADER_SIZE + OPTIONS_MAX)
   const { mss, windowScale, sackPermitted, hasTimestamps, tsValue, tsEcho, sack } = read
   const syn = (read.control & SYN) !== 0
   if (syn && mss === 0) return
@@ -74,8 +70,8 @@ function checkRewritten(read: Segment): void {
     ? writeSynOptions(bytes, 20, mss, windowScale, sackPermitted, hasTimestamps, tsValue, tsEcho)
     : writeOptions(bytes, 20, hasTimestamps, tsValue, tsEcho, sack, read.sackCount)
   assert((size & 3) === 0 && size <= OPTIONS_MAX, 'options that no header has')
-  emitTcp(bytes, 0, 1, 2, read.seq, read.ack, TCP_HEADER_BYTES + size, read.control, 7)
-  const again = readHeader(bytes, 0, TCP_HEADER_BYTES + size)
+  emitTcp(bytes, 0, 1, 2, read.seq, read.ack, TCP_HEADER_SIZE + size, read.control, 7)
+  const again = readHeader(bytes, 0, TCP_HEADER_SIZE + size)
   assert(typeof again !== 'string', 'our own header is refused')
   assert(optionsOf(again.segment) === optionsOf(read), 'our own options say something else')
   assert(again.counted.startsWith('0 '), 'our own options are malformed')
@@ -100,16 +96,16 @@ function run(input: Uint8Array, random: Random): string {
 }
 
 function seed(control: number, options: readonly number[], dataBytes = 8): Uint8Array {
-  const bytes = new Uint8Array(TCP_HEADER_BYTES + options.length + dataBytes)
-  emitTcp(bytes, 0, 1_000, 80, 0x7ffffff0, -5, TCP_HEADER_BYTES + options.length, control, 65_535)
-  bytes.set(options, TCP_HEADER_BYTES)
+  const bytes = new Uint8Array(TCP_HEADER_SIZE + options.length + dataBytes)
+  emitTcp(bytes, 0, 1_000, 80, 0x7ffffff0, -5, TCP_HEADER_SIZE + options.length, control, 65_535)
+  bytes.set(options, TCP_HEADER_SIZE)
   return bytes
 }
 
 const TIMESTAMPS = [8, 10, 0, 0, 1, 0, 0xff, 0xff, 0xff, 0xff]
 const SACK = [5, 18, ...new Array<number>(16).fill(9)]
 const short = seed(ACK, [1, 1, ...TIMESTAMPS])
-short[DATA_OFFSET] = 0x40
+short[TCP_DATA_OFFSET] = 0x40
 
 export const targets: readonly FuzzTarget[] = [
   {

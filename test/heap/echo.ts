@@ -3,8 +3,9 @@
 
 import { parseAddress } from '../../src/base/address.ts'
 import { fold } from '../../src/base/checksum.ts'
+import { UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../src/base/wire.ts'
 import { udpDriver } from '../../src/inet/udp/module.ts'
-import { CHECKSUM, emitUdp, pseudoHeaderSum, UDP_HEADER_BYTES } from '../../src/inet/wire/udp.ts'
+import { emitUdp, pseudoHeaderSum } from '../../src/inet/wire/udp.ts'
 import { SmallServices } from '../../src/service/small/small-services.ts'
 import { Lockstep } from '../../src/streams/lockstep.ts'
 import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
@@ -56,14 +57,14 @@ function receive(i: number): void {
     words[at + REMOTE + word] = remote[word]!
     words[at + LOCAL + word] = local[word]!
   }
-  const data = allocb(arena, UDP_HEADER_BYTES + PAYLOAD_BYTES, 128)!
-  data.wptr += UDP_HEADER_BYTES + PAYLOAD_BYTES
+  const data = allocb(arena, UDP_HEADER_SIZE + PAYLOAD_BYTES, 128)!
+  data.wptr += UDP_HEADER_SIZE + PAYLOAD_BYTES
   const size = data.wptr - data.rptr
   emitUdp(data.dblk.bytes, data.rptr, 5_000, i % BATCH === 5 ? 9_999 : 7, size, 0)
   const sum = ~fold(sumMessage(data, 0, size, pseudoHeaderSum(words, at, size))) & 0xffff
   const sent = i % BATCH === 9 ? sum ^ 1 : sum
-  data.dblk.bytes[data.rptr + CHECKSUM] = sent >> 8
-  data.dblk.bytes[data.rptr + CHECKSUM + 1] = sent & 0xff
+  data.dblk.bytes[data.rptr + UDP_CSUM_OFFSET] = sent >> 8
+  data.dblk.bytes[data.rptr + UDP_CSUM_OFFSET + 1] = sent & 0xff
   mp.cont = data
   ip.up(mp)
 }

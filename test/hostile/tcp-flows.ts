@@ -2,8 +2,9 @@
  * What an attacker on the path knows of the connections between the node and the attacker's own addresses, from what the
  * node sent: one record for each, found by its tuple, old ones overwritten.
  */
+
+import { i32, u16 } from '../../src/base/bytes.ts'
 import type { ReadonlyBytes } from '../../src/base/checksum.ts'
-import { i32, u16 } from '../../src/inet/wire/fields.ts'
 
 /** Records; a power of two. */
 export const FLOWS = 1_024

@@ -1,5 +1,5 @@
+import { putI32, putU16 } from '../../src/base/bytes.ts'
 import type { Random } from '../../src/base/prng.ts'
-import { putI32, putU16 } from '../../src/inet/wire/fields.ts'
 
 export interface OptionsWanted {
   readonly syn: boolean

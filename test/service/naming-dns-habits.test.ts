@@ -1,10 +1,11 @@
 /** The resolver and the forwarder against a server with bad habits, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { u16 } from '../../src/base/bytes.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../src/service/naming/dns/constants.ts'
 import { readName } from '../../src/service/naming/dns/names-text.ts'
-import { DnsQuestion, u16 } from '../../src/service/naming/dns/question.ts'
+import { DnsQuestion } from '../../src/service/naming/dns/question.ts'
 import { recordsOf } from '../../src/service/naming/dns/records.ts'
 import { shortestTtl } from '../../src/service/naming/dns/ttl.ts'
 import { DnsWriter } from '../../src/service/naming/dns/writer.ts'

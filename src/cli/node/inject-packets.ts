@@ -1,6 +1,8 @@
 /** The packets that `putnext inject` sends from a capture, in the form that the joint accepts. */
 import { readFileSync, statSync } from 'node:fs'
+import { u16 } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'
+import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
 import { isPcap, readPcap } from '../../module/capture/pcap-reader.ts'
 import { FLAG_INBOUND, FLAG_OUTBOUND, LINKTYPE_ETHERNET, LINKTYPE_RAW } from '../../module/capture/pcapng.ts'
 import { isPcapng, readPcapng } from '../../module/capture/pcapng-reader.ts'
@@ -8,8 +10,7 @@ import { isPcapng, readPcapng } from '../../module/capture/pcapng-reader.ts'
 const FILE_BYTES_MAX = 64 * 1024 * 1024
 /** Raw IP, as other systems number it. */
 const RAW_TYPES = [LINKTYPE_RAW, 12, 14, 228, 229]
-const ETHERNET_BYTES = 14
-const IP_TYPES = [0x0800, 0x86dd]
+const IP_TYPES = [ETHERTYPE_IPV4, ETHERTYPE_IPV6]
 
 export interface Joint {
   readonly direction: 'up' | 'down'
@@ -89,6 +90,6 @@ function asJointHas(bytes: Uint8Array, linkType: number, hasFrames: boolean): Ui
     throw new StackError('ERR_NOT_SUPPORTED', 'the capture has IP packets, and Ethernet frames pass there', {
       hint: 'inject them above the module "ether": --at LINK/head',
     })
-  const type = bytes.length < ETHERNET_BYTES ? 0 : bytes[12]! * 256 + bytes[13]!
-  return IP_TYPES.includes(type) ? bytes.subarray(ETHERNET_BYTES) : null
+  const type = bytes.length < ETHERNET_HEADER_SIZE ? 0 : u16(bytes, 12)
+  return IP_TYPES.includes(type) ? bytes.subarray(ETHERNET_HEADER_SIZE) : null
 }

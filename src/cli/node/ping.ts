@@ -1,5 +1,6 @@
 /** `putnext ping`: echo requests through a node's own stack, with output like that of ping(8). */
 import type { StackError } from '../../base/errors.ts'
+import { ICMP_HEADER_SIZE } from '../../base/wire.ts'
 import type { EchoResult } from '../../node/network.ts'
 import { PingStatistics, type PingSummary } from '../../node/ping-statistics.ts'
 import type { CommandRun } from '../command.ts'
@@ -7,7 +8,6 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { addressFrom } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
-const ICMP_HEADER_BYTES = 8
 const DEFAULT_BYTES = 56
 
 export const ping: CommandRun = async invocation => {
@@ -50,7 +50,7 @@ export function resultText(result: EchoResult): string {
   if (result.kind === 'timeout') return `no answer: ${sequence}`
   if (result.kind === 'error') return `${result.reason}: ${sequence}`
   const { from, bytes, ttl, milliseconds } = result
-  return `${bytes + ICMP_HEADER_BYTES} bytes from ${from}: ${sequence} ttl=${ttl} time=${milliseconds.toFixed(3)} ms`
+  return `${bytes + ICMP_HEADER_SIZE} bytes from ${from}: ${sequence} ttl=${ttl} time=${milliseconds.toFixed(3)} ms`
 }
 
 export function summaryText(summary: PingSummary): string {

@@ -5,17 +5,23 @@
  * refuse them at once.
  */
 
+import { i32 } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'
+import {
+  ACK,
+  FIN,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  RST,
+  SYN,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import type { Quote } from '../icmp/quote.ts'
-import {
-  offloadFits,
-  PROTOCOL_TCP,
-  PROTOCOL_UDP,
-  TCP_HEADER_SIZE,
-  UDP_HEADER_SIZE,
-} from '../ip/checksum-offload.ts'
+import { offloadFits } from '../ip/checksum-offload.ts'
 import { isLinkScoped } from '../ip/destinations.ts'
 import { atFront } from '../ip/front.ts'
 import type { FrontEnd } from '../ip/front-end.ts'
@@ -23,8 +29,7 @@ import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { PacketAddresses } from '../ip/packet-addresses.ts'
 import { holdAddress, releaseAddress } from '../ip/virtual-address.ts'
-import { i32 } from '../wire/fields.ts'
-import { ACK, ACKNOWLEDGMENT, CONTROL, FIN, RST, SYN } from '../wire/tcp.ts'
+import { ACKNOWLEDGMENT } from '../wire/tcp.ts'
 import { BACKENDS_MAX, Backends } from './backends.ts'
 import { type BalancerCounters, makeBalancerCounters } from './counters.ts'
 import { ACKED, BACKEND, CLOSING, DATAGRAMS, Flows, OPENING, PARTNER, SEEN, SINCE, STATE } from './flows.ts'
@@ -128,7 +133,7 @@ export class Balancer implements FrontEnd {
 
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NO_BUFFERS` */
   add(options: VirtualServiceOptions): VirtualService {
-    const protocol = options.protocol === 'tcp' ? PROTOCOL_TCP : PROTOCOL_UDP
+    const protocol = options.protocol === 'tcp' ? IPPROTO_TCP : IPPROTO_UDP
     const service = new VirtualService(options, protocol, this.backends, this.flows, isLoss => {
       this.openings.lookNow()
       if (isLoss) this.resets.begin(false)
@@ -181,12 +186,12 @@ export class Balancer implements FrontEnd {
     const { flows, ip, passage } = this
     if (this.heldVersion !== ip.destinations.version) this.noteHeld()
     if (this.held[ip.packet.destination3 & 0xff] === 0) return false
-    const isTcp = protocol === PROTOCOL_TCP
-    if (!isTcp && protocol !== PROTOCOL_UDP) return false
+    const isTcp = protocol === IPPROTO_TCP
+    if (!isTcp && protocol !== IPPROTO_UDP) return false
     const at = mp.rptr + headerBytes
     if (mp.wptr - at < (isTcp ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)) return false
     if (mp.offload !== 0 && !offloadFits(mp, family, protocol, headerBytes, size)) return false
-    if (isTcp && (mp.bytes[at + CONTROL]! & (SYN | FIN | RST)) !== 0) return false
+    if (isTcp && (mp.bytes[at + TCP_FLAGS]! & (SYN | FIN | RST)) !== 0) return false
     const flow = flows.find(ip.packet, i32(mp.bytes, at), protocol)
     if (flow < 0 || !flows.isOpen(flow)) return false
     const { words } = flows
@@ -209,8 +214,8 @@ export class Balancer implements FrontEnd {
     headerBytes: number,
     size: number,
   ): Mblk | null {
-    if (protocol !== PROTOCOL_TCP && protocol !== PROTOCOL_UDP) return mp
-    const front = headerBytes + (protocol === PROTOCOL_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
+    if (protocol !== IPPROTO_TCP && protocol !== IPPROTO_UDP) return mp
+    const front = headerBytes + (protocol === IPPROTO_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
     if (size < front) return mp
     if (mp.wptr - mp.rptr < front) {
       const whole = atFront(this.ip, mp, front)
@@ -219,8 +224,8 @@ export class Balancer implements FrontEnd {
     }
     const at = mp.rptr + headerBytes
     const ports = i32(mp.bytes, at)
-    const control = protocol === PROTOCOL_TCP ? mp.bytes[at + CONTROL]! : 0
-    const acked = protocol === PROTOCOL_TCP ? i32(mp.bytes, at + ACKNOWLEDGMENT) : 0
+    const control = protocol === IPPROTO_TCP ? mp.bytes[at + TCP_FLAGS]! : 0
+    const acked = protocol === IPPROTO_TCP ? i32(mp.bytes, at + ACKNOWLEDGMENT) : 0
     const hops = mp.bytes[mp.rptr + (family === 4 ? TTL : HOP_LIMIT)]!
     if ((control & RST) !== 0 && this.openings.isRefusal(ports)) {
       freemsg(mp)
@@ -228,7 +233,7 @@ export class Balancer implements FrontEnd {
     }
     const flow = this.flowOf(ports, protocol, control, acked, hops)
     if (flow < 0) return mp
-    if (protocol === PROTOCOL_TCP && isFirst(control)) this.openings.hold(from, mp, size, flow)
+    if (protocol === IPPROTO_TCP && isFirst(control)) this.openings.hold(from, mp, size, flow)
     const partner = this.flows.words[flow + PARTNER]!
     const wasCut = size > from.mtu && (mp.offload & OFFLOAD_GSO) === 0
     return partner < 0
@@ -246,7 +251,7 @@ export class Balancer implements FrontEnd {
     const { words } = flows
     const backend = words[flow + BACKEND]!
     if (backend >= 0 && (this.backends.dead[backend] === 1 || (control & SYN) !== 0)) {
-      const isNew = protocol === PROTOCOL_UDP || isFirst(control)
+      const isNew = protocol === IPPROTO_UDP || isFirst(control)
       const state = words[flow + STATE]!
       const isLate = ((now - words[flow + SINCE]!) | 0) >= ANSWER_MS
       // A backend that does not have the virtual address may pass the packet on: back to here.
@@ -301,7 +306,7 @@ export class Balancer implements FrontEnd {
       this.own.refused++
       return -1
     }
-    const state = protocol === PROTOCOL_UDP ? DATAGRAMS : OPENING
+    const state = protocol === IPPROTO_UDP ? DATAGRAMS : OPENING
     if (!service.translates) {
       this.own.connections++
       return this.flows.add(packet, ports, protocol, state, backend, now)

@@ -3,8 +3,9 @@
  * connection has two flows, one for each direction, that refer to each other. Times are milliseconds in 32 bits, which
  * wrap.
  */
+
+import { ACK, FIN, RST, SYN } from '../../base/wire.ts'
 import type { PacketAddresses } from '../ip/packet-addresses.ts'
-import { ACK, FIN, RST, SYN } from '../wire/tcp.ts'
 import { mix } from './maglev.ts'
 
 const FLOW_SHIFT = 4

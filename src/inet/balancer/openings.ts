@@ -2,13 +2,15 @@
  * The first segments of connections that no backend has answered yet. If a backend turns out to be silent, or refuses a connection, the balancer itself
  * sends them to another one: a client would repeat them after a second, or give up. They are kept as bytes, beside the stack's memory, so that they hold no block.
  */
+
+import { u16 } from '../../base/bytes.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
+import { IPPROTO_TCP } from '../../base/wire.ts'
 import { allocb } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import { PROTOCOL_TCP } from '../ip/checksum-offload.ts'
 import { input4 } from '../ip/input4.ts'
 import { input6 } from '../ip/input6.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
@@ -145,7 +147,7 @@ export class Openings {
    */
   isRefusal(ports: number): boolean {
     const { words } = this.flows
-    const flow = this.flows.find(this.ip.packet, ports, PROTOCOL_TCP)
+    const flow = this.flows.find(this.ip.packet, ports, IPPROTO_TCP)
     if (flow < 0 || words[flow + BACKEND]! >= 0 || words[flow + STATE] !== OPENING) return false
     const slot = this.slotOf(words[flow + PARTNER]!)
     if (slot < 0 || this.refusals[slot]! >= REFUSALS_MAX) return false
@@ -178,7 +180,7 @@ export class Openings {
     const { bytes, flows, words } = this
     const from = slot * SLOT_BYTES
     const header = bytes[from]! >> 4 === 4 ? (bytes[from]! & 15) * 4 : 40
-    const port = (bytes[from + header]! << 8) | bytes[from + header + 1]!
+    const port = u16(bytes, from + header)
     const isLater = ((flows.words[flow + SINCE]! - words[slot * SLOT_WORDS + AT]!) | 0) > 0
     return !isLater && flows.words[flow + PORTS]! >>> 16 === port
   }

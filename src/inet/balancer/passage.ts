@@ -1,16 +1,24 @@
 /** How packets of known connections go on: as they are, with other names, or as ICMP errors about packets with other names. */
+
+import { putI32 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import {
+  ICMP_HEADER_SIZE,
+  IPPROTO_ICMPV6,
+  IPPROTO_TCP,
+  TCP_HEADER_SIZE,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { KIND_LOCAL } from '../ip/addresses.ts'
-import { makeWritable, PROTOCOL_TCP, TCP_HEADER_SIZE, UDP_HEADER_SIZE } from '../ip/checksum-offload.ts'
+import { makeWritable } from '../ip/checksum-offload.ts'
 import { DEST_INTERFACE, DEST_KIND, nextHopOf } from '../ip/destinations.ts'
 import { mayPass, pass } from '../ip/forward.ts'
 import type { Ip } from '../ip/ip.ts'
-import { putI32 } from '../wire/fields.ts'
-import { ICMP_HEADER_SIZE, PROTOCOL_ICMPV6, setIcmpChecksum } from '../wire/icmp.ts'
+import { setIcmpChecksum } from '../wire/icmp.ts'
 import { addressSum6 } from '../wire/ipv6.ts'
 import { type Backends, THIS_NODE } from './backends.ts'
 import type { BalancerCounters } from './counters.ts'
@@ -104,7 +112,7 @@ export class Passage {
     }
     const out = ip.interfaces[link] ?? null
     if (!mayPass(ip, mp, family, headerBytes, size, out, wasCut)) return null
-    const front = headerBytes + (protocol === PROTOCOL_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
+    const front = headerBytes + (protocol === IPPROTO_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
     const writable = makeWritable(mp, front)
     if (writable === null) {
       ip.counters['no-buffers']++
@@ -148,7 +156,7 @@ export class Passage {
     putI32(bytes, rptr + quoteAt + quotedBytes, ports)
     exchangeAddresses(bytes, rptr, family, words, partner + LOCAL, words, partner + REMOTE)
     const length = size - headerBytes
-    const pseudo = family === 4 ? 0 : fold(addressSum6(bytes, rptr) + PROTOCOL_ICMPV6 + length)
+    const pseudo = family === 4 ? 0 : fold(addressSum6(bytes, rptr) + IPPROTO_ICMPV6 + length)
     setIcmpChecksum(bytes, rptr + headerBytes, 0)
     setIcmpChecksum(bytes, rptr + headerBytes, ~fold(sumMessage(writable, headerBytes, length, pseudo)))
     pass(ip, writable, family, size, out!, nextHop)

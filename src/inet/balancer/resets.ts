@@ -7,19 +7,30 @@
  * without the connection answers with a reset.
  */
 import { isMapped } from '../../base/address.ts'
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
+import {
+  ACK,
+  IPPROTO_TCP,
+  IPV4_DF,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  RST,
+  SYN,
+  TCP_CSUM_OFFSET,
+  TCP_HEADER_SIZE,
+} from '../../base/wire.ts'
 import { allocb } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { DEST_INTERFACE, DEST_MTU, nextHopOf } from '../ip/destinations.ts'
 import type { Ip } from '../ip/ip.ts'
 import { transmit } from '../ip/transmit.ts'
-import { putU16 } from '../wire/fields.ts'
-import { addressSum4, emitIpv4, IPV4_DF, IPV4_HEADER_SIZE } from '../wire/ipv4.ts'
-import { addressSum6, emitIpv6, IPV6_HEADER_SIZE, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
-import { ACK, CHECKSUM, emitTcp, IPPROTO_TCP, RST, SYN, TCP_HEADER_BYTES } from '../wire/tcp.ts'
+import { addressSum4, emitIpv4 } from '../wire/ipv4.ts'
+import { addressSum6, emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
+import { emitTcp } from '../wire/tcp.ts'
 import type { Backends } from './backends.ts'
 import type { BalancerCounters } from './counters.ts'
 import {
@@ -112,7 +123,7 @@ export class Resets {
     const way = ip.destinations.find(words[to]!, words[to + 1]!, words[to + 2]!, words[to + 3]!, 0)
     const out = ip.interfaces[table[way + DEST_INTERFACE]!] ?? null
     if (out === null || !out.up) return
-    const mp = allocb(ip.arena, TCP_HEADER_BYTES, HEADROOM_BYTES)
+    const mp = allocb(ip.arena, TCP_HEADER_SIZE, HEADROOM_BYTES)
     if (mp === null) {
       ip.counters['no-buffers']++
       return
@@ -120,24 +131,24 @@ export class Resets {
     const { bytes } = mp.dblk
     const ports = words[flow + PORTS]!
     const tcp = mp.rptr
-    emitTcp(bytes, tcp, ports & 0xffff, ports >>> 16, words[flow + ACKED]!, 0, TCP_HEADER_BYTES, control, 0)
-    mp.wptr += TCP_HEADER_BYTES
+    emitTcp(bytes, tcp, ports & 0xffff, ports >>> 16, words[flow + ACKED]!, 0, TCP_HEADER_SIZE, control, 0)
+    mp.wptr += TCP_HEADER_SIZE
     const family = isMapped(words[to]!, words[to + 1]!, words[to + 2]!) ? 4 : 6
     const headerBytes = family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
-    const size = headerBytes + TCP_HEADER_BYTES
+    const size = headerBytes + TCP_HEADER_SIZE
     mp.rptr -= headerBytes
-    let sum = IPPROTO_TCP + TCP_HEADER_BYTES
+    let sum = IPPROTO_TCP + TCP_HEADER_SIZE
     if (family === 4) {
       const [source, destination] = [words[from + 3]!, words[to + 3]!]
       emitIpv4(bytes, mp.rptr, 0, size, 0, IPV4_DF, ip.hopLimit, IPPROTO_TCP, source, destination)
       sum += addressSum4(source, destination)
     } else {
-      emitIpv6(bytes, mp.rptr, 0, TCP_HEADER_BYTES, IPPROTO_TCP, ip.hopLimit)
+      emitIpv6(bytes, mp.rptr, 0, TCP_HEADER_SIZE, IPPROTO_TCP, ip.hopLimit)
       putIpv6Source(bytes, mp.rptr, words[from]!, words[from + 1]!, words[from + 2]!, words[from + 3]!)
       putIpv6Destination(bytes, mp.rptr, words[to]!, words[to + 1]!, words[to + 2]!, words[to + 3]!)
       sum += addressSum6(bytes, mp.rptr)
     }
-    putU16(bytes, tcp + CHECKSUM, ~fold(sumMessage(mp, headerBytes, TCP_HEADER_BYTES, fold(sum))))
+    putU16(bytes, tcp + TCP_CSUM_OFFSET, ~fold(sumMessage(mp, headerBytes, TCP_HEADER_SIZE, fold(sum))))
     mp.nextHop = nextHopOf(table, way)
     transmit(ip, out, mp, family, size, table[way + DEST_MTU]!)
   }

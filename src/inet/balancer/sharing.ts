@@ -5,7 +5,7 @@
  * again.
  */
 
-import { PROTOCOL_UDP } from '../ip/checksum-offload.ts'
+import { IPPROTO_UDP } from '../../base/wire.ts'
 import { PacketAddresses } from '../ip/packet-addresses.ts'
 import {
   BACKEND,
@@ -124,7 +124,7 @@ export function adoptFlows(balancer: Sharer, shared: readonly SharedFlow[]): num
     packet.destination1 = address[1]!
     packet.destination2 = address[2]!
     packet.destination3 = address[3]!
-    const state = protocol === PROTOCOL_UDP ? DATAGRAMS : OPEN
+    const state = protocol === IPPROTO_UDP ? DATAGRAMS : OPEN
     const known = flows.find(packet, ports, protocol)
     if (known >= 0) flows.remove(known)
     const flow =

@@ -2,14 +2,18 @@
  * Rewrites addresses and ports in the headers of a packet, without reading the rest: RFC 1624. If the transport's
  * checksum is offloaded, the field holds the sum of the pseudo-header, which includes the addresses but not the ports.
  */
-import { fold } from '../../base/checksum.ts'
-import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
-import { PROTOCOL_UDP, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../ip/checksum-offload.ts'
-import { i32, putI32, putU16, u16 } from '../wire/fields.ts'
 
-const SOURCE4 = 12
-const HEADER_CHECKSUM4 = 10
-const SOURCE6 = 8
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
+import { fold } from '../../base/checksum.ts'
+import {
+  IPPROTO_UDP,
+  IPV4_CHECKSUM,
+  IPV4_SOURCE,
+  IPV6_SOURCE,
+  TCP_CSUM_OFFSET,
+  UDP_CSUM_OFFSET,
+} from '../../base/wire.ts'
+import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 
 /** Writes one word. @returns what it adds to a sum that had the old one */
 function exchange(bytes: Uint8Array, at: number, word: number): number {
@@ -33,12 +37,12 @@ export function exchangeAddresses(
 ): number {
   if (family !== 4)
     return fold(
-      exchangeFour(bytes, at + SOURCE6, sources, source) +
-        exchangeFour(bytes, at + SOURCE6 + 16, destinations, destination),
+      exchangeFour(bytes, at + IPV6_SOURCE, sources, source) +
+        exchangeFour(bytes, at + IPV6_SOURCE + 16, destinations, destination),
     )
-  const from = exchange(bytes, at + SOURCE4, sources[source + 3]!)
-  const change = fold(from + exchange(bytes, at + SOURCE4 + 4, destinations[destination + 3]!))
-  const field = at + HEADER_CHECKSUM4
+  const from = exchange(bytes, at + IPV4_SOURCE, sources[source + 3]!)
+  const change = fold(from + exchange(bytes, at + IPV4_SOURCE + 4, destinations[destination + 3]!))
+  const field = at + IPV4_CHECKSUM
   putU16(bytes, field, ~fold((~u16(bytes, field) & 0xffff) + change))
   return change
 }
@@ -64,11 +68,11 @@ export function exchangePorts(
   addresses: number,
 ): void {
   const change = exchange(bytes, at, ports)
-  const field = at + (protocol === PROTOCOL_UDP ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)
+  const field = at + (protocol === IPPROTO_UDP ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)
   const checksum = u16(bytes, field)
   if ((offload & OFFLOAD_CSUM_NEEDED) !== 0) return putU16(bytes, field, fold(checksum + addresses))
   // RFC 768: no checksum.
-  if (protocol === PROTOCOL_UDP && checksum === 0) return
+  if (protocol === IPPROTO_UDP && checksum === 0) return
   const changed = ~fold((~checksum & 0xffff) + addresses + change) & 0xffff
-  putU16(bytes, field, protocol === PROTOCOL_UDP && changed === 0 ? 0xffff : changed)
+  putU16(bytes, field, protocol === IPPROTO_UDP && changed === 0 ? 0xffff : changed)
 }

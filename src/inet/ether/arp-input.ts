@@ -1,13 +1,12 @@
 /** A message of ARP from the link: RFC 826, RFC 5227. */
 import { isMulticastV4, LIMITED_BROADCAST, MAPPED_WORD } from '../../base/address.ts'
 import { isGroupMac } from '../../base/mac.ts'
+import { ARP_REPLY, ARP_REQUEST } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import {
-  ARP_REPLY,
-  ARP_REQUEST,
   ARP_SIZE,
   arpOperation,
   arpSender,

@@ -1,7 +1,7 @@
 /** Messages of ARP that we send: RFC 826, RFC 5227. */
 import type { MacAddress } from '../../base/mac.ts'
-import { ARP_REPLY, ARP_REQUEST, ARP_SIZE, emitArp } from '../wire/arp.ts'
-import { ETHERTYPE_ARP } from '../wire/ethernet.ts'
+import { ARP_REPLY, ARP_REQUEST, ETHERTYPE_ARP } from '../../base/wire.ts'
+import { ARP_SIZE, emitArp } from '../wire/arp.ts'
 import type { FrameLink } from './frame-link.ts'
 
 /**

@@ -4,10 +4,10 @@ import { EtherFixture } from '../../../test/support/inet/ether-fixture.ts'
 import { icmpMessage, ipv6Packet, pattern } from '../../../test/support/inet/packets.ts'
 import { formatAddress, parseAddress } from '../../base/address.ts'
 import { milliseconds } from '../../base/time.ts'
+import { ARP_REPLY, ARP_REQUEST, ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { addRoute, sourceFor } from '../ip/control.ts'
-import { ARP_REPLY, ARP_REQUEST, ARP_SIZE, emitArp } from '../wire/arp.ts'
-import { ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../wire/ethernet.ts'
+import { ARP_SIZE, emitArp } from '../wire/arp.ts'
 
 const [FAR4, FAR6] = ['198.51.100.1', '2001:db8:ffff::1']
 const [HIGH, MEDIUM, RESERVED, LOW] = [0x08, 0, 0x10, 0x18]

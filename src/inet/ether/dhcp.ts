@@ -3,9 +3,18 @@
  * since a host without an address can neither send nor receive there.
  */
 import { formatAddress, formatV4Word, fromV4Word, LIMITED_BROADCAST } from '../../base/address.ts'
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
 import { MAC_BROADCAST } from '../../base/mac.ts'
+import {
+  ETHERTYPE_IPV4,
+  IPPROTO_UDP,
+  IPV4_DF,
+  IPV4_HEADER_SIZE,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -24,26 +33,21 @@ import {
   emitDhcp,
   readDhcp,
 } from '../wire/dhcp.ts'
-import { ETHERTYPE_IPV4 } from '../wire/ethernet.ts'
-import { putU16 } from '../wire/fields.ts'
 import {
   addressSum4,
   checkIpv4,
   emitIpv4,
-  IPV4_DF,
-  IPV4_HEADER_SIZE,
   ipv4Destination,
   ipv4HeaderBytes,
   ipv4Source,
   ipv4TotalLength,
 } from '../wire/ipv4.ts'
-import { CHECKSUM, checkUdp, emitUdp, UDP_HEADER_BYTES, udpChecksum, udpLength } from '../wire/udp.ts'
+import { checkUdp, emitUdp, udpChecksum, udpLength } from '../wire/udp.ts'
 import { DhcpClient, type DhcpHost } from './dhcp-client.ts'
 import type { Ether } from './ether.ts'
 import type { AddressGiver, NameServers } from './link-configurer.ts'
 import { packetOutput } from './output.ts'
 
-const PROTOCOL_UDP = 17
 const HOP_LIMIT = 64
 /** Room for a message with every option that we send. */
 const MESSAGE_BYTES = 576
@@ -144,11 +148,11 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const length = udpLength(bytes, at)
     if ((offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_CSUM_VALID)) === 0 && udpChecksum(bytes, at) !== 0) {
       const pseudo = fold(
-        addressSum4(ipv4Source(bytes, rptr), ipv4Destination(bytes, rptr)) + PROTOCOL_UDP + length,
+        addressSum4(ipv4Source(bytes, rptr), ipv4Destination(bytes, rptr)) + IPPROTO_UDP + length,
       )
       if (fold(sumMessage(mp, headerBytes, length, pseudo)) !== 0xffff) return null
     }
-    return readDhcp(bytes, at + UDP_HEADER_BYTES, at + length, this.ether.mac)
+    return readDhcp(bytes, at + UDP_HEADER_SIZE, at + length, this.ether.mac)
   }
 
   send(request: DhcpRequest, to: number): void {
@@ -158,19 +162,19 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const { bytes } = mp.dblk
     bytes.fill(0, mp.rptr, mp.rptr + MESSAGE_BYTES)
     // An answer in fragments would not be read.
-    const answerBytes = (this.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_BYTES
-    const size = UDP_HEADER_BYTES + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
+    const answerBytes = (this.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
+    const size = UDP_HEADER_SIZE + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
     const destination = to === 0 ? LIMITED_BROADCAST : to
-    mp.wptr = mp.rptr + size - UDP_HEADER_BYTES
+    mp.wptr = mp.rptr + size - UDP_HEADER_SIZE
     // A block of this link has the room.
-    mp.rptr -= UDP_HEADER_BYTES
+    mp.rptr -= UDP_HEADER_SIZE
     emitUdp(bytes, mp.rptr, DHCP_CLIENT_PORT, DHCP_SERVER_PORT, size, 0)
-    const pseudo = fold(addressSum4(request.client, destination) + PROTOCOL_UDP + size)
+    const pseudo = fold(addressSum4(request.client, destination) + IPPROTO_UDP + size)
     // RFC 768: 0 would mean that there is no sum.
-    putU16(bytes, mp.rptr + CHECKSUM, ~fold(sumMessage(mp, 0, size, pseudo)) & 0xffff || 0xffff)
+    putU16(bytes, mp.rptr + UDP_CSUM_OFFSET, ~fold(sumMessage(mp, 0, size, pseudo)) & 0xffff || 0xffff)
     mp.rptr -= IPV4_HEADER_SIZE
     const whole = IPV4_HEADER_SIZE + size
-    emitIpv4(bytes, mp.rptr, 0, whole, 0, IPV4_DF, HOP_LIMIT, PROTOCOL_UDP, request.client, destination)
+    emitIpv4(bytes, mp.rptr, 0, whole, 0, IPV4_DF, HOP_LIMIT, IPPROTO_UDP, request.client, destination)
     ether.counters['dhcp-out']++
     if (to === 0) return ether.send(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
     const { destinations } = ether.ip

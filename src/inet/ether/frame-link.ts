@@ -1,12 +1,13 @@
 /** One end of an Ethernet: its hardware address, and the way out for frames. */
 import type { MacAddress } from '../../base/mac.ts'
+import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { prepend } from '../../streams/mblk/message.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { ETHERNET_HEADER_SIZE, emitEthernet } from '../wire/ethernet.ts'
+import { emitEthernet } from '../wire/ethernet.ts'
 import { type EtherCounter, type EtherCounters, makeEtherCounters } from './counters.ts'
 
 export class FrameLink {

@@ -3,6 +3,7 @@
  * are ignored.
  */
 import { fold } from '../../base/checksum.ts'
+import { IPPROTO_ICMPV6, IPPROTO_IGMP, IPV6_HEADER_SIZE, NH_HOP_BY_HOP } from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
@@ -12,29 +13,15 @@ import { sumMessage } from '../../streams/mblk/sum.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { GroupQuery } from '../wire/group-records.ts'
-import {
-  ICMP6_MLD_DONE,
-  ICMP6_MLD_QUERY,
-  ICMP6_MLD2_REPORT,
-  icmpType,
-  PROTOCOL_ICMPV6,
-} from '../wire/icmp.ts'
-import { PROTOCOL_IGMP, readIgmpQuery } from '../wire/igmp.ts'
+import { ICMP6_MLD_DONE, ICMP6_MLD_QUERY, ICMP6_MLD2_REPORT, icmpType } from '../wire/icmp.ts'
+import { readIgmpQuery } from '../wire/igmp.ts'
 import { checkIpv4, ipv4HeaderBytes, ipv4Protocol, ipv4TotalLength } from '../wire/ipv4.ts'
-import {
-  addressSum6,
-  IPV6_HEADER_SIZE,
-  ipv6HopLimit,
-  ipv6NextHeader,
-  ipv6PayloadLength,
-  ipv6SourceWord,
-  NH_HOP_BY_HOP,
-} from '../wire/ipv6.ts'
+import { addressSum6, ipv6HopLimit, ipv6NextHeader, ipv6PayloadLength, ipv6SourceWord } from '../wire/ipv6.ts'
 import { MLD_SIZE, ROUTER_ALERT_HEADER_SIZE, readMldQuery } from '../wire/mld.ts'
 import type { Ether } from './ether.ts'
 
 /** Whether an IPv4 packet is IGMP. @param mp - borrowed; the header contiguous */
-export const isIgmp = ({ bytes, rptr }: Mblk): boolean => ipv4Protocol(bytes, rptr) === PROTOCOL_IGMP
+export const isIgmp = ({ bytes, rptr }: Mblk): boolean => ipv4Protocol(bytes, rptr) === IPPROTO_IGMP
 
 /** @param mp - consumed: what {@link isIgmp} says yes to; it goes on if a program takes IGMP itself */
 export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
@@ -51,7 +38,7 @@ export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
     checkIpv4(bytes, rptr, size, size) === null && fold(sumMessage(whole, headerBytes, length, 0)) === 0xffff
   const query = isGood ? readIgmpQuery(bytes, rptr + headerBytes, length) : null
   if (query !== null) ether.groups.igmp.asked(query, ether.now)
-  if (ether.ip.bound[PROTOCOL_IGMP] !== null) return putnext(up, whole)
+  if (ether.ip.bound[IPPROTO_IGMP] !== null) return putnext(up, whole)
   done(ether, whole, query)
 }
 
@@ -62,7 +49,7 @@ export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
 export function isMld({ bytes, rptr, wptr }: Mblk): boolean {
   if (ipv6NextHeader(bytes, rptr) !== NH_HOP_BY_HOP) return false
   const at = rptr + IPV6_HEADER_SIZE
-  if (wptr <= at + ROUTER_ALERT_HEADER_SIZE || bytes[at] !== PROTOCOL_ICMPV6 || bytes[at + 1] !== 0)
+  if (wptr <= at + ROUTER_ALERT_HEADER_SIZE || bytes[at] !== IPPROTO_ICMPV6 || bytes[at + 1] !== 0)
     return false
   const type = icmpType(bytes, at + ROUTER_ALERT_HEADER_SIZE)
   return (type >= ICMP6_MLD_QUERY && type <= ICMP6_MLD_DONE) || type === ICMP6_MLD2_REPORT
@@ -92,7 +79,7 @@ export function mldInput(ether: Ether, mp: Mblk): void {
 
 function hasChecksum(mp: Mblk, headerBytes: number, length: number): boolean {
   if ((mp.offload & OFFLOAD_CSUM_VALID) !== 0) return true
-  const pseudo = fold(addressSum6(mp.bytes, mp.rptr) + PROTOCOL_ICMPV6 + length)
+  const pseudo = fold(addressSum6(mp.bytes, mp.rptr) + IPPROTO_ICMPV6 + length)
   return fold(sumMessage(mp, headerBytes, length, pseudo)) === 0xffff
 }
 

@@ -1,11 +1,20 @@
 /** IGMP and MLD messages that we send: to all listeners for reports, or in old versions to the group itself. */
 import type { AddressWords } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
+import {
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPPROTO_ICMPV6,
+  IPPROTO_IGMP,
+  IPV4_DF,
+  IPV6_HEADER_SIZE,
+  NH_HOP_BY_HOP,
+} from '../../base/wire.ts'
 import type { UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
+import { GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
 import type { GroupRecord } from '../wire/group-records.ts'
-import { ICMP6_MLD_DONE, ICMP6_MLD_REPORT, PROTOCOL_ICMPV6, setIcmpChecksum } from '../wire/icmp.ts'
+import { ICMP6_MLD_DONE, ICMP6_MLD_REPORT, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIgmp,
   emitIgmp3Report,
@@ -14,18 +23,10 @@ import {
   IGMP2_LEAVE,
   IGMP2_REPORT,
   igmpRecordBytes,
-  PROTOCOL_IGMP,
   setIgmpChecksum,
 } from '../wire/igmp.ts'
-import { emitIpv4, emitIpv4RouterAlert, IPV4_ALERT_HEADER_SIZE, IPV4_DF } from '../wire/ipv4.ts'
-import {
-  addressSum6,
-  emitIpv6,
-  IPV6_HEADER_SIZE,
-  NH_HOP_BY_HOP,
-  putIpv6Destination,
-  putIpv6Source,
-} from '../wire/ipv6.ts'
+import { emitIpv4, emitIpv4RouterAlert, IPV4_ALERT_HEADER_SIZE } from '../wire/ipv4.ts'
+import { addressSum6, emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import {
   emitMld,
   emitMld2Report,
@@ -103,7 +104,7 @@ function sendOver4(ether: GroupLink, mp: UniqueMblk, to: number): void {
   // A block of this link has the room.
   mp.rptr -= IPV4_ALERT_HEADER_SIZE
   const total = IPV4_ALERT_HEADER_SIZE + size
-  emitIpv4(bytes, mp.rptr, TYPE_OF_SERVICE, total, 0, IPV4_DF, HOP_LIMIT, PROTOCOL_IGMP, from, to)
+  emitIpv4(bytes, mp.rptr, TYPE_OF_SERVICE, total, 0, IPV4_DF, HOP_LIMIT, IPPROTO_IGMP, from, to)
   emitIpv4RouterAlert(bytes, mp.rptr)
   ether.counters['group-reports-out']++
   ether.send(mp, GROUP4_HIGH, group4Low(to), ETHERTYPE_IPV4)
@@ -138,7 +139,7 @@ function sendOver6(ether: GroupLink, mp: UniqueMblk, to: AddressWords): void {
   const { bytes } = mp.dblk
   const size = mp.wptr - mp.rptr
   mp.rptr -= ROUTER_ALERT_HEADER_SIZE
-  emitRouterAlert(bytes, mp.rptr, PROTOCOL_ICMPV6)
+  emitRouterAlert(bytes, mp.rptr, IPPROTO_ICMPV6)
   mp.rptr -= IPV6_HEADER_SIZE
   const at = mp.rptr
   emitIpv6(bytes, at, 0, ROUTER_ALERT_HEADER_SIZE + size, NH_HOP_BY_HOP, HOP_LIMIT)
@@ -146,7 +147,7 @@ function sendOver6(ether: GroupLink, mp: UniqueMblk, to: AddressWords): void {
   putIpv6Source(bytes, at, ...(ether.linkLocalAddress ?? ([0, 0, 0, 0] as const)))
   putIpv6Destination(bytes, at, ...to)
   const headerBytes = IPV6_HEADER_SIZE + ROUTER_ALERT_HEADER_SIZE
-  const pseudo = fold(addressSum6(bytes, at) + PROTOCOL_ICMPV6 + size)
+  const pseudo = fold(addressSum6(bytes, at) + IPPROTO_ICMPV6 + size)
   setIcmpChecksum(bytes, at + headerBytes, ~fold(sumMessage(mp, headerBytes, size, pseudo)))
   ether.counters['group-reports-out']++
   ether.send(mp, GROUP6_HIGH, to[3], ETHERTYPE_IPV6)

@@ -4,10 +4,10 @@ import { ipv4Packet } from '../../../test/support/inet/packets.ts'
 import { type AddressWords, parseAddress } from '../../base/address.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { seconds } from '../../base/time.ts'
+import { ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import { removeAddress } from '../ip/control.ts'
 import { groupsOf } from '../ip/group-choice.ts'
-import { ETHERTYPE_IPV4 } from '../wire/ethernet.ts'
 import { addressSum6 } from '../wire/ipv6.ts'
 
 let f: EtherFixture

@@ -1,6 +1,14 @@
 /** From a frame to what it carries: IP packets go up, ARP and neighbour discovery end here. RFC 894, RFC 1122 §2.3 and §3.3.6, RFC 2464. */
 import { isGroupMac } from '../../base/mac.ts'
 import { isTagType, TAG_AT, TAG_BYTES, tagBytes, vlanOf } from '../../base/vlan.ts'
+import {
+  ETHERNET_HEADER_SIZE,
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+} from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
@@ -11,17 +19,13 @@ import { DEST_KIND } from '../ip/destinations.ts'
 import {
   destinationHigh,
   destinationLow,
-  ETHERNET_HEADER_SIZE,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV4,
-  ETHERTYPE_IPV6,
   ETHERTYPE_MIN,
   etherType,
   sourceHigh,
   sourceLow,
 } from '../wire/ethernet.ts'
-import { IPV4_HEADER_SIZE, ipv4Destination } from '../wire/ipv4.ts'
-import { IPV6_HEADER_SIZE, ipv6DestinationWord } from '../wire/ipv6.ts'
+import { ipv4Destination } from '../wire/ipv4.ts'
+import { ipv6DestinationWord } from '../wire/ipv6.ts'
 import { arpInput } from './arp-input.ts'
 import type { EtherCounter } from './counters.ts'
 import { isDhcpReply } from './dhcp-packet.ts'

@@ -13,6 +13,17 @@ import { fold, sumBytes } from '../../base/checksum.ts'
 import { nonZero } from '../../base/counters.ts'
 import { parseMac } from '../../base/mac.ts'
 import { seconds } from '../../base/time.ts'
+import {
+  ARP_REPLY,
+  ARP_REQUEST,
+  ETHERNET_HEADER_SIZE,
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPV6_HEADER_SIZE,
+  NDP_ADVERTISEMENT,
+  NDP_SOLICITATION,
+} from '../../base/wire.ts'
 import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { chainOf } from '../../streams/testing/messages.ts'
@@ -20,22 +31,14 @@ import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { ERROR_CODE, ERROR_IND, KIND, UD_BROADCAST } from '../../transport/unitdata.ts'
 import { addRoute, describeIp } from '../ip/control.ts'
 import { holdAddress } from '../ip/virtual-address.ts'
-import { ARP_REPLY, ARP_REQUEST, ARP_SIZE, arpOperation, arpSender, arpTarget, emitArp } from '../wire/arp.ts'
-import {
-  ETHERNET_HEADER_SIZE,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV4,
-  ETHERTYPE_IPV6,
-  emitEthernet,
-} from '../wire/ethernet.ts'
-import { IPV6_HEADER_SIZE, ipv6HopLimit } from '../wire/ipv6.ts'
+import { ARP_SIZE, arpOperation, arpSender, arpTarget, emitArp } from '../wire/arp.ts'
+import { emitEthernet } from '../wire/ethernet.ts'
+import { ipv6HopLimit } from '../wire/ipv6.ts'
 import {
   emitNdp,
-  NDP_ADVERTISEMENT,
   NDP_OPTION_SIZE,
   NDP_OVERRIDE,
   NDP_SIZE,
-  NDP_SOLICITATION,
   NDP_SOLICITED,
   NDP_SOURCE_MAC,
   NDP_TARGET_MAC,

@@ -1,17 +1,17 @@
 /** Neighbour solicitations and advertisements from the link: RFC 4861 §7.1 and §7.2, RFC 4862 §5.4. */
 import type { AddressWords } from '../../base/address.ts'
+import { i32, u16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import { IPPROTO_ICMPV6, IPV6_HEADER_SIZE, NDP_ADVERTISEMENT, NDP_SOLICITATION } from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import { i32, u16 } from '../wire/fields.ts'
-import { icmpCode, icmpType, PROTOCOL_ICMPV6 } from '../wire/icmp.ts'
+import { icmpCode, icmpType } from '../wire/icmp.ts'
 import {
   addressSum6,
-  IPV6_HEADER_SIZE,
   ipv6DestinationWord,
   ipv6HopLimit,
   ipv6NextHeader,
@@ -20,12 +20,10 @@ import {
 } from '../wire/ipv6.ts'
 import {
   findNdpMac,
-  NDP_ADVERTISEMENT,
   NDP_HOP_LIMIT,
   NDP_OVERRIDE,
   NDP_ROUTER,
   NDP_SIZE,
-  NDP_SOLICITATION,
   NDP_SOLICITED,
   NDP_SOURCE_MAC,
   NDP_TARGET_MAC,
@@ -39,7 +37,7 @@ import { sendAdvertisement } from './ndp-send.ts'
 /** Whether an IPv6 packet belongs to neighbour discovery. @param mp - borrowed; the IPv6 header contiguous */
 export function isNdp(mp: Mblk): boolean {
   const { bytes, rptr } = mp
-  if (ipv6NextHeader(bytes, rptr) !== PROTOCOL_ICMPV6 || mp.wptr - rptr <= IPV6_HEADER_SIZE) return false
+  if (ipv6NextHeader(bytes, rptr) !== IPPROTO_ICMPV6 || mp.wptr - rptr <= IPV6_HEADER_SIZE) return false
   const type = icmpType(bytes, rptr + IPV6_HEADER_SIZE)
   return type >= ROUTER_ADVERTISEMENT && type <= NDP_ADVERTISEMENT
 }
@@ -85,7 +83,7 @@ function checkNdp(mp: Mblk, least: number): number {
   if (length < least || IPV6_HEADER_SIZE + length > messageBytes(mp)) return -1
   if (ipv6HopLimit(bytes, rptr) !== NDP_HOP_LIMIT || icmpCode(bytes, at) !== 0) return -1
   if ((mp.offload & OFFLOAD_CSUM_VALID) === 0) {
-    const pseudo = fold(addressSum6(bytes, rptr) + PROTOCOL_ICMPV6 + length)
+    const pseudo = fold(addressSum6(bytes, rptr) + IPPROTO_ICMPV6 + length)
     if (fold(sumMessage(mp, IPV6_HEADER_SIZE, length, pseudo)) !== 0xffff) return -1
   }
   return at + length

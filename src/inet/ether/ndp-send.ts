@@ -2,21 +2,26 @@
 import type { AddressWords } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
 import type { MacAddress } from '../../base/mac.ts'
+import {
+  ETHERTYPE_IPV6,
+  IPPROTO_ICMPV6,
+  IPV6_HEADER_SIZE,
+  NDP_ADVERTISEMENT,
+  NDP_SOLICITATION,
+} from '../../base/wire.ts'
 import type { UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import { ETHERTYPE_IPV6, GROUP6_HIGH } from '../wire/ethernet.ts'
-import { emitIcmp, PROTOCOL_ICMPV6, setIcmpChecksum } from '../wire/icmp.ts'
-import { addressSum6, emitIpv6, IPV6_HEADER_SIZE, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
+import { GROUP6_HIGH } from '../wire/ethernet.ts'
+import { emitIcmp, setIcmpChecksum } from '../wire/icmp.ts'
+import { addressSum6, emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import {
   emitNdp,
   emitNdpMac,
-  NDP_ADVERTISEMENT,
   NDP_HOP_LIMIT,
   NDP_OPTION_SIZE,
   NDP_OVERRIDE,
   NDP_ROUTER,
   NDP_SIZE,
-  NDP_SOLICITATION,
   NDP_SOLICITED,
   NDP_SOURCE_MAC,
   NDP_TARGET_MAC,
@@ -112,10 +117,10 @@ function sendIcmp6(
   // A block of this link has the room.
   mp.rptr -= IPV6_HEADER_SIZE
   const at = mp.rptr
-  emitIpv6(bytes, at, 0, length, PROTOCOL_ICMPV6, NDP_HOP_LIMIT)
+  emitIpv6(bytes, at, 0, length, IPPROTO_ICMPV6, NDP_HOP_LIMIT)
   putIpv6Source(bytes, at, ...source)
   putIpv6Destination(bytes, at, ...destination)
-  const pseudo = fold(addressSum6(bytes, at) + PROTOCOL_ICMPV6 + length)
+  const pseudo = fold(addressSum6(bytes, at) + IPPROTO_ICMPV6 + length)
   setIcmpChecksum(bytes, at + IPV6_HEADER_SIZE, ~fold(sumMessage(mp, IPV6_HEADER_SIZE, length, pseudo)))
   link.send(mp, mac.high, mac.low, ETHERTYPE_IPV6)
 }

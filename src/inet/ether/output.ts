@@ -4,14 +4,15 @@
  */
 import { isMulticastV4, isMulticastV6, MAPPED_WORD } from '../../base/address.ts'
 import { MAC_BROADCAST } from '../../base/mac.ts'
+import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { type Mblk, NEXT_HOP_ALL } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { DEST_INTERFACE, nextHopOf } from '../ip/destinations.ts'
 import { findDestination } from '../ip/forward.ts'
-import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
-import { IPV4_HEADER_SIZE, ipv4Destination } from '../wire/ipv4.ts'
-import { IPV6_HEADER_SIZE, ipv6DestinationWord } from '../wire/ipv6.ts'
+import { GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
+import { ipv4Destination } from '../wire/ipv4.ts'
+import { ipv6DestinationWord } from '../wire/ipv6.ts'
 import type { Ether } from './ether.ts'
 
 /** @param mp - consumed: an IP packet, perhaps a super-packet */

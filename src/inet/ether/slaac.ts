@@ -1,11 +1,11 @@
 /** Applies router advertisements (`routers.ts`) to IP: default routes, routes to prefixes, addresses. */
 import { type AddressWords, formatV6Words, type Prefix, sameAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { IPV6_MTU_MIN } from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { addAddress, removeAddress } from '../ip/control.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import type { IpRoute } from '../ip/routes.ts'
-import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
 import type { AdvertisedPrefix, AdvertisedRoute, Advertisement } from '../wire/router.ts'
 import { AdvertisedNames } from './advertised-names.ts'
 import type { Ether } from './ether.ts'

@@ -1,7 +1,16 @@
 /** Answering an echo request with the message that asked: RFC 792, RFC 1122 §3.2.2.6, RFC 4443 §4.2. Nothing is copied. */
 
 import { MAPPED_WORD } from '../../base/address.ts'
+import { u16 } from '../../base/bytes.ts'
 import { updateChecksum } from '../../base/checksum.ts'
+import {
+  ICMP_HEADER_SIZE,
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  IPV4_DF,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+} from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { KIND_LOCAL, KIND_LOOPBACK, KIND_UNICAST } from '../ip/addresses.ts'
 import { makeWritable } from '../ip/checksum-offload.ts'
@@ -20,25 +29,15 @@ import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { PATH_MTU_MIN4 } from '../ip/path-mtu.ts'
 import { transmit } from '../ip/transmit.ts'
-import { u16 } from '../wire/fields.ts'
 import {
-  ICMP_HEADER_SIZE,
   ICMP4_ECHO_REPLY,
   ICMP6_ECHO_REPLY,
   icmpChecksum,
-  PROTOCOL_ICMP,
-  PROTOCOL_ICMPV6,
   setIcmpChecksum,
   setIcmpType,
 } from '../wire/icmp.ts'
-import { emitIpv4, IPV4_DF, IPV4_HEADER_SIZE, ipv4TypeOfService } from '../wire/ipv4.ts'
-import {
-  emitIpv6,
-  IPV6_HEADER_SIZE,
-  ipv6TrafficClass,
-  putIpv6Destination,
-  putIpv6Source,
-} from '../wire/ipv6.ts'
+import { emitIpv4, ipv4TypeOfService } from '../wire/ipv4.ts'
+import { emitIpv6, ipv6TrafficClass, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 
 /**
  * Sends a request back as its answer; the addresses are those of `ip.packet`.
@@ -96,7 +95,7 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   const fits = total <= mtu && mtu > PATH_MTU_MIN4
   const id = fits ? nextId(table, at) : ip.random.int32() & 0xffff
   const fragment = fits ? IPV4_DF : 0
-  emitIpv4(bytes, mp.rptr, service, total, id, fragment, ip.hopLimit, PROTOCOL_ICMP, source, destination)
+  emitIpv4(bytes, mp.rptr, service, total, id, fragment, ip.hopLimit, IPPROTO_ICMP, source, destination)
   ip.counters['echo-replies-out']++
   mp.nextHop = nextHopOf(table, at)
   transmit(ip, out, mp, 4, total, mtu)
@@ -125,7 +124,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   table[at + DEST_HOP]! |= SENT
   mp.rptr += headerBytes - IPV6_HEADER_SIZE
   const length = size - headerBytes
-  emitIpv6(bytes, mp.rptr, trafficClass, length, PROTOCOL_ICMPV6, ip.hopLimit)
+  emitIpv6(bytes, mp.rptr, trafficClass, length, IPPROTO_ICMPV6, ip.hopLimit)
   const asked1 = out.wireWord(destination0, destination1)
   putIpv6Source(bytes, mp.rptr, destination0, asked1, destination2, destination3)
   putIpv6Destination(bytes, mp.rptr, source0, out.wireWord(source0, source1), source2, source3)

@@ -1,5 +1,6 @@
 /** An ICMP message for us: RFC 792, RFC 1122 §3.2.2, RFC 4443. Echo is answered, errors are passed on, the rest is counted. */
 import { fold } from '../../base/checksum.ts'
+import { ICMP_HEADER_SIZE, IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import type { IpCounter } from '../ip/counters.ts'
@@ -7,7 +8,6 @@ import { drop, indicate } from '../ip/deliver.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import {
-  ICMP_HEADER_SIZE,
   ICMP4_ADDRESS_MASK,
   ICMP4_ADDRESS_MASK_REPLY,
   ICMP4_ECHO_REPLY,
@@ -26,8 +26,6 @@ import {
   ICMP6_REDIRECT,
   ICMP6_ROUTER_SOLICITATION,
   icmpType,
-  PROTOCOL_ICMP,
-  PROTOCOL_ICMPV6,
 } from '../wire/icmp.ts'
 import { addressSum6 } from '../wire/ipv6.ts'
 import { answerEcho } from './echo.ts'
@@ -51,7 +49,7 @@ export function icmpInput(
   const length = size - headerBytes
   if (length < ICMP_HEADER_SIZE) return drop(ip, mp, 'icmp-truncated')
   if ((mp.offload & OFFLOAD_CSUM_VALID) === 0) {
-    const pseudo = family === 4 ? 0 : fold(addressSum6(mp.bytes, mp.rptr) + PROTOCOL_ICMPV6 + length)
+    const pseudo = family === 4 ? 0 : fold(addressSum6(mp.bytes, mp.rptr) + IPPROTO_ICMPV6 + length)
     if (fold(sumMessage(mp, headerBytes, length, pseudo)) !== 0xffff) return drop(ip, mp, 'icmp-checksum')
   }
   const type = icmpType(mp.bytes, mp.rptr + headerBytes)
@@ -77,7 +75,7 @@ function echoReply(
   headerBytes: number,
   notUnicast: boolean,
 ): void {
-  const protocol = family === 4 ? PROTOCOL_ICMP : PROTOCOL_ICMPV6
+  const protocol = family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6
   const upper = ip.bound[protocol]!
   if (upper === null || notUnicast) return drop(ip, mp, 'icmp-echo-unclaimed')
   indicate(ip, upper, from, mp, family, protocol, headerBytes, false)

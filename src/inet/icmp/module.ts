@@ -10,6 +10,7 @@
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
+import { ICMP_HEADER_SIZE, IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -33,13 +34,10 @@ import {
 } from '../../transport/unitdata.ts'
 import {
   emitIcmp,
-  ICMP_HEADER_SIZE,
   ICMP4_ECHO_REQUEST,
   ICMP6_ECHO_REQUEST,
   icmpIdentifier,
   icmpSequence,
-  PROTOCOL_ICMP,
-  PROTOCOL_ICMPV6,
 } from '../wire/icmp.ts'
 
 /** Where the checksum lies in an ICMP message. */
@@ -176,7 +174,7 @@ function request(icmp: IcmpState, identifier: number, mp: Mblk): void {
   message.offload = OFFLOAD_CSUM_NEEDED
   message.csumStart = 0
   message.csumOffset = CHECKSUM_OFFSET
-  words[at + PROTOCOL] = isV4 ? PROTOCOL_ICMP : PROTOCOL_ICMPV6
+  words[at + PROTOCOL] = isV4 ? IPPROTO_ICMP : IPPROTO_ICMPV6
   words[at + LOCAL_PORT] = identifier
   words[at + REMOTE_PORT] = sequence
   mp.cont = message

@@ -4,6 +4,22 @@
  */
 
 import { MAPPED_WORD } from '../../base/address.ts'
+import { i32, u16 } from '../../base/bytes.ts'
+import {
+  FRAGMENT_HEADER_SIZE,
+  FRAGMENT_OFFSET_MASK,
+  ICMP_HEADER_SIZE,
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  IPPROTO_TCP,
+  IPV4_HEADER_SIZE,
+  IPV4_OFFSET_MASK,
+  IPV6_HEADER_SIZE,
+  IPV6_MTU_MIN,
+  MTU_MIN,
+  NH_FRAGMENT,
+  TCP_SEQUENCE,
+} from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { putnext } from '../../streams/putnext.ts'
@@ -32,9 +48,7 @@ import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { lowerPathMtu } from '../ip/lower-path-mtu.ts'
 import { plateauBelow } from '../ip/path-mtu.ts'
-import { i32, u16 } from '../wire/fields.ts'
 import {
-  ICMP_HEADER_SIZE,
   ICMP4_ECHO_REQUEST,
   ICMP6_ECHO_REQUEST,
   icmp4NextHopMtu,
@@ -43,13 +57,9 @@ import {
   icmpIdentifier,
   icmpSequence,
   icmpType,
-  PROTOCOL_ICMP,
-  PROTOCOL_ICMPV6,
 } from '../wire/icmp.ts'
 import {
-  IPV4_HEADER_SIZE,
   IPV4_HEADER_SIZE_MAX,
-  IPV4_OFFSET_MASK,
   ipv4Destination,
   ipv4FragmentField,
   ipv4HeaderBytes,
@@ -57,24 +67,12 @@ import {
   ipv4Source,
   ipv4TotalLength,
 } from '../wire/ipv4.ts'
-import {
-  FRAGMENT_HEADER_SIZE,
-  IPV6_HEADER_SIZE,
-  IPV6_MTU_MIN,
-  ipv6DestinationWord,
-  ipv6NextHeader,
-  ipv6PayloadLength,
-  ipv6SourceWord,
-  NH_FRAGMENT,
-} from '../wire/ipv6.ts'
-import { IPPROTO_TCP, SEQUENCE } from '../wire/tcp.ts'
+import { ipv6DestinationWord, ipv6NextHeader, ipv6PayloadLength, ipv6SourceWord } from '../wire/ipv6.ts'
 import { errorOfIcmp4, errorOfIcmp6 } from './errors.ts'
 import { Quote } from './quote.ts'
 
 /** Bytes of transport header that every error quotes. */
 const QUOTED_TRANSPORT_BYTES = 8
-const MTU_MIN4 = 68
-const FRAGMENT_OFFSET_MASK = 0xfff8
 
 const quote = new Quote()
 
@@ -190,13 +188,13 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
  */
 function readPorts(mp: Mblk, at: number): IpCounter | null {
   const { bytes } = mp
-  quote.sequence = quote.protocol === IPPROTO_TCP ? i32(bytes, at + SEQUENCE) : 0
-  if (quote.protocol !== PROTOCOL_ICMP && quote.protocol !== PROTOCOL_ICMPV6) {
+  quote.sequence = quote.protocol === IPPROTO_TCP ? i32(bytes, at + TCP_SEQUENCE) : 0
+  if (quote.protocol !== IPPROTO_ICMP && quote.protocol !== IPPROTO_ICMPV6) {
     quote.localPort = u16(bytes, at)
     quote.remotePort = u16(bytes, at + 2)
     return null
   }
-  const request = quote.protocol === PROTOCOL_ICMP ? ICMP4_ECHO_REQUEST : ICMP6_ECHO_REQUEST
+  const request = quote.protocol === IPPROTO_ICMP ? ICMP4_ECHO_REQUEST : ICMP6_ECHO_REQUEST
   if (icmpType(bytes, at) !== request) return 'icmp-quote-malformed'
   quote.localPort = icmpIdentifier(bytes, at)
   quote.remotePort = icmpSequence(bytes, at)
@@ -208,7 +206,7 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
   if (family === 6) return icmp6Mtu(mp.bytes, at)
   const mtu = icmp4NextHopMtu(mp.bytes, at)
   // RFC 1191 §5: a router of old does not say.
-  return mtu === 0 ? Math.max(plateauBelow(quote.size), MTU_MIN4) : mtu
+  return mtu === 0 ? Math.max(plateauBelow(quote.size), MTU_MIN) : mtu
 }
 
 /**
@@ -217,7 +215,7 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
  */
 function mtuFault(ip: Ip, claimed: number): IpCounter | null {
   // RFC 8201 §4: less than 1280 is no answer of a router.
-  if (claimed < (quote.family === 4 ? MTU_MIN4 : IPV6_MTU_MIN)) return 'icmp-mtu-implausible'
+  if (claimed < (quote.family === 4 ? MTU_MIN : IPV6_MTU_MIN)) return 'icmp-mtu-implausible'
   if (claimed >= quote.size) return 'icmp-mtu-implausible'
   const { remote0, remote1, remote2, remote3 } = quote
   return ip.destinations.wasSentTo(remote0, remote1, remote2, remote3) ? null : 'icmp-mtu-unsolicited'

@@ -2,6 +2,16 @@
 
 import { MAPPED_WORD } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
+import {
+  ICMP_HEADER_SIZE,
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  IPV4_DF,
+  IPV4_HEADER_SIZE,
+  IPV4_OFFSET_MASK,
+  IPV6_HEADER_SIZE,
+  IPV6_MTU_MIN,
+} from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
@@ -22,21 +32,9 @@ import { HeaderWalk, skipHeaders } from '../ip/extension-headers.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { transmit } from '../ip/transmit.ts'
-import {
-  emitIcmp,
-  ICMP_HEADER_SIZE,
-  icmpType,
-  isIcmp4Error,
-  isIcmp6Error,
-  PROTOCOL_ICMP,
-  PROTOCOL_ICMPV6,
-  setIcmpChecksum,
-} from '../wire/icmp.ts'
+import { emitIcmp, icmpType, isIcmp4Error, isIcmp6Error, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIpv4,
-  IPV4_DF,
-  IPV4_HEADER_SIZE,
-  IPV4_OFFSET_MASK,
   ipv4Destination,
   ipv4FragmentField,
   ipv4HeaderBytes,
@@ -46,8 +44,6 @@ import {
 import {
   addressSum6,
   emitIpv6,
-  IPV6_HEADER_SIZE,
-  IPV6_MTU_MIN,
   ipv6DestinationWord,
   ipv6SourceWord,
   putIpv6Destination,
@@ -106,7 +102,7 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
 function mayAnswer4(ip: Ip, mp: Mblk): boolean {
   const { bytes, rptr } = mp
   if ((ipv4FragmentField(bytes, rptr) & IPV4_OFFSET_MASK) !== 0) return false
-  if (ipv4Protocol(bytes, rptr) === PROTOCOL_ICMP) {
+  if (ipv4Protocol(bytes, rptr) === IPPROTO_ICMP) {
     const at = rptr + ipv4HeaderBytes(bytes, rptr)
     if (at >= mp.wptr || isIcmp4Error(icmpType(bytes, at))) return false
   }
@@ -142,7 +138,7 @@ function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
 function concernsError6(mp: Mblk): boolean {
   const { bytes, rptr, wptr } = mp
   if (!skipHeaders(bytes, rptr, wptr, walk)) return true
-  if (walk.nextHeader !== PROTOCOL_ICMPV6) return false
+  if (walk.nextHeader !== IPPROTO_ICMPV6) return false
   const at = rptr + walk.offset
   return at >= wptr || isIcmp6Error(icmpType(bytes, at))
 }
@@ -202,18 +198,18 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
       0,
       IPV4_DF,
       ip.hopLimit,
-      PROTOCOL_ICMP,
+      IPPROTO_ICMP,
       from3,
       to3,
     )
   } else {
-    emitIpv6(bytes, head.rptr, 0, length, PROTOCOL_ICMPV6, ip.hopLimit)
+    emitIpv6(bytes, head.rptr, 0, length, IPPROTO_ICMPV6, ip.hopLimit)
     const { from0, from1, from2, from3, to0, to1, to2, to3 } = path
     const out = path.out!
     putIpv6Source(bytes, head.rptr, from0, out.wireWord(from0, from1), from2, from3)
     putIpv6Destination(bytes, head.rptr, to0, out.wireWord(to0, to1), to2, to3)
   }
-  const pseudo = family === 4 ? 0 : addressSum6(bytes, head.rptr) + PROTOCOL_ICMPV6 + length
+  const pseudo = family === 4 ? 0 : addressSum6(bytes, head.rptr) + IPPROTO_ICMPV6 + length
   setIcmpChecksum(bytes, head.rptr + headerBytes, ~fold(sumMessage(head, headerBytes, length, fold(pseudo))))
   ip.counters['icmp-errors-out']++
   head.nextHop = path.nextHop

@@ -1,5 +1,17 @@
 /** Transport checksums that were left unfinished, and offload fields that must fit their packet. */
+
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  TCP_CSUM_OFFSET,
+  TCP_DATA_OFFSET,
+  TCP_HEADER_SIZE,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+  UDP_SEGMENTS_MAX,
+} from '../../base/wire.ts'
 import {
   type BorrowedMblk,
   type Mblk,
@@ -11,18 +23,6 @@ import {
 } from '../../streams/mblk/mblk.ts'
 import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import { putU16 } from '../wire/fields.ts'
-
-export const PROTOCOL_TCP = 6
-export const PROTOCOL_UDP = 17
-export const TCP_CSUM_OFFSET = 16
-export const UDP_CSUM_OFFSET = 6
-export const UDP_HEADER_SIZE = 8
-export const TCP_HEADER_SIZE = 20
-const TCP_DATA_OFFSET = 12
-
-/** Datagrams of one super-datagram; the kernel's own limit for UDP segmentation. */
-export const UDP_SEGMENTS_MAX = 128
 
 /**
  * Makes the first `size` bytes of a message contiguous and its first block unshared.
@@ -67,7 +67,7 @@ export function offloadFits(
   const { offload } = mp
   if ((offload & OFFLOAD_CSUM_NEEDED) !== 0) {
     const wanted =
-      protocol === PROTOCOL_UDP ? UDP_CSUM_OFFSET : protocol === PROTOCOL_TCP ? TCP_CSUM_OFFSET : -1
+      protocol === IPPROTO_UDP ? UDP_CSUM_OFFSET : protocol === IPPROTO_TCP ? TCP_CSUM_OFFSET : -1
     if (mp.csumStart !== headerBytes || mp.csumOffset !== wanted || headerBytes + wanted + 2 > size)
       return false
   }
@@ -76,9 +76,9 @@ export function offloadFits(
   if (mp.gsoSize <= 0) return false
   if (gso === OFFLOAD_GSO_UDP) {
     const payload = size - headerBytes - UDP_HEADER_SIZE
-    return protocol === PROTOCOL_UDP && payload > 0 && payload <= mp.gsoSize * UDP_SEGMENTS_MAX
+    return protocol === IPPROTO_UDP && payload > 0 && payload <= mp.gsoSize * UDP_SEGMENTS_MAX
   }
-  return protocol === PROTOCOL_TCP && gso === (family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6)
+  return protocol === IPPROTO_TCP && gso === (family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6)
 }
 
 /**

@@ -1,15 +1,18 @@
 /** The IPv6 header chain in front of the transport: RFC 8200 §4, bounded. Read §4.2 for what unknown options do. */
+
+import { u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { ERROR_NEXT_HEADER, ERROR_OPTION, ERROR_PARAMETER } from '../../transport/path-errors.ts'
-import { u16 } from '../wire/fields.ts'
 import {
   FRAGMENT_HEADER_SIZE,
+  FRAGMENT_OFFSET_MASK,
   IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
   NH_DESTINATION,
   NH_FRAGMENT,
   NH_HOP_BY_HOP,
   NH_ROUTING,
-} from '../wire/ipv6.ts'
+} from '../../base/wire.ts'
+import { ERROR_NEXT_HEADER, ERROR_OPTION, ERROR_PARAMETER } from '../../transport/path-errors.ts'
 import type { IpCounter } from './counters.ts'
 
 /** Most extension headers in one packet; legitimate packets have at most four. */
@@ -17,8 +20,6 @@ export const HEADERS_MAX = 8
 /** Bytes of all extension headers together. */
 export const HEADERS_BYTES_MAX = 512
 
-const NEXT_HEADER = 6
-const FRAGMENT_OFFSET_MASK = 0xfff8
 const HEADER_LENGTH = 1
 const ROUTING_TYPE = 2
 const SEGMENTS_LEFT = 3
@@ -57,7 +58,7 @@ export function walkHeaders(
   walk: HeaderWalk,
 ): IpCounter | null {
   let offset = IPV6_HEADER_SIZE
-  let nextHeaderAt = NEXT_HEADER
+  let nextHeaderAt = IPV6_NEXT_HEADER
   walk.error = 0
   for (let count = 0; ; count++) {
     const next = bytes[at + nextHeaderAt]!
@@ -129,7 +130,7 @@ function checkOptions(
  * @returns whether the end of the headers was found before the bytes ended, and no fragment other than the first
  */
 export function skipHeaders(bytes: ReadonlyBytes, at: number, end: number, walk: HeaderWalk): boolean {
-  walk.nextHeaderAt = NEXT_HEADER
+  walk.nextHeaderAt = IPV6_NEXT_HEADER
   walk.offset = IPV6_HEADER_SIZE
   for (let count = 0; count <= HEADERS_MAX + 1; count++) {
     const next = bytes[at + walk.nextHeaderAt]!

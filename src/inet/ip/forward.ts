@@ -1,14 +1,20 @@
 /** Passing on a packet that is not for us, where that was configured: RFC 1812 §4 and §5, RFC 8200. */
 
 import { MAPPED_WORD } from '../../base/address.ts'
+import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_DF,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV6_HEADER_SIZE,
+  NH_HOP_BY_HOP,
+} from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { ERROR_HOP_LIMIT, ERROR_NET_UNREACHABLE, ERROR_TOO_BIG } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import {
   decrementTimeToLive,
-  IPV4_DF,
-  IPV4_MF,
-  IPV4_OFFSET_MASK,
   ipv4Destination,
   ipv4FragmentField,
   ipv4Protocol,
@@ -16,15 +22,13 @@ import {
   ipv4TimeToLive,
 } from '../wire/ipv4.ts'
 import {
-  IPV6_HEADER_SIZE,
   ipv6DestinationWord,
   ipv6HopLimit,
   ipv6NextHeader,
   ipv6SourceWord,
-  NH_HOP_BY_HOP,
   setIpv6HopLimit,
 } from '../wire/ipv6.ts'
-import { makeWritable, offloadFits, PROTOCOL_TCP, PROTOCOL_UDP } from './checksum-offload.ts'
+import { makeWritable, offloadFits } from './checksum-offload.ts'
 import { drop } from './deliver.ts'
 import { DEST_INTERFACE, isLinkScoped, nextHopOf } from './destinations.ts'
 import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
@@ -148,7 +152,7 @@ function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: num
     return offloadFits(mp, 4, ipv4Protocol(bytes, rptr), headerBytes, size)
   }
   const next = ipv6NextHeader(bytes, rptr)
-  if (next === PROTOCOL_TCP || next === PROTOCOL_UDP) return offloadFits(mp, 6, next, headerBytes, size)
+  if (next === IPPROTO_TCP || next === IPPROTO_UDP) return offloadFits(mp, 6, next, headerBytes, size)
   if ((offload & OFFLOAD_GSO) !== 0) return false
   if ((offload & OFFLOAD_CSUM_NEEDED) === 0) return true
   return mp.csumStart >= headerBytes && mp.csumStart + mp.csumOffset + 2 <= size

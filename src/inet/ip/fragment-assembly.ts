@@ -2,25 +2,27 @@
  * Operations on the blocks of fragments: comparing, copying out of large blocks, chaining, and giving them one IP
  * header.
  */
+
+import { putU16, u16 } from '../../base/bytes.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
+import {
+  ECN_CE,
+  FRAGMENT_HEADER_SIZE,
+  IPV4_CHECKSUM,
+  IPV4_DF,
+  IPV4_FRAGMENT,
+  IPV4_TOTAL_LENGTH,
+  IPV4_TYPE_OF_SERVICE,
+  IPV6_HEADER_SIZE,
+  IPV6_PAYLOAD_LENGTH,
+} from '../../base/wire.ts'
 import { allocb, copyHead, freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { BorrowedMblk, Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
-import {
-  FRAGMENT_HEADER_SIZE,
-  type FragmentFields,
-  IPV4_CHECKSUM,
-  IPV4_DONT_FRAGMENT,
-  IPV4_FRAGMENT,
-  IPV4_TOTAL_LENGTH,
-  IPV4_TYPE_OF_SERVICE,
-  IPV6_HEADER_SIZE,
-  IPV6_PAYLOAD_LENGTH,
-  u16,
-} from './fragment-check.ts'
+import type { FragmentFields } from './fragment-check.ts'
 
 /** A fragment that waits. Only the one at offset 0 still has its headers. */
 export interface HeldFragment {
@@ -30,7 +32,6 @@ export interface HeldFragment {
 
 /** Headers of a fragment that is copied into smaller blocks have to fit the first of them. */
 export const COMPACT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
-const CE = 3
 
 /** Memory that a message pins: all of each block, however little of it is used. */
 export function pinnedBytes(mp: BorrowedMblk): number {
@@ -102,8 +103,8 @@ const AS_FIRST = -2
  * without CE the RFC leaves it open: the first fragment's.
  */
 export function combineCodepoints(seen: number): number {
-  if ((seen & (1 << CE)) === 0) return AS_FIRST
-  return (seen & 1) !== 0 ? ECN_CONFLICT : CE
+  if ((seen & (1 << ECN_CE)) === 0) return AS_FIRST
+  return (seen & 1) !== 0 ? ECN_CONFLICT : ECN_CE
 }
 
 /** Links the pieces behind `head`, walking each only once. */
@@ -115,11 +116,6 @@ export function chainPieces(head: Mblk, pieces: readonly HeldFragment[]): void {
   }
 }
 
-function put16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 8
-  bytes[at + 1] = value
-}
-
 export function repairHeader4(
   head: UniqueMblk,
   first: FragmentFields,
@@ -129,10 +125,10 @@ export function repairHeader4(
   const bytes = head.dblk.bytes
   const at = head.rptr
   if (codepoint >= 0) bytes[at + IPV4_TYPE_OF_SERVICE] = bytes[at + IPV4_TYPE_OF_SERVICE]! | codepoint
-  put16(bytes, at + IPV4_TOTAL_LENGTH, first.headerBytes + dataBytes)
-  put16(bytes, at + IPV4_FRAGMENT, u16(bytes, at + IPV4_FRAGMENT) & IPV4_DONT_FRAGMENT)
-  put16(bytes, at + IPV4_CHECKSUM, 0)
-  put16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + first.headerBytes)))
+  putU16(bytes, at + IPV4_TOTAL_LENGTH, first.headerBytes + dataBytes)
+  putU16(bytes, at + IPV4_FRAGMENT, u16(bytes, at + IPV4_FRAGMENT) & IPV4_DF)
+  putU16(bytes, at + IPV4_CHECKSUM, 0)
+  putU16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + first.headerBytes)))
   return head
 }
 
@@ -152,7 +148,7 @@ export function removeFragmentHeader(mp: UniqueMblk, first: FragmentFields, data
   const bytes = mp.dblk.bytes
   const from = mp.rptr
   bytes[from + nextHeaderAt] = nextHeader
-  put16(bytes, from + IPV6_PAYLOAD_LENGTH, fragmentHeaderAt - IPV6_HEADER_SIZE + dataBytes)
+  putU16(bytes, from + IPV6_PAYLOAD_LENGTH, fragmentHeaderAt - IPV6_HEADER_SIZE + dataBytes)
   copyBytes(mp.dblk.arena, 'stack', bytes, from + FRAGMENT_HEADER_SIZE, bytes, from, fragmentHeaderAt)
   mp.rptr += FRAGMENT_HEADER_SIZE
   return mp

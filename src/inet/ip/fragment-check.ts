@@ -2,7 +2,37 @@
  * Parses one fragment and checks that it is valid: RFC 791 §3.2, RFC 8200 §4.5, and the attacks of RFC 1858, RFC 3128
  * and RFC 7112. Nothing here knows of other fragments.
  */
+
+import { u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import {
+  FRAGMENT_HEADER_SIZE,
+  FRAGMENT_IDENTIFICATION,
+  FRAGMENT_OFFSET,
+  IPPROTO_TCP,
+  IPV4_FRAGMENT,
+  IPV4_HEADER_SIZE,
+  IPV4_IDENTIFICATION,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV4_PROTOCOL,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
+  IPV4_TYPE_OF_SERVICE,
+  IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
+  IPV6_PAYLOAD_LENGTH,
+  IPV6_SOURCE,
+  NH_AUTHENTICATION,
+  NH_DESTINATION,
+  NH_FRAGMENT,
+  NH_HOP_BY_HOP,
+  NH_ROUTING,
+  PACKET_BYTES_MAX,
+  TCP_DATA_OFFSET,
+  TCP_HEADER_SIZE,
+} from '../../base/wire.ts'
+import { byteAt } from '../../streams/mblk/byte-at.ts'
 import { type BorrowedMblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 
@@ -23,42 +53,9 @@ export type FragmentFault =
   /** IPv6: the first fragment does not hold all headers (RFC 7112). */
   | 'fragment-header-chain'
 
-export const IPV4_HEADER_SIZE = 20
-export const IPV6_HEADER_SIZE = 40
-export const FRAGMENT_HEADER_SIZE = 8
-export const PACKET_BYTES_MAX = 65_535
-
-/** IPv4 fields, in bytes from the header. */
-export const IPV4_TYPE_OF_SERVICE = 1
-export const IPV4_TOTAL_LENGTH = 2
-export const IPV4_IDENTIFICATION = 4
-export const IPV4_FRAGMENT = 6
-export const IPV4_PROTOCOL = 9
-export const IPV4_CHECKSUM = 10
-const IPV4_SOURCE = 12
-export const IPV4_DONT_FRAGMENT = 0x4000
-export const IPV4_MORE_FRAGMENTS = 0x2000
-export const IPV4_OFFSET_MASK = 0x1fff
-
-/** IPv6 fields, in bytes from the header. */
-export const IPV6_PAYLOAD_LENGTH = 4
-export const IPV6_NEXT_HEADER = 6
-const IPV6_SOURCE = 8
-/** Fragment header fields, in bytes from that header. */
-export const FRAGMENT_OFFSET = 2
-export const FRAGMENT_IDENTIFICATION = 4
-
-const HOP_BY_HOP = 0
-const TCP = 6
-const ROUTING = 43
-export const FRAGMENT = 44
-const AUTHENTICATION = 51
-const DESTINATION_OPTIONS = 60
 /** Most IPv6 extension headers in one packet; legitimate packets have at most four. */
 const EXTENSION_HEADERS_MAX = 8
 
-const TCP_HEADER_SIZE = 20
-const TCP_DATA_OFFSET = 12
 /** Bytes without which a header of a protocol says nothing: ICMP, UDP, DCCP, ICMPv6, SCTP, UDP-Lite. */
 const TRANSPORT_HEADER_SIZE: Readonly<Record<number, number>> = {
   1: 8,
@@ -89,10 +86,6 @@ export class FragmentFields {
   codepoint = 0
 }
 
-export function u16(bytes: ReadonlyBytes, at: number): number {
-  return (bytes[at]! << 8) | bytes[at + 1]!
-}
-
 /** Eight bytes as a part of a key. */
 const keyPart = (bytes: ReadonlyBytes, at: number): string =>
   String.fromCharCode(u16(bytes, at), u16(bytes, at + 2), u16(bytes, at + 4), u16(bytes, at + 6))
@@ -120,12 +113,12 @@ export function readFragment4(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   fields.codepoint = bytes[rptr + IPV4_TYPE_OF_SERVICE]! & 3
   fields.start = (flags & IPV4_OFFSET_MASK) << 3
   fields.end = fields.start + total - headerBytes
-  fields.more = (flags & IPV4_MORE_FRAGMENTS) !== 0
+  fields.more = (flags & IPV4_MF) !== 0
   const fault = checkExtent(mp, fields, headerBytes)
   if (fault !== null) return fault
   // RFC 1858 §3.2.2 and RFC 3128 §2: a fragment that begins 8 bytes into a TCP header is an attempt to change its
   // flags.
-  if (fields.start === 8 && protocol === TCP) return 'fragment-tiny'
+  if (fields.start === 8 && protocol === IPPROTO_TCP) return 'fragment-tiny'
   if (fields.start !== 0 || !fields.more) return null
   return transportFits(mp, headerBytes, fields.end, protocol) ? null : 'fragment-tiny'
 }
@@ -158,7 +151,7 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   if (fields.start === 0 && !fields.more) return (mp.offload & OFFLOAD_GSO) !== 0 ? 'fragment-offload' : null
   const fault = checkExtent(mp, fields, fields.fragmentHeaderAt - IPV6_HEADER_SIZE)
   if (fault !== null) return fault
-  if (fields.start === 8 && fields.nextHeader === TCP) return 'fragment-tiny'
+  if (fields.start === 8 && fields.nextHeader === IPPROTO_TCP) return 'fragment-tiny'
   return fields.start === 0 ? checkHeaderChain(mp, fields) : null
 }
 
@@ -173,12 +166,12 @@ function findFragmentHeader(
   let at = IPV6_HEADER_SIZE
   for (let count = 0; count <= EXTENSION_HEADERS_MAX && at + FRAGMENT_HEADER_SIZE <= size; count++) {
     const next = bytes[rptr + nextHeaderAt]!
-    if (next === FRAGMENT) {
+    if (next === NH_FRAGMENT) {
       fields.fragmentHeaderAt = at
       fields.nextHeaderAt = nextHeaderAt
       return true
     }
-    if (next !== HOP_BY_HOP && next !== ROUTING && next !== DESTINATION_OPTIONS) return false
+    if (next !== NH_HOP_BY_HOP && next !== NH_ROUTING && next !== NH_DESTINATION) return false
     nextHeaderAt = at
     at += (bytes[rptr + at + 1]! + 1) << 3
   }
@@ -216,17 +209,17 @@ function checkHeaderChain(mp: BorrowedMblk, fields: FragmentFields): FragmentFau
 /** Bytes of an extension header; 0 if `header` is none, and more than there can be if it is cut off. */
 function extensionSize(mp: BorrowedMblk, at: number, header: number): number {
   switch (header) {
-    case HOP_BY_HOP:
-    case ROUTING:
-    case DESTINATION_OPTIONS: {
+    case NH_HOP_BY_HOP:
+    case NH_ROUTING:
+    case NH_DESTINATION: {
       const length = byteAt(mp, at + 1)
       return length < 0 ? PACKET_BYTES_MAX + 1 : (length + 1) << 3
     }
-    case AUTHENTICATION: {
+    case NH_AUTHENTICATION: {
       const length = byteAt(mp, at + 1)
       return length < 0 ? PACKET_BYTES_MAX + 1 : (length + 2) << 2
     }
-    case FRAGMENT:
+    case NH_FRAGMENT:
       return FRAGMENT_HEADER_SIZE
     default:
       return 0
@@ -235,15 +228,5 @@ function extensionSize(mp: BorrowedMblk, at: number, header: number): number {
 
 function transportFits(mp: BorrowedMblk, at: number, length: number, protocol: number): boolean {
   if (length < (TRANSPORT_HEADER_SIZE[protocol] ?? 0)) return false
-  return protocol !== TCP || length >= (byteAt(mp, at + TCP_DATA_OFFSET) >> 4) << 2
-}
-
-/** One byte of a message; -1 beyond its end. */
-function byteAt(mp: BorrowedMblk, offset: number): number {
-  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
-    const have = bp.wptr - bp.rptr
-    if (offset < have) return bp.bytes[bp.rptr + offset]!
-    offset -= have
-  }
-  return -1
+  return protocol !== IPPROTO_TCP || length >= (byteAt(mp, at + TCP_DATA_OFFSET) >> 4) << 2
 }

@@ -3,7 +3,27 @@
  * fragment is a new header in front of views of the packet's blocks.
  */
 import { assert } from '../../base/assert.ts'
+import { putU16, u16 } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
+import {
+  FRAGMENT_HEADER_SIZE,
+  FRAGMENT_IDENTIFICATION,
+  FRAGMENT_OFFSET,
+  IPV4_CHECKSUM,
+  IPV4_FRAGMENT,
+  IPV4_HEADER_SIZE,
+  IPV4_IDENTIFICATION,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV4_TOTAL_LENGTH,
+  IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
+  IPV6_PAYLOAD_LENGTH,
+  NH_DESTINATION,
+  NH_FRAGMENT,
+  NH_HOP_BY_HOP,
+  NH_ROUTING,
+} from '../../base/wire.ts'
 import { allocb, copyHead, dupb, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
@@ -15,27 +35,6 @@ import {
   type UniqueMblk,
 } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import {
-  FRAGMENT,
-  FRAGMENT_HEADER_SIZE,
-  FRAGMENT_IDENTIFICATION,
-  FRAGMENT_OFFSET,
-  IPV4_CHECKSUM,
-  IPV4_FRAGMENT,
-  IPV4_HEADER_SIZE,
-  IPV4_IDENTIFICATION,
-  IPV4_MORE_FRAGMENTS,
-  IPV4_OFFSET_MASK,
-  IPV4_TOTAL_LENGTH,
-  IPV6_HEADER_SIZE,
-  IPV6_NEXT_HEADER,
-  IPV6_PAYLOAD_LENGTH,
-  u16,
-} from './fragment-check.ts'
-
-const HOP_BY_HOP = 0
-const ROUTING = 43
-const DESTINATION_OPTIONS = 60
 
 const OPTION_END = 0
 const OPTION_NOP = 1
@@ -95,7 +94,7 @@ function planFragments4(mp: BorrowedMblk): void {
   const flags = u16(bytes, rptr + IPV4_FRAGMENT)
   plan.headerBytes = (bytes[rptr]! & 0x0f) << 2
   plan.firstOffset = (flags & IPV4_OFFSET_MASK) << 3
-  plan.moreBehind = (flags & IPV4_MORE_FRAGMENTS) !== 0
+  plan.moreBehind = (flags & IPV4_MF) !== 0
 }
 
 /** RFC 8200 §4.5: all up to the routing header goes in every fragment; else hop-by-hop options; else the IPv6 header. */
@@ -109,10 +108,10 @@ function planFragments6(mp: BorrowedMblk): void {
   let at = IPV6_HEADER_SIZE
   while (rptr + at + 8 <= wptr) {
     const header = bytes[rptr + nextHeaderAt]!
-    if (header !== HOP_BY_HOP && header !== ROUTING && header !== DESTINATION_OPTIONS) return
+    if (header !== NH_HOP_BY_HOP && header !== NH_ROUTING && header !== NH_DESTINATION) return
     nextHeaderAt = at
     at += (bytes[rptr + at + 1]! + 1) << 3
-    if (header === DESTINATION_OPTIONS || rptr + at > wptr) continue
+    if (header === NH_DESTINATION || rptr + at > wptr) continue
     plan.headerBytes = at
     plan.nextHeaderAt = nextHeaderAt
   }
@@ -240,24 +239,19 @@ function finishHeader(header: UniqueMblk, done: number, part: number): void {
   const offset = plan.firstOffset + done
   if (plan.family === 4) {
     bytes[at] = 0x40 | (size >> 2)
-    put16(bytes, at + IPV4_TOTAL_LENGTH, size + part)
-    put16(bytes, at + IPV4_IDENTIFICATION, plan.identification)
-    put16(bytes, at + IPV4_FRAGMENT, (offset >> 3) | (more ? IPV4_MORE_FRAGMENTS : 0))
-    put16(bytes, at + IPV4_CHECKSUM, 0)
-    put16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + size)))
+    putU16(bytes, at + IPV4_TOTAL_LENGTH, size + part)
+    putU16(bytes, at + IPV4_IDENTIFICATION, plan.identification)
+    putU16(bytes, at + IPV4_FRAGMENT, (offset >> 3) | (more ? IPV4_MF : 0))
+    putU16(bytes, at + IPV4_CHECKSUM, 0)
+    putU16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, at + size)))
     return
   }
   const fragmentAt = at + plan.headerBytes
-  put16(bytes, at + IPV6_PAYLOAD_LENGTH, size - IPV6_HEADER_SIZE + part)
+  putU16(bytes, at + IPV6_PAYLOAD_LENGTH, size - IPV6_HEADER_SIZE + part)
   bytes[fragmentAt] = bytes[at + plan.nextHeaderAt]!
   bytes[fragmentAt + 1] = 0
-  bytes[at + plan.nextHeaderAt] = FRAGMENT
-  put16(bytes, fragmentAt + FRAGMENT_OFFSET, offset | (more ? 1 : 0))
-  put16(bytes, fragmentAt + FRAGMENT_IDENTIFICATION, plan.identification >>> 16)
-  put16(bytes, fragmentAt + FRAGMENT_IDENTIFICATION + 2, plan.identification)
-}
-
-function put16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 8
-  bytes[at + 1] = value
+  bytes[at + plan.nextHeaderAt] = NH_FRAGMENT
+  putU16(bytes, fragmentAt + FRAGMENT_OFFSET, offset | (more ? 1 : 0))
+  putU16(bytes, fragmentAt + FRAGMENT_IDENTIFICATION, plan.identification >>> 16)
+  putU16(bytes, fragmentAt + FRAGMENT_IDENTIFICATION + 2, plan.identification)
 }

@@ -1,17 +1,14 @@
 /** Processing of an IPv4 packet received from a link: RFC 791, RFC 1122 §3.2.1. */
 
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import { IPPROTO_ICMP, IPV4_HEADER_SIZE, IPV4_MF, IPV4_OFFSET_MASK } from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
 import { ERROR_PROTOCOL_UNREACHABLE } from '../../transport/path-errors.ts'
 import { icmpInput } from '../icmp/input.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
-import { PROTOCOL_ICMP } from '../wire/icmp.ts'
 import {
   checkIpv4,
-  IPV4_HEADER_SIZE,
-  IPV4_MF,
-  IPV4_OFFSET_MASK,
   ipv4Destination,
   ipv4FragmentField,
   ipv4HeaderBytes,
@@ -146,7 +143,7 @@ function local4(
     if (ours === null) return
     mp = ours
   }
-  if (protocol === PROTOCOL_ICMP) return icmpInput(ip, from, mp, 4, headerBytes, size, notUnicast)
+  if (protocol === IPPROTO_ICMP) return icmpInput(ip, from, mp, 4, headerBytes, size, notUnicast)
   const upper = ip.bound[protocol]!
   if (upper !== null) return indicate(ip, upper, from, mp, 4, protocol, headerBytes, notUnicast)
   ip.counters['protocol-unknown']++

@@ -1,25 +1,27 @@
 /** Processing of an IPv6 packet received from a link: RFC 8200, RFC 4291. */
 
 import { isMapped } from '../../base/address.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
-import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
-import { ERROR_NEXT_HEADER } from '../../transport/path-errors.ts'
-import { icmpInput } from '../icmp/input.ts'
-import { sendIcmpError } from '../icmp/send-error.ts'
-import { PROTOCOL_ICMPV6 } from '../wire/icmp.ts'
 import {
-  checkIpv6,
   FRAGMENT_HEADER_SIZE,
+  IPPROTO_ICMPV6,
   IPV6_HEADER_SIZE,
-  ipv6DestinationWord,
-  ipv6NextHeader,
-  ipv6PayloadLength,
-  ipv6SourceWord,
   NH_DESTINATION,
   NH_FRAGMENT,
   NH_HOP_BY_HOP,
   NH_NONE,
   NH_ROUTING,
+} from '../../base/wire.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
+import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
+import { ERROR_NEXT_HEADER } from '../../transport/path-errors.ts'
+import { icmpInput } from '../icmp/input.ts'
+import { sendIcmpError } from '../icmp/send-error.ts'
+import {
+  checkIpv6,
+  ipv6DestinationWord,
+  ipv6NextHeader,
+  ipv6PayloadLength,
+  ipv6SourceWord,
 } from '../wire/ipv6.ts'
 import {
   KIND_LOCAL,
@@ -176,7 +178,7 @@ function local6(
     if (ours === null) return
     mp = ours
   }
-  if (protocol === PROTOCOL_ICMPV6) return icmpInput(ip, from, mp, 6, offset, size, notUnicast)
+  if (protocol === IPPROTO_ICMPV6) return icmpInput(ip, from, mp, 6, offset, size, notUnicast)
   if (protocol === NH_NONE) return drop(ip, mp, 'ipv6-no-next-header')
   const upper = ip.bound[protocol]!
   if (upper !== null) return indicate(ip, upper, from, mp, 6, protocol, offset, notUnicast)

@@ -3,6 +3,7 @@
 import { type AddressWords, type IpAddress, type Prefix, parsePrefix } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { MacAddress } from '../../base/mac.ts'
+import { MTU_DEFAULT, MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import { hasZone, LINK_LOCAL_WORD, linkZone } from '../../base/zone.ts'
 import {
   LINK_CSUM,
@@ -16,12 +17,6 @@ import type { AnyQueue } from '../../streams/module.ts'
 
 /** Links below one IP. */
 export const INTERFACES_MAX = 256
-/** Assumed until the link reports its MTU. */
-export const MTU_DEFAULT = 1_500
-/** RFC 791: every module must be able to forward 68 bytes. */
-export const MTU_MIN = 68
-/** Largest size of an IP packet. */
-export const MTU_MAX = 65_535
 
 export interface InterfaceOptions {
   /** 1 to 15 characters, as the kernel's: letters, digits, `_ . -`. */

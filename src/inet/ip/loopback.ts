@@ -3,6 +3,7 @@
  * answers itself does not recurse.
  */
 import { StackError } from '../../base/errors.ts'
+import { MTU_MAX } from '../../base/wire.ts'
 import { driverFlush } from '../../streams/flush.ts'
 import { nakIoctl } from '../../streams/ioctl.ts'
 import {
@@ -22,7 +23,6 @@ import type { DriverInfo } from '../../streams/module.ts'
 import { putnext, qreply } from '../../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../../streams/queue.ts'
 
-const MTU = 65_535
 /** Most packets looped back in one run, as many as a device's driver moves, so that other work does not wait long. */
 const BURST_PACKETS = 64
 /** Nothing is summed, cut or put together between us and us. */
@@ -45,7 +45,7 @@ function writePut(q: Queue<null>, mp: Mblk): void {
   if (mp.type === M_IOCTL) return nakIoctl(q, mp, new StackError('ERR_IOCTL', 'loop knows no request'))
   if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_QUERY) {
     freemsg(mp)
-    const info = makeLinkInfo(q.stream.runtime.arena, { mtu: MTU, capabilities: CAPABILITIES, up: true })
+    const info = makeLinkInfo(q.stream.runtime.arena, { mtu: MTU_MAX, capabilities: CAPABILITIES, up: true })
     if (info !== null) qreply(q, info)
     return
   }

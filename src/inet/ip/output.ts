@@ -1,7 +1,16 @@
 /** From a transport's request to a packet on a link: route, source, header, checksum's first part. */
 
 import { isMapped } from '../../base/address.ts'
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import {
+  IPPROTO_ICMP,
+  IPV4_DF,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  PACKET_BYTES_MAX,
+  UDP_SEGMENTS_MAX,
+} from '../../base/wire.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freeb, freemsg } from '../../streams/mblk/alloc.ts'
 import {
@@ -45,10 +54,8 @@ import {
   UD_GROUP,
   UD_REFUSED_HERE,
 } from '../../transport/unitdata.ts'
-import { putU16 } from '../wire/fields.ts'
-import { PROTOCOL_ICMP } from '../wire/icmp.ts'
-import { addressSum4, emitIpv4, IPV4_DF, IPV4_HEADER_SIZE } from '../wire/ipv4.ts'
-import { emitIpv6, IPV6_HEADER_SIZE, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
+import { addressSum4, emitIpv4 } from '../wire/ipv4.ts'
+import { emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import {
   KIND_BROADCAST,
   KIND_INVALID,
@@ -59,7 +66,7 @@ import {
   KIND_UNREACHABLE,
   KIND_ZONE_UNKNOWN,
 } from './addresses.ts'
-import { makeWritable, segmentHeaderBytes, UDP_SEGMENTS_MAX } from './checksum-offload.ts'
+import { makeWritable, segmentHeaderBytes } from './checksum-offload.ts'
 import {
   DEST_HOP,
   DEST_ID,
@@ -76,9 +83,6 @@ import type { Ip } from './ip.ts'
 import type { OutputRequest } from './output-request.ts'
 import { PATH_MTU_MIN4 } from './path-mtu.ts'
 import { transmit } from './transmit.ts'
-
-/** Bytes of an IPv4 packet, and of an IPv6 payload, at most. */
-const LENGTH_MAX = 65_535
 
 /**
  * Sends a transport's datagram, or reports an error to the transport.
@@ -167,7 +171,7 @@ function checkSize(ip: Ip, data: Mblk, flags: number, mtu: number): number {
   request.mtu = mtu
   request.largestBytes = size
   request.segments = 1
-  if ((request.family === 4 ? size : request.payloadBytes) > LENGTH_MAX) return ERROR_TOO_BIG
+  if ((request.family === 4 ? size : request.payloadBytes) > PACKET_BYTES_MAX) return ERROR_TOO_BIG
   if ((data.offload & OFFLOAD_GSO) !== 0) return checkSuperPacket(request, data, headerBytes, mtu)
   return size > mtu && (flags & UD_DONT_FRAGMENT) !== 0 ? ERROR_TOO_BIG : 0
 }
@@ -255,7 +259,7 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const { local3, remote3, protocol } = request
   emitIpv4(bytes, at, request.trafficClass, size, id, fragment, request.hopLimit, protocol, local3, remote3)
   if ((packet.offload & OFFLOAD_CSUM_NEEDED) === 0) return
-  const sum = protocol === PROTOCOL_ICMP ? 0 : addressSum4(local3, remote3) + protocol + request.payloadBytes
+  const sum = protocol === IPPROTO_ICMP ? 0 : addressSum4(local3, remote3) + protocol + request.payloadBytes
   putPseudoSum(packet, sum)
 }
 

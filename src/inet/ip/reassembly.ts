@@ -13,6 +13,13 @@
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Duration, type Instant, seconds } from '../../base/time.ts'
+import {
+  FRAGMENT_HEADER_SIZE,
+  FRAGMENT_OFFSET,
+  IPV6_HEADER_SIZE,
+  IPV6_PAYLOAD_LENGTH,
+  PACKET_BYTES_MAX,
+} from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
@@ -32,17 +39,7 @@ import {
   sameData,
   withoutHeader,
 } from './fragment-assembly.ts'
-import {
-  FRAGMENT_HEADER_SIZE,
-  FRAGMENT_OFFSET,
-  type FragmentFault,
-  FragmentFields,
-  IPV6_HEADER_SIZE,
-  IPV6_PAYLOAD_LENGTH,
-  PACKET_BYTES_MAX,
-  readFragment4,
-  readFragment6,
-} from './fragment-check.ts'
+import { type FragmentFault, FragmentFields, readFragment4, readFragment6 } from './fragment-check.ts'
 
 /**
  * Counters. Every incoming fragment ends up in one of those marked with a dot or in `fragments-reassembled`, or is

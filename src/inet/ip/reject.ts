@@ -3,14 +3,15 @@
  * §4.1.3.1).
  */
 
+import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { ERROR_NEXT_HEADER } from '../../transport/path-errors.ts'
 import { ERROR_CODE, FAMILY, HEADER_BYTES, isUnitdata, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
-import { IPV4_HEADER_SIZE, ipv4Destination, ipv4HeaderBytes, ipv4Source } from '../wire/ipv4.ts'
-import { IPV6_HEADER_SIZE, ipv6DestinationWord, ipv6SourceWord } from '../wire/ipv6.ts'
+import { ipv4Destination, ipv4HeaderBytes, ipv4Source } from '../wire/ipv4.ts'
+import { ipv6DestinationWord, ipv6SourceWord } from '../wire/ipv6.ts'
 import { drop } from './deliver.ts'
 import type { Ip } from './ip.ts'
 

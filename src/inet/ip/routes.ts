@@ -11,7 +11,7 @@ import {
   sameAddress,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { IPV6_MTU_MIN } from '../wire/ipv6.ts'
+import { IPV6_MTU_MIN } from '../../base/wire.ts'
 import { Gateways } from './gateways.ts'
 import type { IpInterface } from './interfaces.ts'
 

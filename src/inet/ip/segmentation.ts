@@ -2,15 +2,17 @@
  * Cutting a super-packet into packets that fit the path, where the link cannot: what the kernel calls GSO. The payload is
  * not copied: each packet is a copy of the headers in front of views of the payload.
  */
+
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import { IPPROTO_TCP, IPPROTO_UDP, IPV6_HEADER_SIZE, UDP_CSUM_OFFSET } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { segmentOf } from '../../streams/mblk/segments.ts'
-import { putU16 } from '../wire/fields.ts'
 import { addressSum4, ipv4Destination, ipv4Id, ipv4Source, setIpv4LengthAndId } from '../wire/ipv4.ts'
-import { addressSum6, IPV6_HEADER_SIZE, setIpv6PayloadLength } from '../wire/ipv6.ts'
-import { PROTOCOL_TCP, PROTOCOL_UDP, segmentHeaderBytes, UDP_CSUM_OFFSET } from './checksum-offload.ts'
+import { addressSum6, setIpv6PayloadLength } from '../wire/ipv6.ts'
+import { segmentHeaderBytes } from './checksum-offload.ts'
 
 /**
  * Cuts a super-packet. Each packet still has its checksum to be finished.
@@ -59,7 +61,7 @@ function adapt(header: UniqueMblk, family: number, number: number, length: numbe
   else setIpv6PayloadLength(bytes, at, header.csumStart - IPV6_HEADER_SIZE + length)
   const isUdp = header.csumOffset === UDP_CSUM_OFFSET
   // Recompute the sum: the creator of the super-packet may have left its length out.
-  const protocol = isUdp ? PROTOCOL_UDP : PROTOCOL_TCP
+  const protocol = isUdp ? IPPROTO_UDP : IPPROTO_TCP
   const addresses =
     family === 4 ? addressSum4(ipv4Source(bytes, at), ipv4Destination(bytes, at)) : addressSum6(bytes, at)
   putU16(bytes, transport + header.csumOffset, fold(addresses + protocol + length))

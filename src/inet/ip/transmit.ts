@@ -1,5 +1,6 @@
 /** The last step of every packet: checksum, segments, fragments, then down the link. */
 
+import { TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
@@ -13,7 +14,7 @@ import {
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
 import { ipv4Id } from '../wire/ipv4.ts'
-import { finishChecksum, segmentHeaderBytes, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from './checksum-offload.ts'
+import { finishChecksum, segmentHeaderBytes } from './checksum-offload.ts'
 import { fragment } from './fragment.ts'
 import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'

@@ -6,6 +6,7 @@ import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { isGroupMac } from '../../base/mac.ts'
 import { vlanOf } from '../../base/vlan.ts'
+import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -24,13 +25,7 @@ import type { AnyQueue, DriverInfo, LowerInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Queue } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import {
-  destinationHigh,
-  destinationLow,
-  ETHERNET_HEADER_SIZE,
-  sourceHigh,
-  sourceLow,
-} from '../wire/ethernet.ts'
+import { destinationHigh, destinationLow, sourceHigh, sourceLow } from '../wire/ethernet.ts'
 import { MacTable } from './mac-table.ts'
 import { Port, sendFrame } from './port.ts'
 

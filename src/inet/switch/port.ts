@@ -1,5 +1,6 @@
 /** A frame on its way out of a port: what the port's link cannot do with it is done here. */
 import { tagBytes } from '../../base/vlan.ts'
+import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
@@ -18,8 +19,6 @@ import { segment } from '../ip/segmentation.ts'
 import {
   destinationHigh,
   destinationLow,
-  ETHERNET_HEADER_SIZE,
-  ETHERTYPE_IPV4,
   emitEthernet,
   etherType,
   sourceHigh,

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { nonZero } from '../../base/counters.ts'
-import { ACK, SYN } from '../wire/tcp.ts'
+import { ACK, SYN } from '../../base/wire.ts'
 import { makeTcpCounters } from './counters.ts'
 import { MSS_FLOOR, OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from './options.ts'
 import { Segment } from './segment.ts'

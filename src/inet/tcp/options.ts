@@ -2,9 +2,10 @@
  * The options of a TCP header (RFC 9293 §3.1, RFC 7323, RFC 2018): read into the segment record, written in the order
  * in which Linux writes them. A peer's options never cause an error: a bad one is skipped and counted.
  */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { i32, putI32, putU16, u16 } from '../wire/fields.ts'
-import { SYN } from '../wire/tcp.ts'
+import { SYN } from '../../base/wire.ts'
 import type { TcpCounters } from './counters.ts'
 import { SACK_BLOCKS_MAX, type Segment } from './segment.ts'
 

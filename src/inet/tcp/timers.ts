@@ -1,7 +1,7 @@
 /** Actions for expired deadlines (RFC 6298, RFC 9293 §3.8). Code that only sets one needs just `deadlines.ts`. */
 
+import { ACK } from '../../base/wire.ts'
 import { CLOSED, ESTABLISHED, FIN_WAIT_2 } from '../../transport/states.ts'
-import { ACK } from '../wire/tcp.ts'
 import { finish } from './close/close.ts'
 import { halfOpenTimer } from './open/handshake.ts'
 import { delayedAckFired } from './receive/ack-policy.ts'

@@ -3,6 +3,8 @@
  * RFC 8200 §8.1). The input is IP's control block followed by the IP payload; the program gets the same block,
  * completed, with the data.
  */
+
+import { UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
@@ -29,7 +31,6 @@ import {
   destinationPort,
   pseudoHeaderSum,
   sourcePort,
-  UDP_HEADER_BYTES,
   udpChecksum,
   udpLength,
 } from '../wire/udp.ts'
@@ -45,7 +46,7 @@ const FIRST_OWN_ERROR = 32
 export function datagramIn(udp: Udp, mp: Mblk): void {
   if (mp.cont === null) return drop(udp, mp, 'header-truncated')
   const total = messageBytes(mp.cont)
-  if (mp.cont.wptr - mp.cont.rptr < UDP_HEADER_BYTES && total >= UDP_HEADER_BYTES && !pullUpHeader(mp))
+  if (mp.cont.wptr - mp.cont.rptr < UDP_HEADER_SIZE && total >= UDP_HEADER_SIZE && !pullUpHeader(mp))
     return drop(udp, mp, 'no-buffers')
   const data = mp.cont
   const { bytes, rptr } = data
@@ -63,15 +64,15 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
     const wrong = checksumDrop(words, at, data, length)
     if (wrong !== null) return drop(udp, mp, wrong)
   }
-  if ((data.offload & OFFLOAD_GSO) !== 0 && !isSuperDatagram(data, length - UDP_HEADER_BYTES))
+  if ((data.offload & OFFLOAD_GSO) !== 0 && !isSuperDatagram(data, length - UDP_HEADER_SIZE))
     return drop(udp, mp, 'gso-refused')
   words[at + REMOTE_PORT] = sourcePort(bytes, rptr)
   words[at + LOCAL_PORT] = destinationPort(bytes, rptr)
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return toMany(udp, mp, length)
   const e = udp.demux.find(words, at)
   if (e === null) return refuse(udp, mp)
-  udp.counters['bytes-in'] += length - UDP_HEADER_BYTES
-  const segmentBytes = stripHeader(mp, length - UDP_HEADER_BYTES)
+  udp.counters['bytes-in'] += length - UDP_HEADER_SIZE
+  const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes === 0) return deliver(udp, e, mp)
   udp.counters['super-datagrams-in']++
   deliverSuper(udp, e, mp, segmentBytes)
@@ -79,7 +80,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
 
 /** IP makes the header contiguous; a module between may have undone that. */
 function pullUpHeader(mp: Mblk): boolean {
-  const data = pullupmsg(mp.cont!, UDP_HEADER_BYTES)
+  const data = pullupmsg(mp.cont!, UDP_HEADER_SIZE)
   mp.cont = data
   mp.dblk.arena.words[(mp.rptr >> 2) + HEADER_BYTES] = 0
   return data !== null
@@ -103,7 +104,7 @@ function checksumDrop(words: Int32Array, at: number, data: Mblk, length: number)
 function stripHeader(mp: Mblk, payload: number): number {
   let data = mp.cont!
   const segmentBytes = (data.offload & OFFLOAD_GSO) !== 0 && payload > data.gsoSize ? data.gsoSize : 0
-  data.rptr += UDP_HEADER_BYTES
+  data.rptr += UDP_HEADER_SIZE
   if (data.rptr === data.wptr && data.cont !== null) {
     data = dropEmptyHead(data)
     mp.cont = data
@@ -126,7 +127,7 @@ function toMany(udp: Udp, mp: Mblk, length: number): void {
   let e = udp.demux.nextOfMany(words, at, null)
   // RFC 1122 §3.2.2: no ICMP error for a datagram to many.
   if (e === null) return drop(udp, mp, 'no-listener-not-unicast')
-  const segmentBytes = stripHeader(mp, length - UDP_HEADER_BYTES)
+  const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes !== 0) return drop(udp, mp, 'gso-refused')
   for (;;) {
     const next = udp.demux.nextOfMany(words, at, e)

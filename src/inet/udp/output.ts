@@ -5,6 +5,7 @@
  */
 
 import { isUnspecifiedV6, LOOPBACK_V4, MAPPED_WORD } from '../../base/address.ts'
+import { IPPROTO_UDP, UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { allocHeader, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
@@ -28,7 +29,6 @@ import {
   HEADER_BYTES,
   HOP_LIMIT,
   INTERFACE,
-  IPPROTO_UDP,
   isUnitdata,
   KIND,
   LOCAL,
@@ -48,7 +48,7 @@ import {
   UDP_PAYLOAD_MAX_V6,
   UNITDATA_REQ,
 } from '../../transport/unitdata.ts'
-import { CHECKSUM, emitUdp, UDP_HEADER_BYTES } from '../wire/udp.ts'
+import { emitUdp } from '../wire/udp.ts'
 import { bindEphemeral } from './bind.ts'
 import type { UdpCounter } from './counters.ts'
 import { ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
@@ -179,13 +179,13 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   const size = mp.cont === null ? 0 : messageBytes(mp.cont)
   let data = mp.cont ?? allocHeader(arena)
   mp.cont = null
-  if (data !== null) data = prepend(data, UDP_HEADER_BYTES)
+  if (data !== null) data = prepend(data, UDP_HEADER_SIZE)
   if (data === null) return refuse(udp, e, mp, 'no-buffers', ERROR_NO_BUFFERS)
-  emitUdp(data.dblk.bytes, data.rptr, e.port, words[at + REMOTE_PORT]!, UDP_HEADER_BYTES + size, 0)
+  emitUdp(data.dblk.bytes, data.rptr, e.port, words[at + REMOTE_PORT]!, UDP_HEADER_SIZE + size, 0)
   const segment = words[at + SEGMENT_BYTES]!
   data.offload = segment === 0 ? OFFLOAD_CSUM_NEEDED : OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP
   data.csumStart = 0
-  data.csumOffset = CHECKSUM
+  data.csumOffset = UDP_CSUM_OFFSET
   data.gsoSize = segment
   mp.cont = data
   words[at + PROTOCOL] = IPPROTO_UDP

@@ -1,7 +1,9 @@
 /** ARP between Ethernet and IPv4: RFC 826. `at` is the index of the message's first byte. */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import { ARP_REPLY, ARP_REQUEST, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { putMac } from './ethernet.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
 
 const HARDWARE = 0
 const PROTOCOL = 2
@@ -14,17 +16,13 @@ const TARGET = 24
 export const ARP_SIZE = 28
 
 const HARDWARE_ETHERNET = 1
-const PROTOCOL_IPV4 = 0x0800
 /** Bytes of a hardware address, and of an IPv4 address. */
 const LENGTHS_ETHERNET_IPV4 = 0x0604
-
-export const ARP_REQUEST = 1
-export const ARP_REPLY = 2
 
 /** @param contiguous - bytes that lie in one piece from `at` on */
 export function isArp(bytes: ReadonlyBytes, at: number, contiguous: number): boolean {
   if (contiguous < ARP_SIZE || u16(bytes, at + HARDWARE) !== HARDWARE_ETHERNET) return false
-  if (u16(bytes, at + PROTOCOL) !== PROTOCOL_IPV4 || u16(bytes, at + LENGTHS) !== LENGTHS_ETHERNET_IPV4)
+  if (u16(bytes, at + PROTOCOL) !== ETHERTYPE_IPV4 || u16(bytes, at + LENGTHS) !== LENGTHS_ETHERNET_IPV4)
     return false
   const operation = arpOperation(bytes, at)
   return operation === ARP_REQUEST || operation === ARP_REPLY
@@ -49,7 +47,7 @@ export function emitArp(
   target: number,
 ): void {
   putU16(bytes, at + HARDWARE, HARDWARE_ETHERNET)
-  putU16(bytes, at + PROTOCOL, PROTOCOL_IPV4)
+  putU16(bytes, at + PROTOCOL, ETHERTYPE_IPV4)
   putU16(bytes, at + LENGTHS, LENGTHS_ETHERNET_IPV4)
   putU16(bytes, at + OPERATION, operation)
   putMac(bytes, at + SENDER_MAC, senderHigh, senderLow)

@@ -6,11 +6,11 @@ import {
   LIMITED_BROADCAST,
   maskWord,
 } from '../../base/address.ts'
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import type { MacAddress } from '../../base/mac.ts'
 import { isDomain, readDomainNames } from './domain-names.ts'
 import { putMac } from './ethernet.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
 
 const XID = 4
 const SECONDS = 8

@@ -1,15 +1,12 @@
 /** The Ethernet header (RFC 894, RFC 2464), and the hardware addresses of multicast groups. `at` is where the frame begins. */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
 
 const DESTINATION = 0
 const SOURCE = 6
 const TYPE = 12
-export const ETHERNET_HEADER_SIZE = 14
 
-export const ETHERTYPE_IPV4 = 0x0800
-export const ETHERTYPE_ARP = 0x0806
-export const ETHERTYPE_IPV6 = 0x86dd
 /** Below this the field is a length, and the frame one of IEEE 802.2. */
 export const ETHERTYPE_MIN = 0x0600
 

@@ -1,6 +1,7 @@
 /** ICMP and ICMPv6 messages: RFC 792, RFC 1191 §4, RFC 4443. `at` is the index of the message's first byte. */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
 
 const TYPE = 0
 const CODE = 1
@@ -9,10 +10,6 @@ const IDENTIFIER = 4
 const SEQUENCE = 6
 /** The second word: unused, a pointer, or an MTU. */
 const REST = 4
-export const ICMP_HEADER_SIZE = 8
-
-export const PROTOCOL_ICMP = 1
-export const PROTOCOL_ICMPV6 = 58
 
 export const ICMP4_ECHO_REPLY = 0
 export const ICMP4_UNREACHABLE = 3

@@ -1,23 +1,21 @@
 /** The IPv4 header: RFC 791 §3.1. `at` is always the index of the header's first byte. */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes, updateChecksum } from '../../base/checksum.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
+import {
+  IPV4_CHECKSUM,
+  IPV4_DESTINATION,
+  IPV4_FRAGMENT,
+  IPV4_HEADER_SIZE,
+  IPV4_IDENTIFICATION,
+  IPV4_PROTOCOL,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
+  IPV4_TYPE_OF_SERVICE,
+} from '../../base/wire.ts'
 
-const TYPE_OF_SERVICE = 1
-const TOTAL_LENGTH = 2
-const IDENTIFICATION = 4
-const FRAGMENT = 6
 const TIME_TO_LIVE = 8
-const PROTOCOL = 9
-const HEADER_CHECKSUM = 10
-const SOURCE = 12
-const DESTINATION = 16
-export const IPV4_HEADER_SIZE = 20
 export const IPV4_HEADER_SIZE_MAX = 60
-
-/** Bits of the fragment field. */
-export const IPV4_DF = 0x4000
-export const IPV4_MF = 0x2000
-export const IPV4_OFFSET_MASK = 0x1fff
 
 export type Ipv4Drop =
   | 'ipv4-truncated'
@@ -44,7 +42,7 @@ export function checkIpv4(
     if ((first & 0x0f) < 5 || (first & 0x0f) << 2 > contiguous) return 'ipv4-header-length'
   }
   const headerSize = (first & 0x0f) << 2
-  const total = u16(bytes, at + TOTAL_LENGTH)
+  const total = u16(bytes, at + IPV4_TOTAL_LENGTH)
   if (total < headerSize || total > size) return 'ipv4-total-length'
   if (fold(headerSum(bytes, at, headerSize)) !== 0xffff) return 'ipv4-checksum'
   return null
@@ -52,22 +50,23 @@ export function checkIpv4(
 
 function headerSum(bytes: ReadonlyBytes, at: number, headerSize: number): number {
   let sum = 0
-  for (let i = at; i < at + headerSize; i += 2) sum += (bytes[i]! << 8) | bytes[i + 1]!
+  for (let i = at; i < at + headerSize; i += 2) sum += u16(bytes, i)
   return sum
 }
 
 export const ipv4HeaderBytes = (bytes: ReadonlyBytes, at: number): number => (bytes[at]! & 0x0f) << 2
-export const ipv4TypeOfService = (bytes: ReadonlyBytes, at: number): number => bytes[at + TYPE_OF_SERVICE]!
-export const ipv4TotalLength = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + TOTAL_LENGTH)
-export const ipv4Id = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IDENTIFICATION)
+export const ipv4TypeOfService = (bytes: ReadonlyBytes, at: number): number =>
+  bytes[at + IPV4_TYPE_OF_SERVICE]!
+export const ipv4TotalLength = (bytes: ReadonlyBytes, at: number): number =>
+  u16(bytes, at + IPV4_TOTAL_LENGTH)
+export const ipv4Id = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IPV4_IDENTIFICATION)
 /** Flags and offset; the offset counts 8-byte units. */
-export const ipv4FragmentField = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + FRAGMENT)
+export const ipv4FragmentField = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IPV4_FRAGMENT)
 export const ipv4TimeToLive = (bytes: ReadonlyBytes, at: number): number => bytes[at + TIME_TO_LIVE]!
-export const ipv4Protocol = (bytes: ReadonlyBytes, at: number): number => bytes[at + PROTOCOL]!
-export const ipv4HeaderChecksum = (bytes: ReadonlyBytes, at: number): number =>
-  u16(bytes, at + HEADER_CHECKSUM)
-export const ipv4Source = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + SOURCE)
-export const ipv4Destination = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + DESTINATION)
+export const ipv4Protocol = (bytes: ReadonlyBytes, at: number): number => bytes[at + IPV4_PROTOCOL]!
+export const ipv4HeaderChecksum = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IPV4_CHECKSUM)
+export const ipv4Source = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + IPV4_SOURCE)
+export const ipv4Destination = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + IPV4_DESTINATION)
 
 /**
  * Writes a header without options, checksum included.
@@ -90,13 +89,13 @@ export function emitIpv4(
   const life = (timeToLive << 8) | protocol
   const sum = service + total + id + fragment + life + addressSum4(source, destination)
   putU16(bytes, at, service)
-  putU16(bytes, at + TOTAL_LENGTH, total)
-  putU16(bytes, at + IDENTIFICATION, id)
-  putU16(bytes, at + FRAGMENT, fragment)
+  putU16(bytes, at + IPV4_TOTAL_LENGTH, total)
+  putU16(bytes, at + IPV4_IDENTIFICATION, id)
+  putU16(bytes, at + IPV4_FRAGMENT, fragment)
   putU16(bytes, at + TIME_TO_LIVE, life)
-  putU16(bytes, at + HEADER_CHECKSUM, ~fold(sum))
-  putI32(bytes, at + SOURCE, source)
-  putI32(bytes, at + DESTINATION, destination)
+  putU16(bytes, at + IPV4_CHECKSUM, ~fold(sum))
+  putI32(bytes, at + IPV4_SOURCE, source)
+  putI32(bytes, at + IPV4_DESTINATION, destination)
 }
 
 /** Bytes of a header with the option that makes routers look at a packet that is not for them. */
@@ -107,8 +106,8 @@ const ROUTER_ALERT = 0x94040000 | 0
 export function emitIpv4RouterAlert(bytes: Uint8Array, at: number): void {
   bytes[at] = 0x46
   putI32(bytes, at + IPV4_HEADER_SIZE, ROUTER_ALERT)
-  putU16(bytes, at + HEADER_CHECKSUM, 0)
-  putU16(bytes, at + HEADER_CHECKSUM, ~fold(headerSum(bytes, at, IPV4_ALERT_HEADER_SIZE)))
+  putU16(bytes, at + IPV4_CHECKSUM, 0)
+  putU16(bytes, at + IPV4_CHECKSUM, ~fold(headerSum(bytes, at, IPV4_ALERT_HEADER_SIZE)))
 }
 
 /** The contribution of two addresses to a checksum; below 2^18. */
@@ -121,13 +120,13 @@ export function decrementTimeToLive(bytes: Uint8Array, at: number): void {
   const before = u16(bytes, at + TIME_TO_LIVE)
   const after = before - 0x100
   putU16(bytes, at + TIME_TO_LIVE, after)
-  putU16(bytes, at + HEADER_CHECKSUM, updateChecksum(u16(bytes, at + HEADER_CHECKSUM), before, after))
+  putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(u16(bytes, at + IPV4_CHECKSUM), before, after))
 }
 
 /** Sets the total length and the identification of a header; the checksum follows. */
 export function setIpv4LengthAndId(bytes: Uint8Array, at: number, total: number, id: number): void {
   const sum = updateChecksum(ipv4HeaderChecksum(bytes, at), ipv4TotalLength(bytes, at), total)
-  putU16(bytes, at + HEADER_CHECKSUM, updateChecksum(sum, ipv4Id(bytes, at), id))
-  putU16(bytes, at + TOTAL_LENGTH, total)
-  putU16(bytes, at + IDENTIFICATION, id)
+  putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(sum, ipv4Id(bytes, at), id))
+  putU16(bytes, at + IPV4_TOTAL_LENGTH, total)
+  putU16(bytes, at + IPV4_IDENTIFICATION, id)
 }

@@ -1,8 +1,8 @@
 /** Neighbour solicitations and advertisements: RFC 4861 §4.3, §4.4 and §4.6. `at` is the index of the ICMPv6 message's first byte. */
 import type { AddressWords } from '../../base/address.ts'
+import { i32, putI32 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { putMac } from './ethernet.ts'
-import { i32, putI32 } from './fields.ts'
 import { emitIcmp } from './icmp.ts'
 
 const FLAGS = 4
@@ -12,9 +12,6 @@ const OPTIONS = 24
 export const NDP_SIZE = OPTIONS
 /** Size of an option with a hardware address. */
 export const NDP_OPTION_SIZE = 8
-
-export const NDP_SOLICITATION = 135
-export const NDP_ADVERTISEMENT = 136
 
 /** In the second word of an advertisement. */
 export const NDP_ROUTER = 0x80000000 | 0

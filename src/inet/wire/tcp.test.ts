@@ -1,20 +1,23 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { addSum, sumBytes } from '../../base/checksum.ts'
-import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 import {
   ACK,
-  CHECKSUM,
-  CONTROL,
   CWR,
-  DATA_OFFSET,
   ECE,
-  emitTcp,
   FIN,
   PSH,
   RST,
   SYN,
-  TCP_HEADER_BYTES,
+  TCP_CSUM_OFFSET,
+  TCP_DATA_OFFSET,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  URG,
+} from '../../base/wire.ts'
+import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
+import {
+  emitTcp,
   TCP_HEADER_MAX,
   tcpAcknowledgment,
   tcpDestinationPort,
@@ -22,7 +25,6 @@ import {
   tcpPseudoHeaderSum,
   tcpSequence,
   tcpSourcePort,
-  URG,
   URGENT,
   WINDOW,
 } from './tcp.ts'
@@ -50,15 +52,15 @@ describe('inet/wire/tcp', () => {
           expect(tcpDestinationPort(bytes, at)).toBe(destination)
           expect(tcpSequence(bytes, at)).toBe(seq)
           expect(tcpAcknowledgment(bytes, at)).toBe(ack)
-          expect(bytes[at + CONTROL]).toBe(control)
+          expect(bytes[at + TCP_FLAGS]).toBe(control)
           const view = new DataView(bytes.buffer, at)
           expect(view.getUint16(WINDOW)).toBe(window)
-          expect([view.getUint16(CHECKSUM), view.getUint16(URGENT)]).toEqual([0, 0])
+          expect([view.getUint16(TCP_CSUM_OFFSET), view.getUint16(URGENT)]).toEqual([0, 0])
           // The four reserved bits are zero.
-          expect(bytes[at + DATA_OFFSET]).toBe(size << 4)
-          expect(tcpHeaderBytes(bytes, at, at + TCP_HEADER_BYTES, 60)).toBe(4 * size)
+          expect(bytes[at + TCP_DATA_OFFSET]).toBe(size << 4)
+          expect(tcpHeaderBytes(bytes, at, at + TCP_HEADER_SIZE, 60)).toBe(4 * size)
           expect(bytes.subarray(0, at).every(each => each === 0xa5)).toBe(true)
-          expect(bytes.subarray(at + TCP_HEADER_BYTES).every(each => each === 0xa5)).toBe(true)
+          expect(bytes.subarray(at + TCP_HEADER_SIZE).every(each => each === 0xa5)).toBe(true)
         },
       ),
     )
@@ -81,13 +83,13 @@ describe('inet/wire/tcp', () => {
     [15, 59, 'data-offset-beyond'],
   ])('data offset %i in %i bytes is %s', (size, total, expected) => {
     const bytes = new Uint8Array(60)
-    bytes[DATA_OFFSET] = size << 4
+    bytes[TCP_DATA_OFFSET] = size << 4
     expect(tcpHeaderBytes(bytes, 0, Math.min(60, total), total)).toBe(expected)
   })
 
   it('the reserved bits do not make the data offset another', () => {
     const bytes = new Uint8Array(20)
-    bytes[DATA_OFFSET] = 0x5f
+    bytes[TCP_DATA_OFFSET] = 0x5f
     expect(tcpHeaderBytes(bytes, 0, 20, 20)).toBe(20)
   })
 

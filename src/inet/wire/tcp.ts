@@ -1,32 +1,26 @@
 /** The TCP header (RFC 9293 §3.1): where its fields lie, how it is checked, how it is written. Options are `tcp/options.ts`'s. */
+
+import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
+import {
+  IPPROTO_TCP,
+  TCP_CSUM_OFFSET,
+  TCP_DATA_OFFSET,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  TCP_SEQUENCE,
+} from '../../base/wire.ts'
 import { zoneSum } from '../../base/zone.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
-import { i32, putI32, putU16, u16 } from './fields.ts'
 
-export const IPPROTO_TCP = 6
-export const TCP_HEADER_BYTES = 20
 /** Data offset 15. */
 export const TCP_HEADER_MAX = 60
 
 export const SOURCE_PORT = 0
 export const DESTINATION_PORT = 2
-export const SEQUENCE = 4
 export const ACKNOWLEDGMENT = 8
-export const DATA_OFFSET = 12
-export const CONTROL = 13
 export const WINDOW = 14
-export const CHECKSUM = 16
 export const URGENT = 18
-
-export const FIN = 0x01
-export const SYN = 0x02
-export const RST = 0x04
-export const PSH = 0x08
-export const ACK = 0x10
-export const URG = 0x20
-export const ECE = 0x40
-export const CWR = 0x80
 
 export type TcpDrop = 'header-truncated' | 'data-offset-short' | 'data-offset-beyond'
 
@@ -43,9 +37,9 @@ export function tcpHeaderBytes(
   end: number,
   total: number,
 ): number | TcpDrop {
-  if (end - at < TCP_HEADER_BYTES) return 'header-truncated'
-  const size = (bytes[at + DATA_OFFSET]! >> 4) << 2
-  if (size < TCP_HEADER_BYTES) return 'data-offset-short'
+  if (end - at < TCP_HEADER_SIZE) return 'header-truncated'
+  const size = (bytes[at + TCP_DATA_OFFSET]! >> 4) << 2
+  if (size < TCP_HEADER_SIZE) return 'data-offset-short'
   return size > total ? 'data-offset-beyond' : size
 }
 
@@ -63,19 +57,19 @@ export function emitTcp(
 ): void {
   putU16(bytes, at + SOURCE_PORT, sourcePort)
   putU16(bytes, at + DESTINATION_PORT, destinationPort)
-  putI32(bytes, at + SEQUENCE, sequence)
+  putI32(bytes, at + TCP_SEQUENCE, sequence)
   putI32(bytes, at + ACKNOWLEDGMENT, acknowledgment)
-  bytes[at + DATA_OFFSET] = (headerBytes >> 2) << 4
-  bytes[at + CONTROL] = control
+  bytes[at + TCP_DATA_OFFSET] = (headerBytes >> 2) << 4
+  bytes[at + TCP_FLAGS] = control
   putU16(bytes, at + WINDOW, window)
-  putU16(bytes, at + CHECKSUM, 0)
+  putU16(bytes, at + TCP_CSUM_OFFSET, 0)
   putU16(bytes, at + URGENT, 0)
 }
 
 export const tcpSourcePort = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SOURCE_PORT)
 export const tcpDestinationPort = (bytes: ReadonlyBytes, at: number): number =>
   u16(bytes, at + DESTINATION_PORT)
-export const tcpSequence = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + SEQUENCE)
+export const tcpSequence = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + TCP_SEQUENCE)
 export const tcpAcknowledgment = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + ACKNOWLEDGMENT)
 
 /**

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MAPPED_WORD } from '../../base/address.ts'
 import { addSum, sumBytes } from '../../base/checksum.ts'
+import { UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
 import { allocUnitdata, FAMILY, LOCAL, REMOTE, UNITDATA_IND, unitdataAt } from '../../transport/unitdata.ts'
 import {
@@ -10,7 +11,6 @@ import {
   emitUdp,
   pseudoHeaderSum,
   sourcePort,
-  UDP_HEADER_BYTES,
   udpChecksum,
   udpLength,
 } from './udp.ts'
@@ -28,7 +28,7 @@ describe('inet/wire/udp', () => {
         expect(udpLength(bytes, at)).toBe(length)
         expect(udpChecksum(bytes, at)).toBe(checksum)
         expect(bytes.subarray(0, at).every(byte => byte === 0xa5)).toBe(true)
-        expect(bytes.subarray(at + UDP_HEADER_BYTES).every(byte => byte === 0xa5)).toBe(true)
+        expect(bytes.subarray(at + UDP_HEADER_SIZE).every(byte => byte === 0xa5)).toBe(true)
       }),
     )
   })

@@ -1,16 +1,15 @@
 /**
  * The UDP header (RFC 768; RFC 8200 §8.1 for IPv6): offsets, checks, accessors and emission. Nothing here allocates.
  */
+
+import { putU16, u16 } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
+import { IPPROTO_UDP, UDP_CSUM_OFFSET, UDP_HEADER_SIZE, UDP_LENGTH } from '../../base/wire.ts'
 import { zoneSum } from '../../base/zone.ts'
-import { FAMILY, IPPROTO_UDP, LOCAL, REMOTE } from '../../transport/unitdata.ts'
+import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 
 export const SOURCE_PORT = 0
 export const DESTINATION_PORT = 2
-/** Offset of the length field, which counts header and data. */
-export const LENGTH = 4
-export const CHECKSUM = 6
-export const UDP_HEADER_BYTES = 8
 /** Largest value of the length field. */
 export const UDP_LENGTH_MAX = 65_535
 
@@ -30,30 +29,30 @@ export function checkUdp(
   end: number,
   total: number,
 ): UdpHeaderDrop | null {
-  if (end - start < UDP_HEADER_BYTES || total < UDP_HEADER_BYTES) return 'header-truncated'
-  const length = (bytes[start + LENGTH]! << 8) | bytes[start + LENGTH + 1]!
+  if (end - start < UDP_HEADER_SIZE || total < UDP_HEADER_SIZE) return 'header-truncated'
+  const length = u16(bytes, start + UDP_LENGTH)
   // A length of 0 would mean a jumbogram (RFC 2675), which no link of ours carries.
-  if (length < UDP_HEADER_BYTES) return 'length-short'
+  if (length < UDP_HEADER_SIZE) return 'length-short'
   if (length > total) return 'length-beyond'
   return null
 }
 
 export function sourcePort(bytes: ReadonlyBytes, start: number): number {
-  return (bytes[start]! << 8) | bytes[start + 1]!
+  return u16(bytes, start)
 }
 
 export function destinationPort(bytes: ReadonlyBytes, start: number): number {
-  return (bytes[start + DESTINATION_PORT]! << 8) | bytes[start + DESTINATION_PORT + 1]!
+  return u16(bytes, start + DESTINATION_PORT)
 }
 
 /** Bytes of header and data. */
 export function udpLength(bytes: ReadonlyBytes, start: number): number {
-  return (bytes[start + LENGTH]! << 8) | bytes[start + LENGTH + 1]!
+  return u16(bytes, start + UDP_LENGTH)
 }
 
 /** 0: the sender computed none. */
 export function udpChecksum(bytes: ReadonlyBytes, start: number): number {
-  return (bytes[start + CHECKSUM]! << 8) | bytes[start + CHECKSUM + 1]!
+  return u16(bytes, start + UDP_CSUM_OFFSET)
 }
 
 /** Writes a header. @param checksum - what stands in the field as it leaves here */
@@ -65,14 +64,10 @@ export function emitUdp(
   length: number,
   checksum: number,
 ): void {
-  to[start] = source >>> 8
-  to[start + 1] = source
-  to[start + DESTINATION_PORT] = destination >>> 8
-  to[start + DESTINATION_PORT + 1] = destination
-  to[start + LENGTH] = length >>> 8
-  to[start + LENGTH + 1] = length
-  to[start + CHECKSUM] = checksum >>> 8
-  to[start + CHECKSUM + 1] = checksum
+  putU16(to, start, source)
+  putU16(to, start + DESTINATION_PORT, destination)
+  putU16(to, start + UDP_LENGTH, length)
+  putU16(to, start + UDP_CSUM_OFFSET, checksum)
 }
 
 /**

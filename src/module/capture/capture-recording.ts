@@ -1,4 +1,6 @@
 /** One capture from its start to its end: packets copied into memory in the data path, written outside it. */
+
+import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import {
   type BorrowedMblk,
@@ -10,7 +12,7 @@ import {
   sumMessage,
   type Timer,
 } from '../../streams/index.ts'
-import { byteAt } from '../packet-fields.ts'
+import { byteAt } from '../../streams/mblk/byte-at.ts'
 import type { CaptureOptions, CaptureSink } from './capture-options.ts'
 import { CaptureRing } from './capture-ring.ts'
 import { FramedPacket } from './framed-packet.ts'
@@ -189,6 +191,5 @@ function finishCopy(mp: BorrowedMblk, to: Uint8Array, at: number, size: number):
   if (field + 2 > size || byteAt(mp, field + 1) < 0) return
   let sum = ~fold(sumMessage(mp, csumStart, size - csumStart)) & 0xffff
   if (sum === 0 && csumOffset === 6) sum = 0xffff
-  to[at + field] = sum >>> 8
-  to[at + field + 1] = sum
+  putU16(to, at + field, sum)
 }

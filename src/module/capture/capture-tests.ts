@@ -1,8 +1,9 @@
 /** The packet tests behind the words of a capture filter, and the parsing of their values. */
 import { type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
+import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../../base/wire.ts'
 import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
 import { hasPrefix } from '../impair-packet.ts'
-import { type FlowFields, V4_DESTINATION, V4_SOURCE, V6_DESTINATION, V6_SOURCE } from '../packet-fields.ts'
+import type { FlowFields } from '../packet-fields.ts'
 
 export type Test = (mp: BorrowedMblk, fields: FlowFields) => boolean
 export type FilterDirection = 'src' | 'dst' | 'either' | 'both'
@@ -132,7 +133,8 @@ export const hasPort = ([first, last]: Range, side: FilterDirection): Test =>
 
 export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
   const version = prefix.address.length === 4 ? 4 : 6
-  const [source, destination] = version === 4 ? [V4_SOURCE, V4_DESTINATION] : [V6_SOURCE, V6_DESTINATION]
+  const [source, destination] =
+    version === 4 ? [IPV4_SOURCE, IPV4_DESTINATION] : [IPV6_SOURCE, IPV6_DESTINATION]
   const has =
     (offset: number): Test =>
     (mp, fields) =>

@@ -1,7 +1,7 @@
 /** The packet in an Ethernet frame, for filters: a view of the same bytes, the header left out. */
-import type { BorrowedMblk } from '../../streams/index.ts'
 
-const HEADER_BYTES = 14
+import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
+import type { BorrowedMblk } from '../../streams/index.ts'
 
 /** The fields of a message that filters read. */
 type View = { -readonly [Key in 'bytes' | 'rptr' | 'wptr' | 'cont']: BorrowedMblk[Key] }
@@ -12,7 +12,7 @@ export class FramedPacket {
   /** @returns a view that is valid until the next call */
   of(frame: BorrowedMblk): BorrowedMblk {
     const { view } = this
-    let left = HEADER_BYTES
+    let left = ETHERNET_HEADER_SIZE
     let block = frame
     while (left > block.wptr - block.rptr && block.cont !== null) {
       left -= block.wptr - block.rptr

@@ -3,27 +3,19 @@
  * several times as long to load, while peers wait.
  */
 import { fold, sumBytes } from '../../base/checksum.ts'
+import {
+  ARP_REPLY,
+  ARP_REQUEST,
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  IPPROTO_TCP,
+  NDP_ADVERTISEMENT,
+  NDP_SOLICITATION,
+} from '../../base/wire.ts'
 import type { Address } from './plan.ts'
-
-export const ICMP = 1
-export const TCP = 6
-export const UDP = 17
-export const ICMPV6 = 58
-
-export const FIN = 0x01
-export const SYN = 0x02
-export const RST = 0x04
-export const ACK = 0x10
-
-export const ETHER_BYTES = 14
-export const TYPE_IPV4 = 0x0800
-export const TYPE_ARP = 0x0806
-export const TYPE_IPV6 = 0x86dd
-
-export const ARP_REQUEST = 1
-export const ARP_REPLY = 2
-export const SOLICITATION = 135
-export const ADVERTISEMENT = 136
 
 const MAPPED = 0xffffn << 32n
 
@@ -78,8 +70,9 @@ const checksum = (bytes: Buffer, sum = 0): number => ~sumBytes(bytes, 0, bytes.l
 /** Puts the IP header in front of a TCP segment or an ICMP message, and fills in the checksums. */
 function ipPacket(from: Address, to: Address, protocol: number, payload: Buffer, hopLimit = 64): Buffer {
   const ends = Buffer.concat([bytesOf(from), bytesOf(to)])
-  const pseudo = protocol === ICMP ? 0 : sumBytes(ends, 0, ends.length, fold(protocol + payload.length))
-  payload.writeUInt16BE(checksum(payload, pseudo), protocol === TCP ? 16 : 2)
+  const pseudo =
+    protocol === IPPROTO_ICMP ? 0 : sumBytes(ends, 0, ends.length, fold(protocol + payload.length))
+  payload.writeUInt16BE(checksum(payload, pseudo), protocol === IPPROTO_TCP ? 16 : 2)
   const fixed = isV4(from)
     ? [0x45, 0, 0, 0, 0, 0, 0x40, 0, hopLimit, protocol, 0, 0]
     : [0x60, 0, 0, 0, 0, 0, protocol, hopLimit]
@@ -105,14 +98,14 @@ export function tcpPacket(from: Address, to: Address, { ports, seq, ack, flags }
   segment.writeInt32BE(seq | 0, 4)
   segment.writeInt32BE(ack | 0, 8)
   segment.writeUInt16BE(0x5000 | flags, 12)
-  return ipPacket(from, to, TCP, segment)
+  return ipPacket(from, to, IPPROTO_TCP, segment)
 }
 
 /** Bytes of a datagram that its error quotes: with them the error has 576 (RFC 1812 §4.3.2.3). */
 const QUOTED_BYTES = 548
 
 export function portUnreachable({ source, destination, whole }: IpPacket): Buffer {
-  const [protocol, type, code] = isV4(source) ? [ICMP, 3, 3] : [ICMPV6, 1, 4]
+  const [protocol, type, code] = isV4(source) ? [IPPROTO_ICMP, 3, 3] : [IPPROTO_ICMPV6, 1, 4]
   const header = Buffer.from([type, code, 0, 0, 0, 0, 0, 0])
   return ipPacket(destination, source, protocol, Buffer.concat([header, whole.subarray(0, QUOTED_BYTES)]))
 }
@@ -120,7 +113,7 @@ export function portUnreachable({ source, destination, whole }: IpPacket): Buffe
 /** Hardware addresses are 12 hexadecimal digits. */
 export function ethernetFrame(from: string, to: string, payload: Buffer, type?: number): Buffer {
   const header = Buffer.from(`${to}${from}0000`, 'hex')
-  header.writeUInt16BE(type ?? (payload[0]! >> 4 === 4 ? TYPE_IPV4 : TYPE_IPV6), 12)
+  header.writeUInt16BE(type ?? (payload[0]! >> 4 === 4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6), 12)
   return Buffer.concat([header, payload])
 }
 
@@ -137,15 +130,15 @@ function arpFrame(operation: number, from: Station, to: Station): Buffer {
   const station = ({ mac, address }: Station): string => mac + bytesOf(address).toString('hex')
   const target = operation === ARP_REQUEST ? { ...to, mac: '000000000000' } : to
   const message = Buffer.from(`${ARP_KIND}000${operation}${station(from)}${station(target)}`, 'hex')
-  return ethernetFrame(from.mac, to.mac, message, TYPE_ARP)
+  return ethernetFrame(from.mac, to.mac, message, ETHERTYPE_ARP)
 }
 
 function ndpFrame(type: number, target: Address, from: Station, to: Station): Buffer {
   // An advertisement is solicited and overrides; the option holds the sender's hardware address (RFC 4861 §4.3, §4.4).
-  const [flags, option] = type === SOLICITATION ? [0, '0101'] : [0x60, '0201']
+  const [flags, option] = type === NDP_SOLICITATION ? [0, '0101'] : [0x60, '0201']
   const header = Buffer.from([type, 0, 0, 0, flags, 0, 0, 0])
   const message = Buffer.concat([header, bytesOf(target), Buffer.from(option + from.mac, 'hex')])
-  return ethernetFrame(from.mac, to.mac, ipPacket(from.address, to.address, ICMPV6, message, 255))
+  return ethernetFrame(from.mac, to.mac, ipPacket(from.address, to.address, IPPROTO_ICMPV6, message, 255))
 }
 
 /** Asks for the hardware address of `target`. */
@@ -153,8 +146,8 @@ export function neighbourRequest(from: Station, target: Address): Buffer {
   if (isV4(target)) return arpFrame(ARP_REQUEST, from, { mac: 'ffffffffffff', address: target })
   const low = (target & 0xffffffn) | 0xff000000n
   const group = { mac: `3333${low.toString(16)}`, address: (0xff02n << 112n) | (1n << 32n) | low }
-  return ndpFrame(SOLICITATION, target, from, group)
+  return ndpFrame(NDP_SOLICITATION, target, from, group)
 }
 
 export const neighbourReply = (from: Station, to: Station): Buffer =>
-  isV4(from.address) ? arpFrame(ARP_REPLY, from, to) : ndpFrame(ADVERTISEMENT, from.address, from, to)
+  isV4(from.address) ? arpFrame(ARP_REPLY, from, to) : ndpFrame(NDP_ADVERTISEMENT, from.address, from, to)

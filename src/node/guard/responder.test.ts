@@ -2,18 +2,10 @@
 import { describe, expect, it } from 'vitest'
 import { parseAddress } from '../../base/address.ts'
 import { Prng } from '../../base/prng.ts'
+import { ACK, RST, SYN } from '../../base/wire.ts'
 import { Tcb } from '../../inet/tcp/tcb.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
-import {
-  ACK,
-  ethernetFrame,
-  neighbourReply,
-  neighbourRequest,
-  RST,
-  readIp,
-  SYN,
-  tcpPacket,
-} from './packets.ts'
+import { ethernetFrame, neighbourReply, neighbourRequest, readIp, tcpPacket } from './packets.ts'
 import { addressAt, type GuardPlan, MEMORY_BYTES, readConnections, readPlan, writePlan } from './plan.ts'
 import { Responder } from './responder.ts'
 import { SharedConnections } from './shared-connections.ts'

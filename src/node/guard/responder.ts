@@ -5,15 +5,26 @@
  * exact sequence number, which the node would have to share per packet. So it is sent a SYN: it answers with an ACK that
  * has the number, and that gets the reset (RFC 9293 §3.5.1, RFC 5961 §4).
  */
+
 import {
   ACK,
-  ADVERTISEMENT,
-  ARP_KIND,
   ARP_REQUEST,
-  ETHER_BYTES,
-  ethernetFrame,
+  ETHERNET_HEADER_SIZE,
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
   FIN,
-  ICMPV6,
+  IPPROTO_ICMPV6,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  NDP_ADVERTISEMENT,
+  NDP_SOLICITATION,
+  RST,
+  SYN,
+} from '../../base/wire.ts'
+import {
+  ARP_KIND,
+  ethernetFrame,
   type IpPacket,
   isUnicast,
   isUnspecified,
@@ -21,19 +32,11 @@ import {
   neighbourReply,
   neighbourRequest,
   portUnreachable,
-  RST,
   readIp,
   readV4,
   readV6,
-  SOLICITATION,
   type Station,
-  SYN,
-  TCP,
-  TYPE_ARP,
-  TYPE_IPV4,
-  TYPE_IPV6,
   tcpPacket,
-  UDP,
 } from './packets.ts'
 import type { Address, GuardedConnection, GuardPlan, PlannedAddress } from './plan.ts'
 
@@ -160,15 +163,15 @@ export class Responder {
   input(link: number, bytes: Buffer): void {
     const { mac } = this.plan.links[link]!
     if (mac === null) return this.ipIn(link, '', readIp(bytes))
-    if (bytes.length < ETHER_BYTES) return
+    if (bytes.length < ETHERNET_HEADER_SIZE) return
     const isDirect = bytes.toString('hex', 0, 6) === mac
     if ((!isDirect && (bytes[0]! & 1) === 0) || (bytes[6]! & 1) !== 0) return
     const from = bytes.toString('hex', 6, 12)
     const type = bytes.readUInt16BE(12)
-    const payload = bytes.subarray(ETHER_BYTES)
-    if (type === TYPE_ARP) return this.arpIn(link, payload)
-    const packet = type === TYPE_IPV4 || type === TYPE_IPV6 ? readIp(payload) : null
-    if (packet?.protocol === ICMPV6) this.ndpIn(link, from, packet)
+    const payload = bytes.subarray(ETHERNET_HEADER_SIZE)
+    if (type === ETHERTYPE_ARP) return this.arpIn(link, payload)
+    const packet = type === ETHERTYPE_IPV4 || type === ETHERTYPE_IPV6 ? readIp(payload) : null
+    if (packet?.protocol === IPPROTO_ICMPV6) this.ndpIn(link, from, packet)
     if (isDirect) this.ipIn(link, from, packet)
   }
 
@@ -182,8 +185,8 @@ export class Responder {
     if (payload.length < 24 || hopLimit !== 255) return
     const target = readV6(payload, 8)
     if (isV4(target)) return
-    if (payload[0] === SOLICITATION) this.neighbourIn(link, { mac, address: source }, target)
-    else if (payload[0] === ADVERTISEMENT) this.neighbourIn(link, { mac, address: target }, null)
+    if (payload[0] === NDP_SOLICITATION) this.neighbourIn(link, { mac, address: source }, target)
+    else if (payload[0] === NDP_ADVERTISEMENT) this.neighbourIn(link, { mac, address: target }, null)
   }
 
   /** @param wanted - the address that the sender asks for */
@@ -207,8 +210,8 @@ export class Responder {
     if (own === undefined) return void this.routing.add(link)
     // New clients of a shared address try again, and reach the node that takes it over.
     const refuses = !own.shared && !this.replaced
-    if (packet.protocol === TCP) this.tcpIn(link, from, packet, refuses)
-    else if (packet.protocol === UDP && refuses && this.errorsLeft > 0) {
+    if (packet.protocol === IPPROTO_TCP) this.tcpIn(link, from, packet, refuses)
+    else if (packet.protocol === IPPROTO_UDP && refuses && this.errorsLeft > 0) {
       this.errorsLeft--
       this.sendIp(link, from, portUnreachable(packet))
     }

@@ -1,4 +1,5 @@
 /** The transports of RFC 1833 that this stack has, by the names that netconfig(5) gives them. */
+import { IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 
 export type NetidTransport = 'udp' | 'tcp'
 
@@ -16,8 +17,6 @@ export interface Netid {
 
 const DATAGRAMS = 1
 const CONNECTIONS = 3
-export const IPPROTO_TCP = 6
-export const IPPROTO_UDP = 17
 
 function netid(name: Netid['name'], transport: NetidTransport, family: 4 | 6): Netid {
   const [protocol, semantics] = transport === 'udp' ? [IPPROTO_UDP, DATAGRAMS] : [IPPROTO_TCP, CONNECTIONS]

@@ -1,4 +1,6 @@
 /** A connection's pending output: consecutive frames in one buffer. */
+
+import { putI32, putU16 } from '../../base/bytes.ts'
 import { FRAME_HEAD_BYTES } from './protocol.ts'
 
 const FIRST_BYTES = 16 * 1024
@@ -43,14 +45,10 @@ export class FrameOutput {
     this.reserve(FRAME_HEAD_BYTES + size)
     const { buffer, end } = this
     buffer[end] = size >>> 16
-    buffer[end + 1] = size >>> 8
-    buffer[end + 2] = size
+    putU16(buffer, end + 1, size)
     buffer[end + 3] = type
     buffer[end + 4] = flags
-    buffer[end + 5] = stream >>> 24
-    buffer[end + 6] = stream >>> 16
-    buffer[end + 7] = stream >>> 8
-    buffer[end + 8] = stream
+    putI32(buffer, end + 5, stream)
     this.end += FRAME_HEAD_BYTES
   }
 

@@ -1,5 +1,6 @@
 /** Commands about the stack as a whole: `config`, `info`, `counters`, `events`, `describe`, `now`, `reset`. */
 import { StackError } from '../../base/errors.ts'
+import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import { readTcpSettings } from '../../transport/setting-ranges.ts'
 import { TCP_SETTINGS } from '../../transport/settings.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
@@ -13,8 +14,6 @@ import type { ScriptWorldOptions } from './world.ts'
 const SEED_MAX = 0xffff_ffff
 /** The stack's clock may begin anywhere that leaves room for a script: 2^52 us are 142 years. */
 const START_MAX = 2 ** 52
-const MTU_LEAST = 68
-const MTU_MOST = 65_535
 const ARENA_LEAST = 1024 * 1024
 const ARENA_MOST = 1024 * 1024 * 1024
 
@@ -37,7 +36,7 @@ function readEarly(args: ScriptArguments): Early {
  */
 const config: Command = args => {
   const early = readEarly(args)
-  const mtu = args.has('mtu') ? args.integer('mtu', MTU_LEAST, MTU_MOST) : null
+  const mtu = args.has('mtu') ? args.integer('mtu', MTU_MIN, MTU_MAX) : null
   const offload = args.has('offload') ? args.flag('offload') : null
   const blocked = args.has('linkBlocked') ? args.flag('linkBlocked') : null
   const tcp = args.object('tcp')

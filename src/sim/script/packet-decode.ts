@@ -1,8 +1,9 @@
 /** Reads an IP packet into {@link PacketFields}: for people and for programs that compare fields, not for the stack. */
 
 import { formatAddress, fromV4Word, fromWords } from '../../base/address.ts'
+import { i32, u16 } from '../../base/bytes.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
-import { i32, u16 } from '../../inet/wire/fields.ts'
+import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP } from '../../base/wire.ts'
 import {
   FLAG_LETTERS,
   OPTION_KINDS,
@@ -11,10 +12,6 @@ import {
   type PacketFields,
   toHex,
 } from './packet-fields.ts'
-
-const PROTOCOL_TCP = 6
-const PROTOCOL_ICMP = 1
-const PROTOCOL_ICMPV6 = 58
 
 /** The fields of the IP header. */
 interface Envelope {
@@ -43,8 +40,8 @@ export function decodePacket(bytes: Uint8Array): PacketFields {
   const envelope = version === 4 ? readIpv4(bytes) : readIpv6(bytes)
   const { family, source, destination, ttl, tos, protocol, start, end } = envelope
   const common = { family, source, destination, ttl, tos }
-  if (!envelope.isFragment && protocol === PROTOCOL_TCP) return readTcp(bytes, envelope, common)
-  if (!envelope.isFragment && protocol === (family === 4 ? PROTOCOL_ICMP : PROTOCOL_ICMPV6))
+  if (!envelope.isFragment && protocol === IPPROTO_TCP) return readTcp(bytes, envelope, common)
+  if (!envelope.isFragment && protocol === (family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6))
     return readIcmp(bytes, envelope, common)
   return { protocol, ...common, payload: toHex(bytes, start, end), checksumOk: envelope.headerOk }
 }

@@ -1,17 +1,14 @@
 /** Makes IP packets from {@link PacketFields}: right by default, and wrong where the description says so. */
 
 import { type IpAddress, parseAddress } from '../../base/address.ts'
+import { putI32, putU16 } from '../../base/bytes.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
-import { putI32, putU16 } from '../../inet/wire/fields.ts'
+import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, PACKET_BYTES_MAX } from '../../base/wire.ts'
 import { FLAG_LETTERS, fromHex, OPTION_KINDS, PacketError } from './packet-fields.ts'
 
 /** A description as it comes from a script: nothing of it is checked yet. */
 export type Description = Readonly<Record<string, unknown>>
 
-const PROTOCOL_TCP = 6
-const PROTOCOL_ICMP = 1
-const PROTOCOL_ICMPV6 = 58
-const PACKET_BYTES_MAX = 65_535
 const U16_MAX = 0xffff
 const U32_MAX = 0xffff_ffff
 
@@ -29,9 +26,9 @@ export function encodePacket(fields: Description): Uint8Array {
     throw new PacketError('source and destination are of different families')
   const protocol = protocolNumber(fields, source.family)
   const payload =
-    protocol === PROTOCOL_TCP
+    protocol === IPPROTO_TCP
       ? tcpSegment(fields)
-      : protocol === PROTOCOL_ICMP || protocol === PROTOCOL_ICMPV6
+      : protocol === IPPROTO_ICMP || protocol === IPPROTO_ICMPV6
         ? icmpMessage(fields)
         : hexOf(fields, 'payload')
   const packet = source.family === 4 ? ipv4(fields, protocol, payload) : ipv6(fields, protocol, payload)
@@ -55,8 +52,8 @@ export function patternBytes(length: number, place = 0): Uint8Array {
 
 function protocolNumber(fields: Description, family: 4 | 6): number {
   const protocol = fields['protocol'] ?? 'tcp'
-  if (protocol === 'tcp') return PROTOCOL_TCP
-  if (protocol === 'icmp') return family === 4 ? PROTOCOL_ICMP : PROTOCOL_ICMPV6
+  if (protocol === 'tcp') return IPPROTO_TCP
+  if (protocol === 'icmp') return family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6
   return integer(fields, 'protocol', 0, 255, 0)
 }
 
@@ -196,16 +193,16 @@ function icmpMessage(fields: Description): Uint8Array {
 
 /** Where the checksum stands in the transport's header. */
 const CHECKSUM_AT: Readonly<Record<number, number>> = {
-  [PROTOCOL_TCP]: 16,
-  [PROTOCOL_ICMP]: 2,
-  [PROTOCOL_ICMPV6]: 2,
+  [IPPROTO_TCP]: 16,
+  [IPPROTO_ICMP]: 2,
+  [IPPROTO_ICMPV6]: 2,
 }
 
 function sumTransport(packet: Uint8Array, at: number, protocol: number, family: 4 | 6, spoil: boolean): void {
   const field = CHECKSUM_AT[protocol]
   if (field === undefined) return
   const addresses = family === 4 ? sumBytes(packet, 12, 20) : sumBytes(packet, 8, 40)
-  const pseudo = protocol === PROTOCOL_ICMP ? 0 : fold(addresses + protocol + (packet.length - at))
+  const pseudo = protocol === IPPROTO_ICMP ? 0 : fold(addresses + protocol + (packet.length - at))
   const checksum = ~fold(sumBytes(packet, at, packet.length, pseudo))
   putU16(packet, at + field, spoil ? checksum ^ 0x5555 : checksum)
 }

@@ -2,10 +2,12 @@
  * A state as it is stored: `putnextd`, its format, the CRC32C over the rest, then the state in XDR. Numbers before it are little-endian.
  * It is read whole or not at all.
  */
+
+import { putI32le } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { putU32, u32 } from '../journal/record.ts'
+import { u32 } from '../journal/record.ts'
 import { deviceStateXdr } from './witness-codecs.ts'
 import type { DeviceState } from './witness-types.ts'
 
@@ -24,9 +26,9 @@ export class Blocks {
     const body = this.xdr.encode(deviceStateXdr, state)
     const bytes = new Uint8Array(STATE + body.length)
     bytes.set(MAGIC)
-    putU32(bytes, VERSION, FORMAT_VERSION)
+    putI32le(bytes, VERSION, FORMAT_VERSION)
     bytes.set(body, STATE)
-    putU32(bytes, CRC, sumOf(bytes))
+    putI32le(bytes, CRC, sumOf(bytes))
     return bytes
   }
 

@@ -2,10 +2,11 @@
  * How each file of a journal begins: `putnextj`, its format in four bytes, four zeros; then a record that says whose it is, and what stands
  * before its first entry.
  */
+
+import { putI32le } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'
 import {
   KIND_HEADER,
-  putU32,
   putU64,
   RECORD_HEADER_BYTES,
   readRecord,
@@ -68,9 +69,9 @@ export function writeHeader(header: FileHeader): Uint8Array {
   const length = OWNER + owner.length
   const bytes = new Uint8Array(RECORD + recordBytes(length))
   bytes.set(MAGIC)
-  putU32(bytes, VERSION, FORMAT_VERSION)
+  putI32le(bytes, VERSION, FORMAT_VERSION)
   const body = bytes.subarray(RECORD + RECORD_HEADER_BYTES)
-  putU32(body, SALT, header.salt)
+  putI32le(body, SALT, header.salt)
   putU64(body, SEGMENT, header.segment)
   putU64(body, INDEX, header.index)
   putU64(body, TERM, header.term)
@@ -112,8 +113,8 @@ export const VOTE_BYTES = VOTE_CANDIDATE + 8 - VOTE_TERM
 
 export function putVote(bytes: Uint8Array, at: number, vote: Vote): void {
   putU64(bytes, at, vote.term)
-  putU32(bytes, at + 8, Number(vote.candidate & 0xffff_ffffn))
-  putU32(bytes, at + 12, Number(vote.candidate >> 32n))
+  putI32le(bytes, at + 8, Number(vote.candidate & 0xffff_ffffn))
+  putI32le(bytes, at + 12, Number(vote.candidate >> 32n))
 }
 
 export function readVote(bytes: Uint8Array, at: number): Vote {

@@ -14,6 +14,8 @@
  * A record says which one stands before it, so that each can be checked alone: what is found behind damage tells whether it came later.
  * The check of the header keeps that search short: whatever programs store, almost none of it is taken for a record whose body has to be read.
  */
+
+import { i32le, putI32le } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 
 export const RECORD_HEADER_BYTES = 24
@@ -66,22 +68,14 @@ export interface JournalRecord {
 export const recordBytes = (bodyBytes: number): number => padded(RECORD_HEADER_BYTES + bodyBytes)
 const padded = (bytes: number): number => (bytes + RECORD_ALIGNMENT - 1) & -RECORD_ALIGNMENT
 
-export const u32 = (bytes: Uint8Array, at: number): number =>
-  (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+export const u32 = (bytes: Uint8Array, at: number): number => i32le(bytes, at) >>> 0
 
 /** An integer below 2^53; a larger one is no number that we wrote. */
 export const u64 = (bytes: Uint8Array, at: number): number => u32(bytes, at) + u32(bytes, at + 4) * WORD
 
-export function putU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value
-  bytes[at + 1] = value >>> 8
-  bytes[at + 2] = value >>> 16
-  bytes[at + 3] = value >>> 24
-}
-
 export function putU64(bytes: Uint8Array, at: number, value: number): void {
-  putU32(bytes, at, value % WORD)
-  putU32(bytes, at + 4, Math.floor(value / WORD))
+  putI32le(bytes, at, value % WORD)
+  putI32le(bytes, at + 4, Math.floor(value / WORD))
 }
 
 /**
@@ -101,16 +95,16 @@ export function sealRecord(
   salt: number,
 ): number {
   const end = at + RECORD_HEADER_BYTES + bodyBytes
-  putU32(bytes, at + PREVIOUS, previous)
-  putU32(bytes, at + LENGTH, bodyBytes)
-  putU32(bytes, at + KIND, kind | (place << 8))
+  putI32le(bytes, at + PREVIOUS, previous)
+  putI32le(bytes, at + LENGTH, bodyBytes)
+  putI32le(bytes, at + KIND, kind | (place << 8))
   putU64(bytes, at + SEQUENCE, sequence)
   const check = headerCheck(bytes, at, salt)
   bytes[at + CHECK] = check
   bytes[at + CHECK + 1] = check >>> 8
   bytes.fill(0, end, at + recordBytes(bodyBytes))
   const crc = crc32c(bytes, at + PREVIOUS, end, salt)
-  putU32(bytes, at + CRC, crc)
+  putI32le(bytes, at + CRC, crc)
   return crc
 }
 

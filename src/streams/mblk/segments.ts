@@ -1,16 +1,12 @@
 /** One segment of a super-packet: a copy of its headers in front of views of its payload. */
+
+import { putU16 } from '../../base/bytes.ts'
+import { CWR, FIN, PSH, TCP_FLAGS, TCP_SEQUENCE, UDP_LENGTH } from '../../base/wire.ts'
 import { allocb, copyHead, dupmsg, freemsg } from './alloc.ts'
 import { HEADROOM_BYTES } from './arena.ts'
 import { copyBytes } from './copy.ts'
 import { type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
 import { adjmsg } from './message.ts'
-
-const UDP_LENGTH = 4
-const TCP_SEQUENCE = 4
-const TCP_FLAGS = 13
-const TCP_FIN = 0x01
-const TCP_PSH = 0x08
-const TCP_CWR = 0x80
 
 /**
  * Its transport header is right, except for the checksum. The caller corrects that, and the headers in front.
@@ -48,8 +44,7 @@ export function segmentOf(
     adaptTcp(bytes, transport, start - headerBytes, start + part >= size)
   else {
     const length = headerBytes - header.csumStart + part
-    bytes[transport + UDP_LENGTH] = length >> 8
-    bytes[transport + UDP_LENGTH + 1] = length
+    putU16(bytes, transport + UDP_LENGTH, length)
   }
   return header
 }
@@ -62,6 +57,6 @@ function adaptTcp(bytes: Uint8Array, transport: number, before: number, isLast: 
     bytes[at] = carry
     carry >>= 8
   }
-  if (!isLast) bytes[transport + TCP_FLAGS]! &= ~(TCP_FIN | TCP_PSH)
-  if (before > 0) bytes[transport + TCP_FLAGS]! &= ~TCP_CWR
+  if (!isLast) bytes[transport + TCP_FLAGS]! &= ~(FIN | PSH)
+  if (before > 0) bytes[transport + TCP_FLAGS]! &= ~CWR
 }

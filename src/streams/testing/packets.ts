@@ -1,13 +1,11 @@
 /** Packets for tests of modules: small, valid, and distinguished by a number. */
 import { sumBytes } from '../../base/checksum.ts'
+import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { allocb } from '../mblk/alloc.ts'
 import type { Arena } from '../mblk/arena.ts'
 import { HEADROOM_BYTES } from '../mblk/arena.ts'
 import type { BorrowedMblk, UniqueMblk } from '../mblk/mblk.ts'
 import { flat } from './messages.ts'
-
-const IPV4_BYTES = 20
-const UDP_BYTES = 8
 
 /**
  * An IPv4 UDP packet from 10.77.1.1:7000 to 10.77.1.2:7 with both checksums right, whose last four bytes are `index`
@@ -15,7 +13,7 @@ const UDP_BYTES = 8
  * @param payloadBytes - 4 at least
  */
 export function numberedPacket(arena: Arena, index: number, payloadBytes = 64): UniqueMblk {
-  const size = IPV4_BYTES + UDP_BYTES + payloadBytes
+  const size = IPV4_HEADER_SIZE + UDP_HEADER_SIZE + payloadBytes
   const mp = allocb(arena, size, HEADROOM_BYTES)
   if (mp === null) throw new Error('the test ran out of blocks')
   const packet = new Uint8Array(size)
@@ -42,13 +40,13 @@ export function numberedPacket(arena: Arena, index: number, payloadBytes = 64): 
     1,
     2,
   ])
-  view.setUint16(10, ~sumBytes(packet, 0, IPV4_BYTES) & 0xffff)
+  view.setUint16(10, ~sumBytes(packet, 0, IPV4_HEADER_SIZE) & 0xffff)
   view.setUint16(20, 7_000)
   view.setUint16(22, 7)
-  view.setUint16(24, UDP_BYTES + payloadBytes)
+  view.setUint16(24, UDP_HEADER_SIZE + payloadBytes)
   view.setUint32(size - 4, index)
-  const pseudo = sumBytes(packet, 12, 20, 17 + UDP_BYTES + payloadBytes)
-  view.setUint16(26, ~sumBytes(packet, IPV4_BYTES, size, pseudo) & 0xffff)
+  const pseudo = sumBytes(packet, 12, 20, 17 + UDP_HEADER_SIZE + payloadBytes)
+  view.setUint16(26, ~sumBytes(packet, IPV4_HEADER_SIZE, size, pseudo) & 0xffff)
   mp.dblk.bytes.set(packet, mp.wptr)
   mp.wptr += size
   return mp

@@ -1,5 +1,6 @@
 /** A stack with an Ethernet link whose other end is the test. */
 import { formatMac, parseMac } from '../../../src/base/mac.ts'
+import { ETHERNET_HEADER_SIZE } from '../../../src/base/wire.ts'
 import type { EtherCounter } from '../../../src/inet/ether/counters.ts'
 import type { Ether } from '../../../src/inet/ether/ether.ts'
 import { makeEtherModule } from '../../../src/inet/ether/module.ts'
@@ -7,7 +8,6 @@ import type { EtherOptions } from '../../../src/inet/ether/options.ts'
 import {
   destinationHigh,
   destinationLow,
-  ETHERNET_HEADER_SIZE,
   emitEthernet,
   etherType,
   sourceHigh,

@@ -1,6 +1,7 @@
 /** A segment for a connection in TIME-WAIT (RFC 9293 §3.10.7.4; RFC 1337; RFC 6191). */
+
+import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
-import { ACK, FIN, RST, SYN } from '../../wire/tcp.ts'
 import { hasRoom } from '../open/accept-queue.ts'
 import { listenIn } from '../open/handshake.ts'
 import type { Segment } from '../segment.ts'

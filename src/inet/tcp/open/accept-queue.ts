@@ -1,6 +1,6 @@
 /** How a connection gets into the queue of its listener, and whether that has room. */
 import { assert } from '../../../base/assert.ts'
-import { FIN } from '../../wire/tcp.ts'
+import { FIN } from '../../../base/wire.ts'
 import { makeRoomForOne, mayHoldOneMore } from '../close/orphans.ts'
 import { textIn } from '../receive/input-text.ts'
 import { urgentIn } from '../receive/urgent.ts'

@@ -1,6 +1,7 @@
 /** Passive opening without any memory of the SYN: a cookie goes out, and comes back in the ACK (RFC 4987 §3.6). */
+
+import { ACK, CWR, ECE, FIN, RST, SYN } from '../../../base/wire.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
-import { ACK, CWR, ECE, FIN, RST, SYN } from '../../wire/tcp.ts'
 import { WINDOW_FIELD_MAX } from '../receive/receive-window.ts'
 import type { Segment } from '../segment.ts'
 import { emitSynAckTo } from '../send/emit-bare.ts'

@@ -4,9 +4,9 @@
  */
 
 import { isMulticastV4, isMulticastV6, LIMITED_BROADCAST } from '../../../base/address.ts'
+import { ACK, CWR, ECE, FIN, RST, SYN } from '../../../base/wire.ts'
 import { type ConnectionSettings, ipMarks } from '../../../transport/settings.ts'
 import { REMOTE } from '../../../transport/unitdata.ts'
-import { ACK, CWR, ECE, FIN, RST, SYN } from '../../wire/tcp.ts'
 import { memoryInUse, SEGMENT_BYTES, SPENT } from '../memory.ts'
 import { countChallenge } from '../receive/challenge.ts'
 import { closedIn } from '../receive/input-closed.ts'

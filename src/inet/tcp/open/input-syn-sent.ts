@@ -1,6 +1,7 @@
 /** A segment for a connection in SYN-SENT (RFC 9293 §3.10.7.3). */
+
+import { ACK, CWR, ECE, FIN, RST, SYN } from '../../../base/wire.ts'
 import { SYN_RECEIVED } from '../../../transport/states.ts'
-import { ACK, CWR, ECE, FIN, RST, SYN } from '../../wire/tcp.ts'
 import { finish } from '../close/close.ts'
 import { ackNow } from '../receive/ack-policy.ts'
 import { textIn } from '../receive/input-text.ts'

@@ -1,24 +1,19 @@
 /** The sending side at the moment when a connection is established, and the sizes of its segments. */
 
-import { TCP_HEADER_BYTES } from '../../wire/tcp.ts'
+import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE, PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { sampleMinRtt, sampleRtt } from '../recover/rtt.ts'
 import { troubleOver } from '../recover/trouble.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_SYN_RETRANSMITTED, F_TIMESTAMPS, T_KEEP, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-const IPV4_HEADER_BYTES = 20
-const IPV6_HEADER_BYTES = 40
-/** Bytes of an IPv4 packet, and here of an IPv6 packet too. */
-const PACKET_MAX = 65_535
 const TIMESTAMPS_BYTES = 12
 /** RFC 6928: ten segments, but no more than this unless two segments are more. */
 const INITIAL_WINDOW_BYTES = 14_600
 /** Payload of a packet of 68 bytes, the smallest MTU (RFC 791), with timestamps. */
 const SEND_MSS_MIN = 16
 
-export const ipHeaderBytes = (family: number): number =>
-  family === 4 ? IPV4_HEADER_BYTES : IPV6_HEADER_BYTES
+export const ipHeaderBytes = (family: number): number => (family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE)
 
 /**
  * Call once when the state becomes ESTABLISHED, options agreed on and `peerMss`, `sndWnd`, `sndUna`, `sndNxt` set: effective MSS,
@@ -71,7 +66,7 @@ export function updateSendMss(tcp: Tcp, tcb: Tcb): void {
 
 /** Payload bytes that a packet of this size carries to this peer (MUST-16). */
 export function mssFor(tcb: Tcb, packetBytes: number): number {
-  let mss = Math.min(tcb.peerMss, packetBytes - ipHeaderBytes(tcb.family) - TCP_HEADER_BYTES)
+  let mss = Math.min(tcb.peerMss, packetBytes - ipHeaderBytes(tcb.family) - TCP_HEADER_SIZE)
   const { maxSegment } = tcb.settings
   if (maxSegment > 0) mss = Math.min(mss, maxSegment)
   if ((tcb.flags & F_TIMESTAMPS) !== 0) mss -= TIMESTAMPS_BYTES
@@ -81,7 +76,7 @@ export function mssFor(tcb: Tcb, packetBytes: number): number {
 /** Bytes of the packets that full segments make. */
 export function packetBytes(tcb: Tcb): number {
   const options = (tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0
-  return tcb.sndMss + options + TCP_HEADER_BYTES + ipHeaderBytes(tcb.family)
+  return tcb.sndMss + options + TCP_HEADER_SIZE + ipHeaderBytes(tcb.family)
 }
 
 /** As IP knows it now. */
@@ -103,6 +98,6 @@ export function announcedMss(
   at: number,
 ): number {
   const mtu = tcp.host.paths.linkMtu(family, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!)
-  const mss = Math.min(mtu, PACKET_MAX) - ipHeaderBytes(family) - TCP_HEADER_BYTES
+  const mss = Math.min(mtu, PACKET_BYTES_MAX) - ipHeaderBytes(family) - TCP_HEADER_SIZE
   return maxSegment > 0 ? Math.min(mss, maxSegment) : mss
 }

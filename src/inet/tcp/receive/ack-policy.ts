@@ -1,6 +1,6 @@
 /** When received data is acknowledged (RFC 9293 §3.8.6.3; RFC 5681 §4.2). */
 
-import { PSH } from '../../wire/tcp.ts'
+import { PSH } from '../../../base/wire.ts'
 import type { Segment } from '../segment.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_ACK_DELAYED, F_ACK_NOW, type Intake, T_DELAYED_ACK, type Tcb } from '../tcb.ts'

@@ -1,6 +1,7 @@
 /** A segment for a connection that does not exist (RFC 9293 §3.10.7.1). */
+
+import { ACK, RST } from '../../../base/wire.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
-import { ACK, RST } from '../../wire/tcp.ts'
 import type { Segment } from '../segment.ts'
 import { emitReset } from '../send/emit-bare.ts'
 import type { Tcp } from '../tcp.ts'

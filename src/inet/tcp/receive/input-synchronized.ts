@@ -3,6 +3,7 @@
  * RFC 9293 §3.10.7.4, with RFC 7323 §5 (PAWS) and RFC 5961.
  */
 
+import { ACK, CWR, ECN_CE, FIN, PSH, RST, SYN } from '../../../base/wire.ts'
 import {
   CLOSED,
   CLOSING,
@@ -12,7 +13,6 @@ import {
   LAST_ACK,
   SYN_RECEIVED,
 } from '../../../transport/states.ts'
-import { ACK, CWR, FIN, PSH, RST, SYN } from '../../wire/tcp.ts'
 import { enterTimeWait, finish, finWait2, hasSaidAll, resetNow } from '../close/close.ts'
 import { establish } from '../open/establish.ts'
 import { ackIn } from '../recover/acknowledge.ts'
@@ -38,8 +38,6 @@ import { urgentIn } from './urgent.ts'
 
 /** RFC 7323 §5.5: after so long an idle time the peer's timestamp clock may have gone half round. */
 export const TS_RECENT_MAX_AGE_MS = 24 * 24 * 3_600 * 1_000
-/** The two bits of the IP header: Congestion Experienced (RFC 3168 §5). */
-const ECN_CE = 3
 
 export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { control } = seg

@@ -1,8 +1,8 @@
 /** Seventh and eighth of RFC 9293 §3.10.7.4: the data of a segment, and its FIN. */
 
+import { FIN } from '../../../base/wire.ts'
 import { adjmsg, dropEmptyHead } from '../../../streams/mblk/message.ts'
 import { CLOSE_WAIT, CLOSING, ESTABLISHED, FIN_WAIT_1, mayReceive } from '../../../transport/states.ts'
-import { FIN } from '../../wire/tcp.ts'
 import { enterTimeWait, resetLast } from '../close/close.ts'
 import { lastBlocks, memoryInUse, SPENT, segmentBytes } from '../memory.ts'
 import type { Segment } from '../segment.ts'

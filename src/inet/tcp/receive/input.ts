@@ -2,6 +2,9 @@
  * Incoming segments (RFC 9293 §3.10.7): checked, parsed, and dispatched to a connection, a half-open one, one in
  * TIME-WAIT or a listener, if there is any. For any input, the message is freed or queued, and nothing is thrown.
  */
+
+import { u16 } from '../../../base/bytes.ts'
+import { TCP_FLAGS, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -22,10 +25,7 @@ import {
   TRAFFIC_CLASS,
   UD_NOT_UNICAST,
 } from '../../../transport/unitdata.ts'
-import { u16 } from '../../wire/fields.ts'
 import {
-  CONTROL,
-  TCP_HEADER_BYTES,
   TCP_HEADER_MAX,
   tcpAcknowledgment,
   tcpDestinationPort,
@@ -51,7 +51,7 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   tcp.counters['segments-in']++
   if (!isUnitdata(mp)) return drop(tcp, mp, 'indication-malformed')
   const total = mp.cont === null ? 0 : messageBytes(mp.cont)
-  if (total < TCP_HEADER_BYTES) return drop(tcp, mp, 'header-truncated')
+  if (total < TCP_HEADER_SIZE) return drop(tcp, mp, 'header-truncated')
   if (!headerInFront(mp, total)) return drop(tcp, mp, 'no-buffers')
   const data = mp.cont!
   const headerBytes = tcpHeaderBytes(data.bytes, data.rptr, data.wptr, total)
@@ -82,7 +82,7 @@ function headerInFront(mp: Mblk, total: number): boolean {
   const data = mp.cont!
   const have = data.wptr - data.rptr
   if (have >= TCP_HEADER_MAX || have === total) return true
-  if (have >= TCP_HEADER_BYTES && (data.bytes[data.rptr + 12]! >> 4) << 2 <= have) return true
+  if (have >= TCP_HEADER_SIZE && (data.bytes[data.rptr + 12]! >> 4) << 2 <= have) return true
   mp.cont = pullupmsg(data, Math.min(total, TCP_HEADER_MAX))
   return mp.cont !== null
 }
@@ -102,12 +102,12 @@ function readHeader(
   seg.ports = (tcpDestinationPort(bytes, rptr) << 16) | tcpSourcePort(bytes, rptr)
   seg.seq = tcpSequence(bytes, rptr)
   seg.ack = tcpAcknowledgment(bytes, rptr)
-  seg.control = bytes[rptr + CONTROL]!
+  seg.control = bytes[rptr + TCP_FLAGS]!
   seg.window = u16(bytes, rptr + WINDOW)
   seg.urgent = u16(bytes, rptr + URGENT)
   seg.ecn = words[at + TRAFFIC_CLASS]! & 3
   seg.notUnicast = false
-  readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_BYTES, rptr + headerBytes, tcp.settings.mssMin)
+  readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }
 
 /** Takes the header off and hands the payload to the segment. */

@@ -1,8 +1,9 @@
 /** Urgent data as RFC 6093 has it: a mark in the stream, never data beside it. */
 
+import { putU16 } from '../../../base/bytes.ts'
+import { TCP_FLAGS, URG } from '../../../base/wire.ts'
 import { mayReceive } from '../../../transport/states.ts'
-import { putU16 } from '../../wire/fields.ts'
-import { CONTROL, URG, URGENT } from '../../wire/tcp.ts'
+import { URGENT } from '../../wire/tcp.ts'
 import type { Segment } from '../segment.ts'
 import type { Flight } from '../send/flight.ts'
 import { F_FIN_QUEUED, F_ORPHAN, F_UNACCEPTED, F_URGENT_IN, F_URGENT_OUT, type Tcb } from '../tcb.ts'
@@ -57,7 +58,7 @@ export function urgentOut(tcp: Tcp, tcb: Tcb): void {
 export function markUrgent(flight: Flight, bytes: Uint8Array, at: number, seq: number): void {
   const ahead = (flight.sndUp - seq) | 0
   if (ahead <= 0) return
-  bytes[at + CONTROL]! |= URG
+  bytes[at + TCP_FLAGS]! |= URG
   putU16(bytes, at + URGENT, Math.min(ahead, URGENT_MAX))
 }
 

@@ -1,8 +1,9 @@
 /** Processing of an acknowledgment (RFC 9293 §3.10.7.4, fifth; RFC 5681, 6675, 8985). */
+
+import { ECE, FIN, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED } from '../../../transport/states.ts'
-import { ECE, FIN, SYN } from '../../wire/tcp.ts'
 import { CWND_MAX } from '../congestion/control.ts'
 import { memoryInUse, SHORT } from '../memory.ts'
 import { urgentAcknowledged } from '../receive/urgent.ts'

@@ -1,6 +1,6 @@
 /** Sending again, from the same bytes (RFC 6675 §5, RFC 8985; one super-segment where several segments in a row are lost). */
 
-import { ACK, FIN, PSH } from '../../wire/tcp.ts'
+import { ACK, FIN, PSH } from '../../../base/wire.ts'
 import { pipe } from '../congestion/control.ts'
 import { emitSegment } from '../send/emit.ts'
 import { CA_CWR, CA_RECOVERY, type Flight } from '../send/flight.ts'

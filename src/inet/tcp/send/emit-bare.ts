@@ -1,4 +1,6 @@
 /** Segments without a control block: answers to strays, and for half-open and TIME-WAIT records. */
+
+import { ACK, ECE, FIN, IPPROTO_TCP, RST, SYN, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { allocHeader, freeb } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { type ConnectionSettings, ipMarks } from '../../../transport/settings.ts'
@@ -16,7 +18,7 @@ import {
   UD_DONT_FRAGMENT,
   UNITDATA_REQ,
 } from '../../../transport/unitdata.ts'
-import { ACK, ECE, emitTcp, FIN, IPPROTO_TCP, RST, SYN, TCP_HEADER_BYTES } from '../../wire/tcp.ts'
+import { emitTcp } from '../../wire/tcp.ts'
 import {
   HO_FAMILY,
   HO_FLAGS,
@@ -161,9 +163,9 @@ export function emitBare(
 ): void {
   const bytes = begin(tcp, seg.family, seg.words, seg.at + REMOTE, seg.at + LOCAL, seg.ports, marks)
   if (bytes === null) return
-  const at = draft.header!.rptr + TCP_HEADER_BYTES
+  const at = draft.header!.rptr + TCP_HEADER_SIZE
   const options = timestamps ? writeOptions(bytes, at, true, tsValue, tsEcho, NO_BLOCKS, 0) : 0
-  finish(tcp, seg.family, seq, ack, control, window, TCP_HEADER_BYTES + options)
+  finish(tcp, seg.family, seq, ack, control, window, TCP_HEADER_SIZE + options)
 }
 
 /** SYN-ACK of a half-open record (`HO_*` of half-open.ts), by what its listener's settings and the link say now. */
@@ -178,7 +180,7 @@ export function emitSynAck(tcp: Tcp, index: number, { settings }: Listener): voi
   const flags = words[index + HO_FLAGS]!
   const options = writeSynOptions(
     bytes,
-    draft.header!.rptr + TCP_HEADER_BYTES,
+    draft.header!.rptr + TCP_HEADER_SIZE,
     mss,
     (flags & F_WINDOW_SCALE) !== 0 ? (words[index + HO_SCALES]! >> 8) & 0xff : -1,
     (flags & F_SACK) !== 0,
@@ -196,7 +198,7 @@ export function emitSynAck(tcp: Tcp, index: number, { settings }: Listener): voi
     ack,
     control,
     words[index + HO_WINDOW]!,
-    TCP_HEADER_BYTES + options,
+    TCP_HEADER_SIZE + options,
   )
 }
 
@@ -220,7 +222,7 @@ export function emitSynAckTo(
   const mss = announcedMss(tcp, seg.family, settings.maxSegment, seg.words, remote)
   const bytes = begin(tcp, seg.family, seg.words, remote, seg.at + LOCAL, seg.ports, ipMarks(settings))
   if (bytes === null) return
-  const at = draft.header!.rptr + TCP_HEADER_BYTES
+  const at = draft.header!.rptr + TCP_HEADER_SIZE
   const options = writeSynOptions(
     bytes,
     at,
@@ -239,6 +241,6 @@ export function emitSynAckTo(
     (seg.seq + 1) | 0,
     control,
     Math.min(window, WINDOW_MAX),
-    TCP_HEADER_BYTES + options,
+    TCP_HEADER_SIZE + options,
   )
 }

@@ -1,4 +1,6 @@
 /** Segments of a connection on their way out: control block, header, options, payload (RFC 9293 §3.1, §3.10). */
+
+import { ACK, CWR, ECE, IPPROTO_TCP, RST, SYN, TCP_CSUM_OFFSET, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { allocHeader, freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -22,7 +24,7 @@ import {
   UD_DONT_FRAGMENT,
   UNITDATA_REQ,
 } from '../../../transport/unitdata.ts'
-import { ACK, CHECKSUM, CWR, ECE, emitTcp, IPPROTO_TCP, RST, SYN, TCP_HEADER_BYTES } from '../../wire/tcp.ts'
+import { emitTcp } from '../../wire/tcp.ts'
 import { announcedMss } from '../open/start.ts'
 import { writeOptions, writeSynOptions } from '../options.ts'
 import { ackSent } from '../receive/ack-policy.ts'
@@ -79,7 +81,7 @@ export function emitSegment(
   const bytes = header.dblk.bytes
   const at = header.rptr
   const withTimestamps = (tcb.flags & F_TIMESTAMPS) !== 0
-  let size = TCP_HEADER_BYTES
+  let size = TCP_HEADER_SIZE
   if (withTimestamps || sacks > 0) {
     const tsValue = (tcp.nowMs + tcb.tsOffset) | 0
     size += writeOptions(bytes, at + size, withTimestamps, tsValue, tcb.tsRecent, blocks, sacks)
@@ -125,7 +127,7 @@ function noBuffers(tcp: Tcp, payload: Mblk | null): false {
 export function markOffload(header: Mblk, family: number, length: number, mss: number): void {
   header.offload = OFFLOAD_CSUM_NEEDED
   header.csumStart = 0
-  header.csumOffset = CHECKSUM
+  header.csumOffset = TCP_CSUM_OFFSET
   if (length <= mss) return
   header.offload = OFFLOAD_CSUM_NEEDED | (family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6)
   header.gsoSize = mss
@@ -198,10 +200,10 @@ export function emitSyn(tcp: Tcp, tcb: Tcb): void {
   const bytes = header.dblk.bytes
   const at = header.rptr
   const size =
-    TCP_HEADER_BYTES +
+    TCP_HEADER_SIZE +
     writeSynOptions(
       bytes,
-      at + TCP_HEADER_BYTES,
+      at + TCP_HEADER_SIZE,
       announcedMss(tcp, tcb.family, tcb.settings.maxSegment, tcp.arena.words, (request.rptr >> 2) + REMOTE),
       (flags & F_WINDOW_SCALE) !== 0 ? tcb.rcvScale : -1,
       (flags & F_SACK) !== 0,

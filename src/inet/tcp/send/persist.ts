@@ -1,6 +1,6 @@
 /** A window that is closed, and how it is asked for (RFC 9293 §3.8.6.1, RFC 6429). */
 
-import { ACK, FIN, PSH } from '../../wire/tcp.ts'
+import { ACK, FIN, PSH } from '../../../base/wire.ts'
 import { finish } from '../close/close.ts'
 import { orphanMustEnd } from '../close/orphans.ts'
 import { armRetransmit } from '../recover/loss-timer.ts'

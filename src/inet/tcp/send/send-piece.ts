@@ -1,5 +1,6 @@
 /** New data in one segment or super-segment. */
-import { ACK, CWR, FIN, PSH } from '../../wire/tcp.ts'
+
+import { ACK, CWR, FIN, PSH } from '../../../base/wire.ts'
 import { F_CWR_OUT, F_ECN, F_FIN_SENT, F_WINDOW_LIMITED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { corkMoved } from './cork.ts'

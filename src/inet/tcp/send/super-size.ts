@@ -1,11 +1,10 @@
 /** How many bytes leave as one super-segment. */
-import { TCP_HEADER_BYTES } from '../../wire/tcp.ts'
+
+import { PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { ipHeaderBytes } from '../open/start.ts'
 import { F_TIMESTAMPS, F_URGENT_OUT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** Bytes of an IP packet at most. */
-const PACKET_MAX = 65_535
 const TIMESTAMPS_BYTES = 12
 /** A super-segment holds what leaves in a millisecond at the present rate: larger ones would be bursts for the path. */
 const BURST_US = 1_000
@@ -28,8 +27,8 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
   // The urgent pointer is relative to each segment's sequence number, and segmentation does not adjust it.
   if (!tcp.offload || (tcb.flags & F_URGENT_OUT) !== 0) return mss
   const headers =
-    ipHeaderBytes(tcb.family) + TCP_HEADER_BYTES + ((tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0)
-  const most = PACKET_MAX - headers
+    ipHeaderBytes(tcb.family) + TCP_HEADER_SIZE + ((tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0)
+  const most = PACKET_BYTES_MAX - headers
   let bytes = most
   if (tcb.srtt > 0) {
     // As Linux: the window leaves in a round trip, in slow start in half of it.

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest'
+import { u16 } from '../../../base/bytes.ts'
 import { Prng } from '../../../base/prng.ts'
 import { Arena } from '../../../streams/mblk/arena.ts'
 import type { Instance } from '../instance.ts'
 import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
 import { readName } from './names-text.ts'
-import { skipName, u16 } from './question.ts'
+import { skipName } from './question.ts'
 import { DnsWriter } from './writer.ts'
 import { Zone } from './zone.ts'
 

@@ -2,11 +2,13 @@
  * Answers queries from bytes to bytes. A repeated query is answered from a prepared message, which costs a hash, a
  * comparison and a copy, and allocates nothing. A change of the zone discards all prepared messages.
  */
+
+import { u16 } from '../../../base/bytes.ts'
 import { type CopyContext, copyBytes } from '../../../streams/mblk/copy.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from './constants.ts'
 import { appendOpt } from './edns.ts'
 import { readName } from './names-text.ts'
-import { DnsQuestion, LOWER, u16 } from './question.ts'
+import { DnsQuestion, LOWER } from './question.ts'
 import { DnsWriter } from './writer.ts'
 import type { Zone, ZoneAnswer } from './zone.ts'
 

@@ -1,6 +1,8 @@
 /** The OPT record of EDNS (RFC 6891). It belongs to one hop: it is neither passed on nor cached. */
+
+import { putU16, u16 } from '../../../base/bytes.ts'
 import { HEADER_BYTES, OPT_BYTES, TYPE, UDP_BYTES } from './constants.ts'
-import { skipName, u16 } from './question.ts'
+import { skipName } from './question.ts'
 import { recordsOf } from './records.ts'
 
 const ADDITIONAL_COUNT = 10
@@ -22,10 +24,10 @@ export function appendOpt(
   const opt = start + length
   for (let i = opt; i < opt + OPT_BYTES; i++) into[i] = 0
   into[opt + 2] = TYPE.OPT
-  setU16(into, opt + 3, UDP_BYTES)
+  putU16(into, opt + 3, UDP_BYTES)
   into[opt + 5] = extendedRcode
   into[opt + 7] = isSecure ? DNSSEC_OK : 0
-  setU16(into, start + ADDITIONAL_COUNT, u16(into, start + ADDITIONAL_COUNT) + 1)
+  putU16(into, start + ADDITIONAL_COUNT, u16(into, start + ADDITIONAL_COUNT) + 1)
   return length + OPT_BYTES
 }
 
@@ -53,11 +55,6 @@ export function withoutOpt(message: Uint8Array): Uint8Array | null {
   const { start, ttlAt } = records[index]!
   if (additional < 0 || message[ttlAt] !== 0) return null
   const shorter = message.slice(0, start)
-  setU16(shorter, ADDITIONAL_COUNT, additional)
+  putU16(shorter, ADDITIONAL_COUNT, additional)
   return shorter
-}
-
-function setU16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >> 8
-  bytes[at + 1] = value
 }

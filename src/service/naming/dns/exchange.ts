@@ -1,4 +1,6 @@
 /** Asks DNS servers one question: over UDP, and over TCP if the answer is too long for that. */
+
+import { putU16, u16 } from '../../../base/bytes.ts'
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { destination, UdpEndpoint } from '../../../socket/endpoint.ts'
@@ -9,7 +11,7 @@ import { messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
 import { FLAG, HEADER_BYTES, RCODE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
-import { LOWER, skipName, u16 } from './question.ts'
+import { LOWER, skipName } from './question.ts'
 
 /** Copies of a query that one server gets over UDP. */
 const SENDS = 2
@@ -73,8 +75,7 @@ async function exchange(
 ): Promise<Uint8Array | null> {
   const asked = query.slice()
   const id = host.runtime.random.below(65_536)
-  asked[0] = id >> 8
-  asked[1] = id
+  putU16(asked, 0, id)
   const answer = await overUdp(host, server, asked, timeoutMs)
   const isCut = answer !== null && (u16(answer, 2) & FLAG.TC) !== 0
   return isCut ? overTcp(host, server, asked, timeoutMs) : answer

@@ -2,6 +2,8 @@
  * Parses a query in one pass without allocating: RFC 1035 §4.1, and the size and version of RFC 6891. One object serves
  * a whole server.
  */
+
+import { u16 } from '../../../base/bytes.ts'
 import {
   CLASS_IN,
   FLAG,
@@ -107,8 +109,6 @@ export class DnsQuestion {
     return this.hasEdns ? OPT_BYTES : 0
   }
 }
-
-export const u16 = (bytes: Uint8Array, at: number): number => (bytes[at]! << 8) | bytes[at + 1]!
 
 /** @returns where it ends; -1 if it does not */
 export function skipName(bytes: Uint8Array, from: number, end: number): number {

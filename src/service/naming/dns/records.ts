@@ -1,6 +1,8 @@
 /** Where the records of a message lie (RFC 1035 §4.1.3). */
+
+import { u16 } from '../../../base/bytes.ts'
 import { HEADER_BYTES } from './constants.ts'
-import { skipName, u16 } from './question.ts'
+import { skipName } from './question.ts'
 
 /** Indices into the message. */
 export interface RecordPlace {

@@ -1,12 +1,13 @@
 /** Finds the addresses of names for the sockets of a node: in its table of hosts, and then by asking its DNS servers. */
 import { formatAddress, fromV4Word, fromWords } from '../../../base/address.ts'
+import { u16 } from '../../../base/bytes.ts'
 import { addressesOfHost, isLocalhost } from '../../../base/hosts.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
 import { askServers } from './exchange.ts'
 import { isDnsName, readName } from './names-text.ts'
-import { skipName, u16 } from './question.ts'
+import { skipName } from './question.ts'
 import { shortestTtl } from './ttl.ts'
 import { DnsWriter } from './writer.ts'
 

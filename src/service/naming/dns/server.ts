@@ -1,4 +1,6 @@
 /** The DNS server of a node, on UDP and TCP. A UDP query is answered in the same turn, unless it is forwarded. */
+
+import { u16 } from '../../../base/bytes.ts'
 import { type Counters, makeCounters } from '../../../base/counters.ts'
 import { UdpEndpoint } from '../../../socket/endpoint.ts'
 import type { SocketHost } from '../../../socket/host.ts'
@@ -11,7 +13,6 @@ import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
 import { HEADER_BYTES, MESSAGE_BYTES_MAX, RCODE, UDP_BYTES } from './constants.ts'
 import { Forwarder, type ServerAddress } from './forwarder.ts'
 import { readName } from './names-text.ts'
-import { u16 } from './question.ts'
 import { DnsStreams } from './streams.ts'
 import type { Zone } from './zone.ts'
 

@@ -1,4 +1,6 @@
 /** DNS over TCP: RFC 7766. Each message has its length in front. A connection is answered query by query, in order. */
+
+import { u16 } from '../../../base/bytes.ts'
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts'
@@ -86,7 +88,7 @@ class Connection {
   private read(): void {
     while (!this.isBusy && this.rest === null && !this.isOver) {
       const { bytes } = this
-      const size = this.length < LENGTH_BYTES ? 0 : (bytes[0]! << 8) | bytes[1]!
+      const size = this.length < LENGTH_BYTES ? 0 : u16(bytes, 0)
       if (size > QUERY_BYTES_MAX) return this.end()
       const wanted = this.length < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + size
       if (this.length < wanted) {

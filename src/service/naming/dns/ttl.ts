@@ -1,6 +1,7 @@
 /** How long the records of an answer may be cached. */
+
+import { u16 } from '../../../base/bytes.ts'
 import { RCODE, TYPE } from './constants.ts'
-import { u16 } from './question.ts'
 import { recordsOf } from './records.ts'
 
 const TTL_SECONDS_MAX = 3_600

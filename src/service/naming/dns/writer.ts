@@ -1,4 +1,6 @@
 /** Writes messages of DNS, with names compressed where that is allowed. */
+
+import { putU16 } from '../../../base/bytes.ts'
 import {
   CLASS_IN,
   HEADER_BYTES,
@@ -60,8 +62,7 @@ export class DnsWriter {
   }
 
   setU16(at: number, value: number): void {
-    this.bytes[at] = value >>> 8
-    this.bytes[at + 1] = value
+    putU16(this.bytes, at, value)
   }
 
   raw(bytes: ArrayLike<number>): void {
