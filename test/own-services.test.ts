@@ -59,8 +59,8 @@ describe('services.own', () => {
     expect(said).toBe(`closed 2\nclosed 1\nthe service c does not start: ${bad}:2: no licence\n`)
   })
 
-  it('dry runs of a node and of a lab refuse a wrong option', async () => {
-    const services = `{ own: { greeter: { module: ${GREETER}, port: seven } } }`
+  it('dry runs of a node and of a lab refuse a wrong option, at its line', async () => {
+    const services = `{ own: { greeter: { module: ${GREETER},\n    port: seven } } }`
     const ofNode = file('n1.yaml', `version: 1\nname: n1\nservices: ${services}\n`)
     const ofLab = file('l.yaml', `version: 1\nname: l\nnodes: { n1: { services: ${services} } }\n`)
     for (const words of [
@@ -68,7 +68,7 @@ describe('services.own', () => {
       ['lab', 'up', ofLab],
     ])
       expect(await node('dist/cli/main.js', ...words, '--dry-run')).toMatch(
-        /^exit 78: .*services\.own\.greeter\.port: /,
+        /^exit 78: .*\.yaml:4:11: .*services\.own\.greeter\.port: /,
       )
   })
 })

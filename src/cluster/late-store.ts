@@ -51,19 +51,48 @@ export function lateStore(
   })
 }
 
-/** A {@link lateStore} for a service of a node, which logs the event `SERVICE.no-store` while the store cannot be reached. */
-export function storeOfService(
-  host: SocketHost,
+export const storeAt = (
   [address = '127.0.0.1', ...others]: readonly string[],
   port: number,
-  service: string,
-  what: string,
-): StoreClient {
-  return lateStore(host, { address, others, port }, error =>
-    host.runtime.event(
-      'warn',
-      `${service}.no-store`,
-      `${what} cannot be reached: ${(error as Error).message}`,
-    ),
-  )
+): StoreConnectOptions => ({
+  address,
+  others,
+  port,
+})
+
+/** Logs why a store cannot be reached. */
+export const noStore =
+  (runtime: SocketHost['runtime'], event: string) =>
+  (error: unknown): void =>
+    runtime.event('warn', event, `the store cannot be reached: ${(error as Error).message}`)
+
+/** The one client that a node has of a store. */
+export class SharedStore {
+  /** Its `close` does nothing, since other services still use it. */
+  readonly client: StoreClient
+  private readonly host: SocketHost
+  private readonly owned: StoreClient
+  private readonly events = new Set<string>()
+  /** Resolves if the first attempt to reach the store fails. */
+  private readonly failure: Promise<unknown>
+
+  constructor(host: SocketHost, addresses: readonly string[], port: number) {
+    let onFailed!: (error: unknown) => void
+    this.failure = new Promise(resolve => {
+      onFailed = resolve
+    })
+    this.host = host
+    this.owned = lateStore(host, storeAt(addresses, port), onFailed)
+    this.client = new StoreClient({ ...this.owned.api, close() {} })
+  }
+
+  /** Logs this event, once, if the first attempt to reach the store fails. */
+  warnAs(event: string): void {
+    if (!this.events.has(event)) void this.failure.then(noStore(this.host.runtime, event))
+    this.events.add(event)
+  }
+
+  close(): Promise<void> {
+    return this.owned.close()
+  }
 }

@@ -1,4 +1,5 @@
 /** In which order nodes start and end. */
+import { anyService } from './service-places.ts'
 import type { LabNode } from './topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
@@ -40,10 +41,10 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
  * The order in which nodes end, lowest number first. A node that uses another node's store removes its entries there,
  * such as names, and services with their state. That needs the store and the path to it.
  */
-export function endingTurn({ services }: Pick<LabNode, 'services'>): 0 | 1 | 2 {
-  const usesStore = Object.values(services).some(
-    service => typeof service === 'object' && Object.hasOwn(service, 'store'),
-  )
+export function endingTurn({ services, cluster }: Pick<LabNode, 'services' | 'cluster'>): 0 | 1 | 2 {
+  const usesStore =
+    (cluster !== undefined && anyService(services, 'usesClusterStore')) ||
+    Object.values(services).some(service => typeof service === 'object' && Object.hasOwn(service, 'store'))
   if (!usesStore) return 2
   // Others may use its own store.
   return Object.hasOwn(services, 'store') ? 1 : 0

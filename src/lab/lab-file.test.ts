@@ -338,9 +338,9 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     [
       'services that nobody offers',
       'nodes:\n  a: {services: [ecko]}',
-      ':4:17: nodes.a.services: ecko: unknown key "ecko"; did you mean "echo"?',
+      ':4:18: nodes.a.services.ecko: unknown key "ecko"; did you mean "echo"?',
     ],
-    ['ports that are none', 'nodes: {a: {services: {echo: {port: 70000}}}}', 'nodes.a.services: echo'],
+    ['ports that are none', 'nodes: {a: {services: {echo: {port: 70000}}}}', 'nodes.a.services.echo.port: '],
     ['modules that are several', 'nodes: {a: {modules: [{x: 1, y: 2}]}}', 'nodes.a.modules: [0]'],
     [
       'impairments that are none',

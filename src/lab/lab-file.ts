@@ -1,19 +1,19 @@
 /** Reads a lab file: YAML, shape, meaning. Errors are reported with line and column. */
 
-import { isIP } from 'node:net'
 import { dirname } from 'node:path'
+import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { readTextFile } from '../host/text-file.ts'
-import { suggestion } from '../node/did-you-mean.ts'
-import { ConfigError, ConfigFile, problemText } from '../node/yaml-reader.ts'
-import { cidrAddress } from './addressing.ts'
+import { checkOwnServices } from '../node/check-own-services.ts'
+import { servicesSchema } from '../node/config-services.ts'
+import { ConfigFile, problemText } from '../node/yaml-reader.ts'
 import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
-import { labSchema } from './schema.ts'
-import { withPlaces } from './service-places.ts'
-import type { LabMode, LabNode, Topology } from './topology.ts'
+import { type LabInput, labSchema } from './schema.ts'
+import { placeServices } from './service-places.ts'
+import type { LabMode, Topology } from './topology.ts'
 import { unitlessNumbers } from './unitless.ts'
 
 export interface LabFileOptions {
@@ -50,15 +50,16 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const placed = {
     ...topology,
-    nodes: topology.nodes.map(node => withAddresses(withPlaces(node, mode, options.directory), topology)),
+    nodes: placeServices(
+      input,
+      topology,
+      directory,
+      (path, message) => void complaints.push({ path, message }),
+    ),
   }
+  refuse(file, complaints)
   // Only a lab that fits together makes node files to be checked.
-  if (complaints.length === 0) complaints.push(...misspelledNodes(placed))
-  const all = complaints.length > 0 ? complaints : checkNodes(placed)
-  if (all.length > 0) {
-    const problems = all.map(({ path, message }) => file.problem(path, message))
-    throw new ConfigError(name, problems)
-  }
+  refuse(file, checkNodes(placed))
   if (options.warn !== undefined)
     for (const { path, message } of unitlessNumbers(file.value))
       options.warn(problemText(name, file.problem(path, message)))
@@ -70,46 +71,30 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
   return parseLab(path, readTextFile(path), { directory: dirname(path), ...options })
 }
 
-/** Services name the nodes that they need, since a lab gives those their addresses. */
-const NAMING_NODES = ['member', 'names', 'nfs', 'balancer'] as const
-const NODE_KEYS = ['store', 'backends'] as const
-
-function withAddresses(node: LabNode, { nodes }: Topology): LabNode {
-  const addressOf = (place: unknown): unknown => {
-    if (Array.isArray(place)) return place.map(addressOf)
-    if (isRecord(place)) return { ...place, address: addressOf(place['address']) }
-    const [address] = nodes.find(({ name }) => name === place)?.addresses ?? []
-    return address === undefined ? place : cidrAddress(address)
-  }
-  const placed = (service: unknown): unknown => {
-    if (Array.isArray(service)) return service.map(placed)
-    if (!isRecord(service)) return service
-    const given = NODE_KEYS.filter(key => service[key] !== undefined)
-    return { ...service, ...Object.fromEntries(given.map(key => [key, addressOf(service[key])])) }
-  }
-  const named = NAMING_NODES.filter(name => node.services[name] !== undefined)
-  const services = Object.fromEntries(named.map(name => [name, placed(node.services[name])]))
-  return { ...node, services: { ...node.services, ...services } as LabNode['services'] }
+/**
+ * Loads the services of a user's that a lab file names, and checks their options.
+ * @param topology - as read from that file
+ * @throws {@link ConfigError} for options that are wrong; StackError for a file that does not load
+ */
+export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
+  const complaints: Complaint[] = []
+  for (const { name, services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
+    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/'))
+      complaints.push({ path: ['nodes', name, ...path], message })
+  if (complaints.length > 0) refuse(new ConfigFile(path, readTextFile(path)), complaints)
 }
 
-/** Stores that {@link withAddresses} did not resolve, and whose names are close to that of a node. */
-function misspelledNodes({ nodes }: Topology): Complaint[] {
-  const names = nodes.map(({ name }) => name)
-  return nodes.flatMap(({ name, services }) =>
-    // A balancer also takes the names of hosts outside the lab.
-    NAMING_NODES.filter(service => service !== 'balancer').flatMap(service => {
-      const settings: unknown = services[service]
-      return (isRecord(settings) ? [settings['store']].flat() : []).flatMap(store => {
-        const hint = typeof store === 'string' && isIP(store) === 0 ? suggestion(store, names) : ''
-        const path = ['nodes', name, 'services', service, 'store']
-        return hint === '' ? [] : [{ path, message: `there is no node ${store}${hint}` }]
-      })
+/** A node without services of its own has those under `defaults`, so that is where their mistakes stand. */
+function refuse(file: ConfigFile, complaints: readonly Complaint[]): void {
+  const { nodes } = file.value as LabInput
+  file.refuse(
+    complaints.map(({ path, message }) => {
+      const [top, name = '', key] = path
+      const isDefault = top === 'nodes' && key === 'services' && nodes[name]?.services === undefined
+      return { path: isDefault ? ['defaults', 'node', ...path.slice(2)] : path, message }
     }),
   )
 }
-
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null
 
 function labMode(mode: string): LabMode {
   if (mode === 'netns' || mode === 'inproc' || mode === 'sim') return mode

@@ -1,11 +1,9 @@
 /** Files of a user's own that nodes of a lab load: whether they do load is known before anything stops for them. */
 
 import { isAbsolute } from 'node:path'
-import * as v from 'valibot'
 import { checkModules } from '../node/check-modules.ts'
-import { checkOwnServices } from '../node/check-own-services.ts'
-import { servicesSchema } from '../node/config-services.ts'
 import { importFile } from '../node/module-loader.ts'
+import { serviceFiles } from './service-places.ts'
 import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
 const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : Object.keys(push)[0]!)
@@ -25,15 +23,5 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
     // A lab file that was read has whole paths; all else are names.
     if (node.kind !== 'linux') await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/')
   }
-  for (const file of new Set(nodes.flatMap(programsOf).filter(isAbsolute))) await importFile(file, '/')
-  for (const { name, services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
-    await checkOwnServices(v.parse(servicesSchema, services), '/', `nodes.${name}.`)
-}
-
-function programsOf({ services: { programs } }: LabNode): string[] {
-  if (typeof programs !== 'object') return []
-  return Object.values(programs).flatMap(program => {
-    const file = typeof program === 'string' ? program : (program as { readonly module?: unknown }).module
-    return typeof file === 'string' ? [file] : []
-  })
+  for (const file of new Set(nodes.flatMap(serviceFiles).filter(isAbsolute))) await importFile(file, '/')
 }

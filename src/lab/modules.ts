@@ -9,7 +9,7 @@ import { Registry } from '../streams/registry.ts'
 import type { Complaint } from './complaints.ts'
 import { ETHER } from './ethernet.ts'
 import type { LabInput } from './schema.ts'
-import { WITH_FILES } from './service-places.ts'
+import { replaceOptions } from './service-places.ts'
 import type { LabModule, LabNode } from './topology.ts'
 
 const BUILTIN = new Registry()
@@ -79,37 +79,14 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
     return {
       ...node,
       modules: place([...path, 'modules'], node.modules),
-      services: WITH_FILES.reduce(
-        (services, key) =>
-          placeFiles(services, key, (name, file) =>
-            attempt([...path, 'services', key, name], () => fileOf(file, directory), file),
-          ),
-        node.services,
+      services: replaceOptions(node, 'module', (file, at) =>
+        attempt(at, () => fileOf(file, directory), file),
       ),
       ...(load.length === 0 ? {} : { load }),
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }
   return { nodes: nodes.map(withModules), complaints }
-}
-
-/** Services of a user's own, with their files. @param find - the file of one */
-function placeFiles(
-  services: LabNode['services'],
-  key: string,
-  find: (name: string, file: string) => string,
-): LabNode['services'] {
-  const programs = services[key]
-  if (typeof programs !== 'object') return services
-  const placedAll = Object.entries(programs).map(([name, program]) => {
-    if (typeof program === 'string') return [name, find(name, program)]
-    const { module } = (program ?? {}) as { readonly module?: unknown }
-    return [
-      name,
-      typeof module === 'string' ? { ...(program as object), module: find(name, module) } : program,
-    ]
-  })
-  return { ...services, [key]: Object.fromEntries(placedAll) }
 }
 
 function fileOf(name: string, directory: string): string {

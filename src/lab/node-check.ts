@@ -16,7 +16,6 @@ import { type LabNode, linksOf, type Topology } from './topology.ts'
 
 /** The keys of a node file that a lab file hands on, and what the lab calls them. */
 const HANDED_ON: readonly (readonly [RegExp, string])[] = [
-  [/^services(?:\.|$)/, 'services'],
   [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
   [/^links\[0\]\.mtu$/, 'mtu'],
   [/^autopush(?:\.|\[|$)/, 'autopush'],
@@ -83,6 +82,9 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
     if (error instanceof NodeLimit) return [{ path, message: `${node.name} ${error.message}` }]
     if (!(error instanceof ConfigError)) throw error
     return error.problems.map(({ where, message }) => {
+      const keys = where.split(/\.|(?=\[)/).map(key => (key.startsWith('[') ? Number(key.slice(1, -1)) : key))
+      if (keys[0] === 'services') return { path: [...path, ...keys], message }
+      if (keys[0] === 'cluster') return { path: keys, message }
       const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
       const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
       return {

@@ -3,6 +3,7 @@ import type { NodeConfigInput } from '../node/config-schema.ts'
 import { cidrAddress, familyOf } from './addressing.ts'
 import { hostsOf } from './hosts.ts'
 import { type ImpairModule, impairModules } from './impairments.ts'
+import { anyService } from './service-places.ts'
 import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
 
 /** The link of a stack node in mode netns. */
@@ -36,15 +37,17 @@ export interface NodeSockets {
 }
 
 /**
- * A node's settings from the lab file in the form of a node file: the modules that it loads and pushes by itself, and
- * its DNS servers.
+ * A node's settings from the lab file in the form of a node file: the modules that it loads and pushes by itself, its
+ * DNS servers and its cluster.
  */
 export function inheritedConfig({
   load,
   autopush,
   dns,
-}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns'> {
+  cluster,
+}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'cluster'> {
   return {
+    ...(cluster === undefined ? {} : { cluster }),
     ...(dns === undefined ? {} : { dns }),
     ...(load === undefined ? {} : { modules: [...load] }),
     ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
@@ -70,7 +73,7 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
         kernel: { addresses: [...node.kernel] },
       },
     ],
-    ...(Object.hasOwn(node.services, 'balancer') ? { forwarding: node.forward ?? true } : {}),
+    ...(anyService(node.services, 'forwards') ? { forwarding: node.forward ?? true } : {}),
     routes: defaultRoutes(node),
     hosts: hostsOf(topology),
     services: { ...node.services },

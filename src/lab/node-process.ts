@@ -18,7 +18,7 @@ import { withNodeView } from './namespace-view.ts'
 import type { NamespaceSite } from './namespaces.ts'
 import { nodeConfigOf } from './node-file.ts'
 import { nodeProgram } from './node-program.ts'
-import { WITH_FILES } from './service-places.ts'
+import { serviceFiles } from './service-places.ts'
 import { type LabNode, namespaceName, type Topology } from './topology.ts'
 
 const EXEC_TIMEOUT_MS = 30_000
@@ -101,9 +101,7 @@ export function startNode(
   for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
   writeNodeFile(place, node)
   // Services of a user's own import the package: they and the node have to have the same one.
-  const main = WITH_FILES.some(key => Object.hasOwn(node.services, key))
-    ? compiledFile('cli/main.js')
-    : nodeProgram()
+  const main = serviceFiles(node).length > 0 ? compiledFile('cli/main.js') : nodeProgram()
   journal.write({ kind: 'process', node: node.name })
   withholdDescriptors()
   const log = openSync(directory.log(node.name), 'a', 0o600)

@@ -3,6 +3,8 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
 import { dnsSchema } from '../node/config-schema.ts'
+import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
+import { portNumber } from '../service/options.ts'
 import { isCidr } from './addressing.ts'
 
 /** A namespace is called LAB-NODE, and a node's name is also an interface's (at most 15 bytes). */
@@ -223,6 +225,26 @@ export const labSchema = v.strictObject({
   uplink: v.pipe(
     v.optional(name),
     v.description('A node whose namespace leads out: from there all nodes reach what this host reaches'),
+  ),
+  cluster: v.pipe(
+    v.optional(
+      v.strictObject({
+        name: v.pipe(v.optional(clusterName), v.description("The lab's name by default")),
+        store: v.pipe(
+          v.optional(
+            v.union(
+              [v.string(), v.pipe(v.array(v.string()), v.minLength(1), v.maxLength(STORES_MAX))],
+              'must be a node, or a list of them',
+            ),
+          ),
+          v.description(
+            'The node that has the store, or several, by name or address; each node itself by default',
+          ),
+        ),
+        port: v.optional(portNumber),
+      }),
+    ),
+    v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
   ),
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),

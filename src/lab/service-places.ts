@@ -1,41 +1,83 @@
-/** Where the services of a lab's nodes keep their files: the file of a node is written elsewhere than the lab's, so paths are made whole. */
+/** Completes the options of services that name nodes, folders or files, as their declarations say under `inLab`. */
 
 import { resolve } from 'node:path'
 import { DECLARED } from '../node/config-services.ts'
-import type { LabMode, LabNode } from './topology.ts'
+import { suggestion } from '../node/did-you-mean.ts'
+import type { LabMeaning, ServiceInfo } from '../service/declaration.ts'
+import { cidrAddress } from './addressing.ts'
+import type { Complain, LabKeyPath } from './complaints.ts'
+import type { LabInput } from './schema.ts'
+import type { LabNode, Topology } from './topology.ts'
 
-/** Each node has a folder of its own in these directories, named as the node. */
-const OWN_FOLDERS = DECLARED.filter(([, service]) => service.hasOwnDirectory).map(([name]) => name)
+type Services = LabNode['services']
+type Replace = (text: string, path: LabKeyPath) => string
 
-/** Services whose entries name files of a user's. */
-export const WITH_FILES = ['programs', 'own']
+/** Whether one of these services has a flag of its declaration set. */
+export const anyService = (services: Services, flag: keyof ServiceInfo): boolean =>
+  DECLARED.some(([name, info]) => info[flag] === true && Boolean(services[name]))
 
-type Options = Readonly<Record<string, unknown>>
-
-const isMap = (value: unknown): value is Options => typeof value === 'object' && value !== null
-
-function inPlace(options: Options, base: string, ...below: string[]): Options {
-  const { directory } = options
-  return typeof directory === 'string'
-    ? { ...options, directory: resolve(base, directory, ...below) }
-    : options
+/** A copy of a value, with the texts at a pattern of keys replaced. Values of a wrong shape are reported later. */
+function replaceAt(value: unknown, pattern: readonly string[], path: LabKeyPath, replace: Replace): unknown {
+  if (Array.isArray(value)) return value.map((item, i) => replaceAt(item, pattern, [...path, i], replace))
+  const [first, ...rest] = pattern
+  if (first === undefined) return typeof value === 'string' ? replace(value, path) : value
+  if (typeof value !== 'object' || value === null) return value
+  const entries = Object.entries(value).map(([key, inner]) => [
+    key,
+    first === '*' || first === key ? replaceAt(inner, rest, [...path, key], replace) : inner,
+  ])
+  return Object.fromEntries(entries)
 }
 
-/** All nodes may serve the same files. In virtual time every node has a disk of its own for the rest. */
-export function withPlaces(node: LabNode, mode: LabMode, base = '.'): LabNode {
-  const services = { ...node.services }
-  const { files, nfs } = services
-  if (isMap(files)) services['files'] = inPlace(files, base)
-  if (isMap(nfs) && isMap(nfs['exports'])) {
-    const exports = Object.entries(nfs['exports']).map(([name, given]) => [
-      name,
-      isMap(given) ? inPlace(given, base) : given,
-    ])
-    services['nfs'] = { ...nfs, exports: Object.fromEntries(exports) }
+/** The services of a node, with all options of one meaning replaced. */
+export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning, replace: Replace): Services {
+  let replaced: unknown = services
+  for (const [service, { inLab = {} }] of DECLARED)
+    for (const [pattern, declared] of Object.entries(inLab))
+      if (declared === meaning && Object.hasOwn(services, service))
+        replaced = replaceAt(replaced, [service, ...pattern.split('.')], ['nodes', name, 'services'], replace)
+  return replaced as Services
+}
+
+/** The files of a user's that the services of a node name. */
+export function serviceFiles(node: LabNode): string[] {
+  const files: string[] = []
+  replaceOptions(node, 'module', file => {
+    files.push(file)
+    return file
+  })
+  return files
+}
+
+/**
+ * The nodes of a lab with their cluster, addresses in place of the names of nodes, and whole paths, since a node's file
+ * is written elsewhere than the lab's.
+ */
+export function placeServices(
+  input: LabInput,
+  { nodes, mode }: Topology,
+  base: string,
+  complain: Complain,
+): LabNode[] {
+  const names = nodes.map(({ name }) => name)
+  const addressOf: Replace = (text, path) => {
+    const [address] = nodes.find(({ name }) => name === text)?.addresses ?? []
+    if (address !== undefined) return cidrAddress(address)
+    if (names.includes(text)) complain(path, `${text} has no address`)
+    else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
+    return text
   }
-  for (const name of mode === 'sim' ? [] : OWN_FOLDERS) {
-    const given = services[name]
-    if (isMap(given)) services[name] = inPlace(given, base, node.name)
+  const cluster = input.cluster && {
+    name: input.name,
+    ...(replaceAt(input.cluster, ['store'], ['cluster'], addressOf) as object),
   }
-  return { ...node, services }
+  return nodes.map(given => {
+    const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
+    node.services = replaceOptions(node, 'node', addressOf)
+    node.services = replaceOptions(node, 'path', path => resolve(base, path))
+    // In virtual time every node has a disk of its own.
+    if (mode !== 'sim')
+      node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
+    return node
+  })
 }

@@ -47,6 +47,8 @@ export interface LabNode {
    * routers.
    */
   readonly dns?: NonNullable<NodeConfigInput['dns']>
+  /** As in a node file; absent for none. */
+  readonly cluster?: NonNullable<NodeConfigInput['cluster']>
   /** Programs of other processes may use its sockets. */
   readonly ipc: boolean
   /** Addresses that it takes packets for, while another node answers for them. */

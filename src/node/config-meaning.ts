@@ -1,11 +1,10 @@
 /** Checks of a node's configuration as a whole, beyond the shape of each value. Does not deal with files. */
 import * as v from 'valibot'
-import { KERNEL_SERVICES, kernelPlaceOf } from '../service/kernel-options.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { configured, type ServiceName, servicePlaces } from './config-services.ts'
 
-interface Contradiction {
+export interface Contradiction {
   readonly path: ConfigPath
   readonly message: string
 }
@@ -38,12 +37,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
       say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
   }
   checkNetwork(config, say)
-  return found.concat(
-    switchLinks(config),
-    servicePorts(config),
-    kernelPlaces(config),
-    declaredProblems(config),
-  )
+  return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 
 /** A switch has frames alone: nothing that needs an address. */
@@ -59,7 +53,7 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   }
   if (config.routes.length > 0 || config.forwarding)
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
-  if (servicePlaces(config.services).length > 0 || config.services.member !== null)
+  if (servicePlaces(config.services).length > 0)
     found.push({ path: ['services'], message: 'a switch has no addresses, so nobody could reach them' })
   return found
 }
@@ -77,20 +71,6 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
       },
     ]
   })
-}
-
-/** Services that can listen on a single address of the node. */
-const WITH_ADDRESS = ['files', 'nfs', 'etcd']
-
-function kernelPlaces({ services }: NodeConfig): Contradiction[] {
-  const found: Contradiction[] = []
-  for (const service of KERNEL_SERVICES) {
-    const { kernel = false, address } = kernelPlaceOf(services[service])
-    if (kernel || address === undefined || WITH_ADDRESS.includes(service)) continue
-    const message = 'on the node it listens on all addresses: add {kernel: true}, or leave this out'
-    found.push({ path: ['services', service, 'address'], message })
-  }
-  return found
 }
 
 function servicePorts({ services }: NodeConfig): Contradiction[] {

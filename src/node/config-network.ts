@@ -14,7 +14,7 @@ import { StackError } from '../base/errors.ts'
 import { IPV6_MTU_MIN } from '../base/wire.ts'
 import { hasZone } from '../base/zone.ts'
 import { ADDRESSES_MAX, addressFault } from '../inet/ip/addresses.ts'
-import { HOPS_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
+import { ROUTES_MAX } from '../inet/ip/routes.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { MODULES_MAX } from '../streams/plumbing.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config-schema.ts'
@@ -41,7 +41,6 @@ export function checkNetwork(config: NodeConfig, say: Say): void {
   checkLinks(config, say)
   if (config.kind === 'switch') return
   checkRoutes(config, checkAddresses(config, say), say)
-  checkFarms(config, say)
 }
 
 /** Counts how often each key was seen. */
@@ -164,20 +163,4 @@ function prefixesOf({ to }: RouteConfig, via: IpAddress | null): string[] {
 function linkTo(address: IpAddress, subnets: readonly Subnet[]): string | undefined {
   const near = subnets.filter(({ prefix }) => prefixContains(prefix, address))
   return near.toSorted((a, b) => b.prefix.length - a.prefix.length)[0]?.link
-}
-
-function checkFarms({ services: { balancer, names } }: NodeConfig, say: Say): void {
-  const path = ['services', 'balancer']
-  const count = counter()
-  let backends = 0
-  for (const farm of balancer?.farms ?? []) {
-    if (farm.service !== null && names === null)
-      say(path, `the backends of "${farm.service}" come from naming: add {names: {store: ADDRESS}}`)
-    const transport = farm.protocol === 'udp' ? 'udp' : 'tcp'
-    for (const port of new Set(farm.ports))
-      if (count(`${farm.address} ${transport} ${port}`) === 2)
-        say(path, `${transport} port ${port} of ${farm.address} is balanced twice`)
-    if (farm.mode !== 'requests') backends += farm.backends?.length ?? 0
-  }
-  if (backends > HOPS_MAX) say(path, `${backends} backends: a balancer has at most ${HOPS_MAX}`)
 }

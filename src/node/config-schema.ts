@@ -8,8 +8,9 @@ import { MTU_MAX, MTU_MIN } from '../base/wire.ts'
 import { FILES_MAX } from '../driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
+import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
-import { servicesSchema } from './config-services.ts'
+import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
 
 export const LINKS_MAX = 64
@@ -388,6 +389,7 @@ export const nodeSchema = v.pipe(
       ),
     ),
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
+    cluster: v.optional(clusterSchema),
     services: v.optional(servicesSchema, {}),
     autopush: v.pipe(
       v.optional(v.record(v.string(), v.array(modulePush)), {}),
@@ -404,6 +406,7 @@ export const nodeSchema = v.pipe(
   }),
   v.title('Putnext node'),
   v.description('One node: its links, routes, services and limits'),
+  v.transform(config => ({ ...config, services: inCluster(config.services, config.cluster) })),
 )
 
 /** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */

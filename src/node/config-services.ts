@@ -1,6 +1,7 @@
 /** The part `services` of a node's configuration. All of it follows from the declarations of the services. */
 import * as v from 'valibot'
-import type { ServiceInfo, ServicePort } from '../service/declaration.ts'
+import { NO_CLUSTER } from '../service/cluster-options.ts'
+import type { ClusterConfig, ServiceInfo, ServicePort } from '../service/declaration.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
 import { SERVICES } from '../service/services.ts'
 import { didYouMean } from './did-you-mean.ts'
@@ -44,6 +45,15 @@ export const configured = (services: ServicesConfig) =>
     const options: unknown = services[name] ?? null
     return options === null ? [] : [{ name, info, options }]
   })
+
+/** The options of all services, completed from the key `cluster`. */
+export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_CLUSTER): ServicesConfig {
+  const completed = configured(services).map(({ name, info, options }) => [
+    name,
+    info.inCluster?.(options, cluster) ?? options,
+  ])
+  return { ...services, ...Object.fromEntries(completed) }
+}
 
 export const servicePlaces = (
   services: ServicesConfig,

@@ -21,7 +21,7 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
   [
     'the interface of a store that is not there',
     `${HEAD}services: [etcd]\n`,
-    ['3:11: services.etcd: it is the interface of a store: add {store: {directory: PATH}}'],
+    ['3:12: services.etcd: it is the interface of a store: add {store: {directory: PATH}}'],
   ],
   ['a key twice', `${HEAD}seed: 1\nseed: 2\n`, ['4:1: keys must be unique: "seed" is here already']],
   [
@@ -269,10 +269,7 @@ describe('node/config', () => {
     ],
     ['services: {member: {cluster: a/b}}', 'services.member.cluster: has no slash'],
     ['services: {member: {cluster: shop, store: keeper}}', 'services.member.store: must be an address'],
-    [
-      'services: [mapreduce]',
-      'services.mapreduce: it works for a cluster: add {member: {cluster: NAME, store: ADDRESS}}',
-    ],
+    ['services: [mapreduce]', 'services.mapreduce: it works for a cluster: add {member: true}'],
     ['services: [balancer]', 'balancer needs an address'],
     [
       'services: {balancer: {address: 10.0.0.9, port: 80, backends: [10.0.0.1]}}',
@@ -326,7 +323,8 @@ describe('node/config', () => {
       'a service has 1 to 62 lower-case letters',
     ],
     ['services: [jobs]', 'jobs needs a directory: write services as {jobs: {directory: PATH}}'],
-    ['services: [member]', 'member needs a cluster: write services as {member: {cluster: NAME}}'],
+    ['services: [member]', 'services.member: it needs a cluster: add cluster: {name: NAME'],
+    ['cluster: {store: keeper}', 'cluster.store: must be an address'],
     ['services: {rpcbind: {changes: all}}', 'services.rpcbind'],
     ['services: {files: {port: 80}}', 'services.files.directory: the key directory is missing'],
     ['services: {files: {directory: www, symlinks: some}}', 'services.files.symlinks'],

@@ -2,7 +2,7 @@
 import { readTextFile } from '../host/text-file.ts'
 import { contradictions, validNodeConfig } from './config-meaning.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
-import { ConfigError, ConfigFile } from './yaml-reader.ts'
+import { ConfigFile } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../host/text-file.ts'
 export type {
@@ -34,12 +34,7 @@ export function readNodeConfig(file: string): NodeConfig {
 export function parseNodeConfig(text: string, file: string): NodeConfig {
   const document = new ConfigFile(file, text)
   const config = document.check(nodeSchema)
-  const problems = contradictions(config)
-  if (problems.length > 0)
-    throw new ConfigError(
-      file,
-      problems.map(({ path, message }) => document.problem(path, message)),
-    )
+  document.refuse(contradictions(config))
   return config
 }
 

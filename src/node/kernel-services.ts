@@ -10,11 +10,12 @@ import { tcpDriver } from '../kernel/tcp-driver.ts'
 import { udpDriver } from '../kernel/udp-driver.ts'
 import { HostMachine } from '../machine/host.ts'
 import { type Machine, turnOf } from '../machine/machine.ts'
+import type { ServiceContext } from '../service/declaration.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
 import { setListenDriver } from '../socket/listen-driver.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type ServicesConfig, servicePlaces } from './config-services.ts'
+import { configured, type ServicesConfig } from './config-services.ts'
 
 /** A node's loop wakes by itself when a callback has queued something. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
@@ -25,14 +26,13 @@ const loopOf = (runtime: Runtime): SocketLoop => ({
   gathers: gatherer => queueMicrotask(() => gatherer.flush()),
 })
 
-/** They use UDP on their TCP port, too. */
-const WITH_UDP = ['iperf', 'store', 'witness']
+type Configured = ReturnType<typeof configured>[number]
 
 export class KernelServices {
   private readonly sockets: KernelSockets
   private readonly drivers: Readonly<Record<'tcp' | 'udp', AnyDriver>>
   private readonly machine: Machine
-  private readonly services: ServicesConfig
+  private readonly services: readonly Configured[]
 
   /** Before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
   constructor(runtime: Runtime, machine: Machine, services: ServicesConfig) {
@@ -41,32 +41,33 @@ export class KernelServices {
         hint: 'leave out "kernel: true"',
       })
     this.machine = machine
-    this.services = services
+    this.services = configured(services).filter(({ options }) => kernelAddressOf(options) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     this.drivers = {
       tcp: { ...tcpDriver(this.sockets), name: 'kernel-tcp' },
       udp: { ...udpDriver(this.sockets), name: 'kernel-udp' },
     }
-    this.lead(service => service !== 'store')
+    for (const service of this.services) if (service.info.listenAgain === undefined) this.lead(service)
   }
 
-  private lead(isMeant: (service: string) => boolean): void {
-    for (const { service, protocol, port } of servicePlaces(this.services)) {
-      const address = kernelAddressOf(this.services[service])
-      if (address === null || !isMeant(service)) continue
-      for (const each of WITH_UDP.includes(service) ? (['tcp', 'udp'] as const) : [protocol])
+  private lead({ info, options }: Configured): void {
+    const address = kernelAddressOf(options)!
+    for (const { protocol, port } of info.ports?.(options) ?? [])
+      for (const each of info.usesUdpToo === true ? (['tcp', 'udp'] as const) : [protocol])
         setListenDriver(this.sockets.runtime, each, port, { driver: this.drivers[each], address })
-    }
   }
 
   /**
    * After the services have started: waits until all listen.
-   * @param listenAgain - of the store, which also stays on the node, where other members and commands reach it
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ACCESS`
    */
-  async opened(listenAgain: () => Promise<void>): Promise<void> {
-    this.lead(service => service === 'store')
-    if (kernelAddressOf(this.services.store) !== null) await listenAgain()
+  async opened(find: ServiceContext['find']): Promise<void> {
+    for (const service of this.services) {
+      const { info, options } = service
+      if (info.listenAgain === undefined) continue
+      this.lead(service)
+      await info.listenAgain(options, find(info)!.running)
+    }
     for (const { bottom } of [...this.sockets.runtime.streams]) {
       const end: unknown = bottom.state
       if (!(end instanceof KernelListening)) continue

@@ -26,7 +26,6 @@ import type { Names } from '../service/naming/names.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Hosts } from '../socket/host.ts'
 import { deliverBeforeExit } from '../socket/program-hold.ts'
-import type { StoreServer } from '../store/server/server.ts'
 import { Arena, type ArenaState } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
@@ -194,10 +193,7 @@ export class Node {
       this.kernel = new KernelServices(runtime, this.machine, config.services)
     }
     await this.services.start(config.services, resolve(directory ?? '.'))
-    const store = this.services.find(SERVICES.store)
-    await this.kernel?.opened(
-      async () => void (await (store!.running.server as StoreServer).listen(store!.options.port)),
-    )
+    await this.kernel?.opened(this.services.find)
     // The far end of a wire notices this end in the next turn of its loop; only then is the path to it up.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)

@@ -1,8 +1,10 @@
 /** Starts the services that a node's configuration names, in the order of their list, and ends them in the reverse. */
 import { resolve } from 'node:path'
+import type { SharedStore } from '../cluster/late-store.ts'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
+import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { NodeConfig } from './config.ts'
@@ -26,13 +28,12 @@ interface Started {
   readonly running: RunningService
 }
 
-/** A network of a program's own that has `startServices` starts these itself. */
-const OF_THE_NETWORK = ['echo', 'discard', 'chargen', 'files', 'iperf', 'rpcbind']
-
 export class RunningServices {
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
   private readonly started = new Map<object, Started & { readonly part: string }>()
+  /** The clients of stores, by their addresses and port. */
+  private readonly stores = new Map<string, SharedStore>()
 
   constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
     this.node = node
@@ -48,9 +49,9 @@ export class RunningServices {
     const context = this.contextIn(directory)
     await network.startServices?.(services, directory)
     for (const { name, info, options } of configured(services)) {
-      if (network.startServices !== undefined && OF_THE_NETWORK.includes(name)) continue
+      if (network.startServices !== undefined && info.belongsToNetwork === true) continue
       await this.machine.atRest?.()
-      const part = info.sharesCounters === true ? 'services' : name
+      const part = info.belongsToNetwork === true ? 'services' : name
       this.started.set(info, { name, part, options, running: await info.start(options, context) })
     }
   }
@@ -59,7 +60,7 @@ export class RunningServices {
     const { node } = this
     const { name, disk, network } = node
     return {
-      ...{ host: node, name, disk, network, find: this.find },
+      ...{ host: node, name, disk, network, find: this.find, store: this.store },
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
@@ -72,6 +73,16 @@ export class RunningServices {
   readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ) => (this.started.get(service) as { options: Options; running: Running } | undefined) ?? null
+
+  private readonly store: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
+    const { SharedStore } = await import('../cluster/late-store.ts')
+    const { store, port } = location ?? this.node.config.cluster ?? NO_CLUSTER
+    const key = `${store.toSorted()} ${port}`
+    const shared = this.stores.get(key) ?? new SharedStore(this.node, store, port)
+    this.stores.set(key, shared)
+    shared.warnAs(event)
+    return shared.client
+  }
 
   get counters(): PartCounters {
     const parts: Record<string, Record<string, number>> = {}
@@ -87,10 +98,18 @@ export class RunningServices {
   async close(): Promise<void> {
     for (const { name, running } of this.lastFirst())
       try {
+        // The clients end their sessions, which may be in the node's own store.
+        if (name === 'store') await this.closeStores()
         await running.close?.()
       } catch (error) {
         this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
       }
+    await this.closeStores()
+  }
+
+  private async closeStores(): Promise<void> {
+    await Promise.all([...this.stores.values()].map(store => store.close()))
+    this.stores.clear()
   }
 
   abandon(): void {

@@ -3,7 +3,17 @@
  * and lab files.
  */
 import * as v from 'valibot'
-import { isMap, isPair, isScalar, isSeq, type LineCounter, type Node } from 'yaml'
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isPair,
+  isScalar,
+  isSeq,
+  type LineCounter,
+  type Node,
+  type Pair,
+} from 'yaml'
 import { StackError } from '../base/errors.ts'
 import { didYouMean, suggestion } from './did-you-mean.ts'
 import { type KeyPath as ConfigPath, findMisplaced, knownKeys } from './schema-keys.ts'
@@ -46,6 +56,7 @@ export class ConfigFile {
   readonly name: string
   /** Plain values; `x-` keys are gone. */
   readonly value: unknown
+  private readonly document: Document
   private readonly root: Node | null
   private readonly lines: LineCounter
 
@@ -59,6 +70,7 @@ export class ConfigFile {
     this.lines = lines
     this.root = document?.contents ?? null
     if (document === null) throw this.errorOf(faults)
+    this.document = document
     if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
     const values = readValues(document)
     if (values.faults.length > 0) throw this.errorOf(values.faults)
@@ -84,18 +96,18 @@ export class ConfigFile {
     let offset = this.root?.range?.[0] ?? 0
     for (const [depth, key] of path.entries()) {
       const last = depth === path.length - 1
+      if (isAlias(node)) node = node.resolve(this.document)
       if (isMap(node)) {
-        const pair = node.items.find(
-          item => String(isScalar(item.key) ? item.key.value : item.key) === String(key),
-        )
-        if (!isPair(pair)) break
+        const pair = this.pairIn(node, String(key))
+        if (pair === undefined) break
         const keyOffset = (pair.key as Node | null)?.range?.[0] ?? offset
         const valueNode = pair.value as Node | null
         offset =
           (last && atKey) || valueNode?.range == null || isMap(valueNode) ? keyOffset : valueNode.range[0]
         node = valueNode
       } else if (isSeq(node)) {
-        node = node.items[Number(key)]
+        // A list of names may stand for a mapping.
+        node = node.items[Number(key)] ?? node.items.find(item => isScalar(item) && item.value === key)
         if (node === undefined) break
         offset = (node as Node).range?.[0] ?? offset
       } else break
@@ -103,8 +115,31 @@ export class ConfigFile {
     return this.lineOf(offset)
   }
 
+  /** The entry of a mapping, or of one that `<<` merges into it. */
+  private pairIn(node: unknown, key: string): Pair | undefined {
+    if (isAlias(node)) return this.pairIn(node.resolve(this.document), key)
+    if (isSeq(node)) return node.items.map(item => this.pairIn(item, key)).find(isPair)
+    if (!isMap(node)) return undefined
+    const named = (name: string) =>
+      node.items.find(
+        item =>
+          isScalar(item.key) &&
+          [item.key.value, item.key.source].some(text => typeof text !== 'symbol' && String(text) === name),
+      )
+    return named(key) ?? this.pairIn(named('<<')?.value, key)
+  }
+
   problem(path: ConfigPath, message: string, atKey = false): ConfigProblem {
     return { ...this.positionOf(path, atKey), where: pathText(path), message }
+  }
+
+  /** @throws {@link ConfigError} unless the list is empty */
+  refuse(mistakes: readonly { readonly path: ConfigPath; readonly message: string }[]): void {
+    if (mistakes.length > 0)
+      throw new ConfigError(
+        this.name,
+        distinct(mistakes.map(({ path, message }) => this.problem(path, message))),
+      )
   }
 
   /**
@@ -116,8 +151,7 @@ export class ConfigFile {
     if (result.success) return result.output
     const reported = result.issues.slice(0, PROBLEMS_MAX)
     const problems = reported.flatMap(issue => this.problemsOf(issue, schema))
-    const distinct = new Map(problems.map(problem => [problemText('', problem), problem]))
-    throw new ConfigError(this.name, [...distinct.values()], result.issues.length - reported.length)
+    throw new ConfigError(this.name, distinct(problems), result.issues.length - reported.length)
   }
 
   private problemsOf(
@@ -143,6 +177,10 @@ export class ConfigFile {
     return [this.problem(path, messageOf(issue, path, isKey, schema), isKey)]
   }
 }
+
+const distinct = (problems: readonly ConfigProblem[]): ConfigProblem[] => [
+  ...new Map(problems.map(problem => [problemText('', problem), problem])).values(),
+]
 
 function notAListText([first]: readonly unknown[]): string {
   // "- a", "- name: a" and "- a: ..." all mean the key a.

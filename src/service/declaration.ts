@@ -6,6 +6,7 @@ import type * as v from 'valibot'
 import type { Disk } from '../machine/disk.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StreamNetwork } from '../socket/stream-listener.ts'
+import type { StoreClient } from '../store/client/client.ts'
 import type { PacketBalancer } from './balancer/packets.ts'
 import type { LimitReporter } from './service-limit.ts'
 
@@ -48,6 +49,17 @@ export interface ImportedFile {
   whereThrown(error: unknown): string
 }
 
+/** Addresses of the nodes that have a store, and its port. */
+export interface StoreLocation {
+  readonly store: readonly string[]
+  readonly port: number
+}
+
+/** The key `cluster` of a node file. */
+export interface ClusterConfig extends StoreLocation {
+  readonly name?: string | undefined
+}
+
 /** The context that a node passes to a service at its start. */
 export interface ServiceContext {
   /** Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. */
@@ -68,6 +80,13 @@ export interface ServiceContext {
   find<Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ): { readonly options: Options; readonly running: Running } | null
+  /**
+   * The node's client of a store, which all its services share and which ends with the node. Its calls wait until the
+   * store can be reached.
+   * @param location - the cluster's store by default
+   * @param event - name of the warning in the log if the store cannot be reached at first
+   */
+  store(location?: StoreLocation, event?: string): Promise<StoreClient>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
   /** Environment that gives a program of Node's the sockets of this node, as `putnext run` does. */
@@ -89,6 +108,13 @@ export interface NodeOutline {
   readonly services: Readonly<Record<string, unknown>>
 }
 
+/**
+ * The meaning of an option in a lab file. `node`: the name of a node becomes its address. `path`: it is relative to
+ * the lab file. `own-folder`: the same, and each node gets a folder of its own there. `module`: it is a file or package
+ * of a user's.
+ */
+export type LabMeaning = 'node' | 'path' | 'own-folder' | 'module'
+
 export interface ServiceInfo<
   Options = unknown,
   Running extends RunningService = RunningService,
@@ -100,18 +126,28 @@ export interface ServiceInfo<
   readonly required?: readonly [what: string, example: string]
   /** Services that the node must have too, each with the message for a file that lacks it. They stand before it in the list. */
   readonly needs?: Readonly<Record<string, string>>
-  /** Its counters go into the part `services` of a node's counters, not into a part of its own name. */
-  readonly sharesCounters?: boolean
-  /** In a lab, each node gets a folder of its own in the option `directory`. */
-  readonly hasOwnDirectory?: boolean
+  /** Its counters go into the part `services` of a node's counters, and a network with `startServices` starts it. */
+  readonly belongsToNetwork?: boolean
+  /** Options that a lab file completes, by their paths: `*` stands for any key, and lists are passed through. */
+  readonly inLab?: Readonly<Record<string, LabMeaning>>
+  /** It uses the cluster's store unasked, so a lab ends its node before the nodes of the store. */
+  readonly usesClusterStore?: boolean
+  /** It passes on packets, so a lab lets its node forward. */
+  readonly forwards?: boolean
+  /** It also opens its TCP ports on UDP, so `kernel: true` moves those too. */
+  readonly usesUdpToo?: boolean
   /** It needs files or streams of the host, so labs in virtual time leave it out. */
   readonly needsRealTime?: boolean
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
-  check?(options: Options, node: NodeOutline): OptionProblem | null
+  /** Completes its options from the key `cluster` of the node file. */
+  inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
+  check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
   /** @throws StackError; the node then closes the services that run already */
   start(options: Options, context: ServiceContext): Running | Promise<Running>
+  /** With `kernel: true`, it starts on the node all the same; this then opens its port on the kernel's sockets too. */
+  listenAgain?(options: NoInfer<Options>, running: NoInfer<Running>): Promise<unknown>
 }
 
 /** Gives a declaration its types: those of the options come from the schema. */

@@ -1,6 +1,7 @@
 /** The keys by which a service listens on the kernel's sockets instead of the node's. */
 
 import * as v from 'valibot'
+import type { OptionProblem } from './declaration.ts'
 import { ipAddress } from './options.ts'
 
 export interface KernelPlace {
@@ -10,11 +11,6 @@ export interface KernelPlace {
 
 /** Nothing is offered to other machines unless the configuration says so. */
 export const KERNEL_ADDRESS = '127.0.0.1'
-
-export const KERNEL_SERVICES = [
-  ...(['echo', 'discard', 'chargen', 'files', 'iperf'] as const),
-  ...(['nfs', 'store', 'etcd', 'witness', 'dns'] as const),
-]
 
 /** For a service that has an `address` of its own. */
 export const kernel = v.pipe(
@@ -40,4 +36,14 @@ export function kernelPlaceOf(options: unknown): KernelPlace {
 export function kernelAddressOf(options: unknown): string | null {
   const { kernel, address = KERNEL_ADDRESS } = kernelPlaceOf(options)
   return kernel === true ? address : null
+}
+
+/** The `check` of a service with {@link kernelKeys}. */
+export function addressNeedsKernel(options: unknown): OptionProblem | null {
+  const { kernel, address } = kernelPlaceOf(options)
+  if (kernel === true || address === undefined) return null
+  return {
+    key: 'address',
+    message: 'on the node it listens on all addresses: add {kernel: true}, or leave this out',
+  }
 }

@@ -3,7 +3,6 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { parseBytes } from '../base/size.ts'
-import { STORE_PORT } from '../store/protocol/port.ts'
 
 /** Bytes, written `64MiB`. */
 export const size = (min: number, max: number) =>
@@ -53,24 +52,6 @@ export function serviceOptions<Entries extends v.ObjectEntries>(text: string, en
     v.description(text),
   )
 }
-
-const STORES_MAX = 16
-
-/** Where a store is: on one node, or on several that have it together. */
-export const storeAddresses = v.pipe(
-  v.optional(
-    v.union(
-      [ipAddress, v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(STORES_MAX))],
-      'must be an address, or a list of them',
-    ),
-    '127.0.0.1',
-  ),
-  v.transform(given => (typeof given === 'string' ? [given] : given)),
-)
-export const storePort = v.pipe(
-  v.optional(portNumber, STORE_PORT),
-  v.description(`TCP port of the store (${STORE_PORT})`),
-)
 
 /** @param message - for any other value */
 export const wholeNumber = (min: number, max: number, message = `must be a whole number, ${min} to ${max}`) =>

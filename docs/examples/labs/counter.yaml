@@ -6,15 +6,14 @@
 version: 1
 name: counter
 ethernet: true
+cluster: { store: keeper }
 
 nodes:
   switch: { kind: switch }
   keeper: { addresses: [10.5.0.1/24], services: { store: { directory: counter-data } } }
   n1:
-    {
-      addresses: [10.5.0.2/24],
-      services: &able { names: { store: keeper }, programs: { counter: ../programs/counter.mjs } },
-    }
+    addresses: [10.5.0.2/24]
+    services: &able { names: true, programs: { counter: ../programs/counter.mjs } }
   n2: { addresses: [10.5.0.3/24], services: *able }
   caller: { addresses: [10.5.0.4/24], ipc: true }
 

@@ -14,6 +14,7 @@
 version: 1
 name: file-servers
 ethernet: true
+cluster: { store: keeper }
 
 nodes:
   switch: { kind: switch }
@@ -24,7 +25,7 @@ nodes:
       rpcbind: true
       nfs:
         exports: { data: { directory: /tmp/files, squash: none } }
-        store: 10.78.0.9
+        store: true # the cluster's
         virtualAddress: 10.78.0.100 # of the one that serves
   s2: { addresses: [10.78.0.2/24], services: *server }
   client: { kind: linux, addresses: [10.78.0.20/24] }

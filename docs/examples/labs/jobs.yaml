@@ -5,9 +5,10 @@
 #   putnext job submit jobs/n1 --wait -- hostname
 version: 1
 name: jobs
+cluster: { name: shop, store: keeper }
 
 defaults:
-  node: { services: { member: { cluster: shop, store: keeper }, jobs: { directory: jobs-data, cpus: 2 } } }
+  node: { services: { member: true, jobs: { directory: jobs-data, cpus: 2 } } }
 
 nodes:
   keeper: { services: { store: { directory: jobs-data } } }

@@ -6,13 +6,13 @@
 version: 1
 name: master
 mode: sim
+cluster: { name: shop, store: keeper }
 
-x-member: &member { services: { member: { cluster: shop, store: keeper } } }
 nodes:
   keeper: { services: { store: { directory: data } } }
-  n1: *member
-  n2: *member
-  n3: *member
+  n1: { services: [member] }
+  n2: { services: [member] }
+  n3: { services: [member] }
 
 links:
   - keeper -- n1 # the oldest member is the master, and the others join later

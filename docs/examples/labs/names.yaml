@@ -7,6 +7,7 @@
 #   sudo putnext lab down names
 version: 1
 name: names
+cluster: { store: n1 }
 
 defaults:
   node:
@@ -15,12 +16,12 @@ defaults:
 nodes:
   n1:
     addresses: [10.77.1.2/24]
-    services: { store: { directory: ./names-data }, names: {}, dns: true }
+    services: { store: { directory: ./names-data }, names: true, dns: true }
   n2:
     addresses: [10.77.2.2/24]
-    services: { echo: true, names: { store: 10.77.1.2, announce: { echo: 7 } } }
+    services: { echo: true, names: { announce: { echo: 7 } } }
   n3:
     addresses: [10.77.3.2/24]
-    services: { names: { store: 10.77.1.2 } }
+    services: [names]
 
 links: [n1 -- n2, n1 -- n3]

@@ -6,8 +6,9 @@
 #   putnext lab fault kill n2
 version: 1
 name: wordcount
+cluster: { name: words, store: keeper }
 
-x-worker: &worker { services: { member: { cluster: words, store: keeper }, mapreduce: true } }
+x-worker: &worker { services: [member, mapreduce] }
 nodes:
   keeper: { services: { store: { directory: wordcount-data } } }
   n1: *worker

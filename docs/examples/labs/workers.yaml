@@ -6,9 +6,10 @@
 version: 1
 name: workers
 mode: sim
+cluster: { name: shop }
 
 defaults:
-  node: { services: { store: { directory: data, replicated: true }, member: { cluster: shop } } }
+  node: { services: { store: { directory: data, replicated: true }, member: true } }
 
 nodes: { n1, n2, n3 }
 

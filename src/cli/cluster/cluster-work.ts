@@ -17,10 +17,11 @@ import { findSoon } from '../remote/young-node.ts'
 
 /** Pieces of a member that are named. */
 const WORK_SHOWN = 8
-const STORE_HINT = "the cluster's store is where services.member.store of the node says"
+const STORE_HINT = "the cluster's store is where cluster.store or services.member.store of the node says"
 /** A member goes on until it has joined: the store may start after it. */
 const JOIN_MS = 10_000
-const HOW_TO_JOIN = 'a node joins one if its file has services: {member: {cluster: NAME, store: ADDRESS}}'
+const HOW_TO_JOIN =
+  'a node joins one if its file has cluster: {name: NAME, store: ADDRESS} and services: [member]'
 
 export interface FoundCluster {
   readonly name: string

@@ -15,7 +15,7 @@ import { inLine } from '../remote/node-store.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const HINT =
-  'a node takes jobs if its file has services: {member: {cluster: NAME, store: ADDRESS}, jobs: {directory: DIRECTORY, cpus: N}}'
+  'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
 const WAITS = new Set(['JOBS_SHOW', 'JOBS_OUTPUT'])
 const WAIT_MS = 20_000
 const LOOK_MS = 2_000

@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts'
 import { loadShim, tryShim } from '../../host/shim.ts'
 import { readJournal, summarize } from '../../lab/journal.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
-import { readLab } from '../../lab/lab-file.ts'
+import { checkOwnOptions, readLab } from '../../lab/lab-file.ts'
 import { isAlive, signalProcess } from '../../lab/marks.ts'
 import { checkModuleFiles } from '../../lab/module-files.ts'
 import { namespacesOf } from '../../lab/namespaces.ts'
@@ -53,6 +53,7 @@ export const labUp: CommandRun = async invocation => {
     ...(mode === undefined ? {} : { mode }),
     ...(seed === undefined ? {} : { seed }),
   })
+  await checkOwnOptions(file, topology)
   if (args.flag('dry-run')) {
     await checkModuleFiles(topology, topology.nodes)
     const isChange = args.flag('reconfigure') && topology.mode === 'netns'

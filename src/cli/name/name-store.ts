@@ -12,7 +12,7 @@ import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const WITHOUT_NAMES =
-  'ask a node that uses the names, or let this one use them, too: services: {names: {store: ADDRESS}} in its file'
+  'ask a node that uses the names, or let this one use them, too: cluster: {store: ADDRESS} and services: [names] in its file'
 
 /** @param signal - gives calls up; that of the command by default */
 export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
@@ -26,7 +26,7 @@ export async function namesStore(invocation: Invocation, signal = invocation.sig
       ? { node, port: given ?? STORE_PORT, hint: WITHOUT_NAMES }
       : {
           ...{ addresses: elsewhere.store, port: elsewhere.port },
-          hint: `the file of ${node} says that names are there: services.names.store`,
+          hint: `the file of ${node} says that names are there: cluster.store, or services.names.store`,
         }
   const api = new StoreV1Client(new NodeStoreCaller(client, place, signal))
   return new StoreClient(Object.assign(api, { isAway }))

@@ -1,8 +1,8 @@
 /** The backends of all services, numbered, so that the data path finds what it needs of one in flat arrays. */
 import type { IpAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { HOPS_MAX } from '../../transport/next-hops.ts'
 import type { Gateways } from '../ip/gateways.ts'
-import { HOPS_MAX } from '../ip/routes.ts'
 
 /** Backends of all services of a node together. */
 export const BACKENDS_MAX = HOPS_MAX

@@ -12,13 +12,12 @@ import {
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { IPV6_MTU_MIN } from '../../base/wire.ts'
+import { HOPS_MAX } from '../../transport/next-hops.ts'
 import { Gateways } from './gateways.ts'
 import type { IpInterface } from './interfaces.ts'
 
 /** Routes of one stack. */
 export const ROUTES_MAX = 1_024
-/** Next hops that are no route's. */
-export const HOPS_MAX = 1_024
 export const METRIC_MAX = 1_000_000
 
 export interface IpRoute {

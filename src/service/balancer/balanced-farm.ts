@@ -109,7 +109,7 @@ export class BalancedFarm {
         'ERR_BAD_CONFIG',
         `balancer: the backends of "${service}" come from naming, which this node does not have`,
         {
-          hint: 'add services: {names: {store: ADDRESS}}, or list the backends',
+          hint: 'add services: {names: true}, or list the backends',
         },
       )
     packets.onSilent = (address, port) => void this.suspect(address, port)

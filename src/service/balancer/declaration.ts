@@ -4,8 +4,9 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { formatAddress, isMulticast, isUnspecified, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { STORE_PORT } from '../../store/protocol/port.ts'
-import { declareService } from '../declaration.ts'
+import { HOPS_MAX } from '../../transport/next-hops.ts'
+import { locateStore, optionalStore } from '../cluster-options.ts'
+import { declareService, type NodeOutline } from '../declaration.ts'
 import { names } from '../naming/declaration.ts'
 import { wholeNumber } from '../options.ts'
 import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
@@ -41,7 +42,6 @@ const host = (description: string) =>
     v.description(description),
     v.transform(text => readHost(text)!),
   )
-const storeHost = host('Where a store is')
 
 /** `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; null if it is neither. */
 export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
@@ -154,10 +154,7 @@ const farm = v.pipe(
       v.optional(wholeNumber(0, 3_600_000), SLOW_START_MS),
       v.description(`Milliseconds until a backend that is well again has its whole share (${SLOW_START_MS})`),
     ),
-    store: v.pipe(
-      v.optional(v.union([storeHost, v.pipe(v.array(storeHost), v.minLength(1), v.maxLength(16))])),
-      v.description('Address of a store, or several, by which balancers with the same farms take turns'),
-    ),
+    store: optionalStore('balancers with the same farms then take turns'),
     takeOverMs: v.pipe(
       v.optional(wholeNumber(200, 600_000), TAKE_OVER_MS),
       v.description(
@@ -222,9 +219,6 @@ function checkOf({ check, protocol }: FarmInput): Check {
   }
 }
 
-const storeOf = ({ store }: FarmInput): readonly string[] =>
-  store === undefined ? [] : typeof store === 'string' ? [store] : store
-
 const options = v.pipe(
   v.optional(
     v.union(
@@ -235,14 +229,13 @@ const options = v.pipe(
   ),
   v.check(given => {
     if (!Array.isArray(given)) return true
-    return new Set(given.map(each => JSON.stringify([storeOf(each), each.takeOverMs]))).size === 1
+    return new Set(given.map(each => JSON.stringify([each.store, each.takeOverMs]))).size === 1
   }, 'all farms of a node fall to the same balancer: they need the same store and takeOverMs'),
   v.transform((given): BalancerConfig | null => {
     if (given === false) return null
     const farms = Array.isArray(given) ? given : [given]
-    const [first] = farms
-    const addresses = storeOf(first!)
-    const store = addresses.length === 0 ? null : { addresses, port: STORE_PORT, ttlMs: first!.takeOverMs }
+    const { store: addresses, takeOverMs: ttlMs } = farms[0]!
+    const store = addresses === undefined ? null : { addresses, port: 0, ttlMs }
     return { farms: farms.map(farmConfig), store }
   }),
   v.description(
@@ -250,21 +243,47 @@ const options = v.pipe(
   ),
 )
 
+function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }: NodeOutline): string | null {
+  const taken = new Set<string>()
+  for (const { address, ports, protocol, service } of farms) {
+    if (service !== null && services['names'] === null)
+      return `the backends of "${service}" come from naming: add {names: true}`
+    for (const port of new Set(ports)) {
+      const place = `${protocol === 'udp' ? 'udp' : 'tcp'} port ${port} of ${address}`
+      if (taken.has(place)) return `${place} is balanced twice`
+      taken.add(place)
+    }
+  }
+  const ofPackets = farms.filter(({ mode }) => mode !== 'requests')
+  const backends = ofPackets.flatMap(farm => farm.backends ?? []).length
+  if (backends > HOPS_MAX) return `${backends} backends: a balancer has at most ${HOPS_MAX}`
+  if (kind === 'host' && (forwarding || ofPackets.length === 0)) return null
+  return 'it passes on packets for others: add {forwarding: true}'
+}
+
 export const balancer = declareService({
   options,
   required: ['an address', 'address: ADDRESS, port: 80, backends: [ADDRESS]'],
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
-  check({ farms }, { kind, forwarding }) {
-    const forwards = farms.some(({ mode }) => mode !== 'requests')
-    if (kind === 'host' && (forwarding || !forwards)) return null
-    return { message: 'it passes on packets for others: add {forwarding: true}' }
+  inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
+  forwards: true,
+  inCluster({ farms, store: given }, cluster) {
+    if (given === null) return { farms, store: null }
+    const { store, port } = locateStore({ store: given.addresses, port: given.port }, cluster)
+    return { farms, store: { ...given, addresses: store, port } }
   },
-  async start(given, { host, network, find }) {
+  check({ farms }, node) {
+    const message = mistakeIn(farms, node)
+    return message === null ? null : { message }
+  },
+  async start(given, { host, network, find, store }) {
     const { BalancerService } = await import('./service.ts')
     const packets = await network.balance?.()
     if (packets === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node cannot balance load')
-    const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null)
+    const shared =
+      given.store && (await store({ store: given.store.addresses, port: given.store.port }, 'farm.no-store'))
+    const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null, shared)
     return { service, close: () => service.close() }
   },
 })

@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { lateStore } from '../../cluster/late-store.ts'
+import { lateStore, noStore, storeAt } from '../../cluster/late-store.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -43,8 +43,17 @@ export class BalancerService {
   private readonly turn: HandOver | null = null
   private readonly tending = new Timer(() => this.tend())
 
-  /** @throws StackError of a farm that cannot be; nothing runs then */
-  constructor(host: SocketHost, packets: PacketBalancer, config: BalancerConfig, names: NameWatcher | null) {
+  /**
+   * @param store - a client of the store in `config`; without it, the balancer makes its own
+   * @throws StackError of a farm that cannot be; nothing runs then
+   */
+  constructor(
+    host: SocketHost,
+    packets: PacketBalancer,
+    config: BalancerConfig,
+    names: NameWatcher | null,
+    store: StoreClient | null = null,
+  ) {
     this.host = host
     this.packets = packets
     try {
@@ -54,19 +63,10 @@ export class BalancerService {
       const addresses = [...new Set(config.farms.map(({ address }) => address))].toSorted()
       if (config.store === null) for (const address of addresses) this.hold(address)
       else {
-        const {
-          addresses: [address = '', ...others],
-          port,
-          ttlMs,
-        } = config.store
+        const { port, ttlMs } = config.store
         const { runtime } = host
-        this.store = lateStore(host, { address, others, port }, error =>
-          runtime.event(
-            'warn',
-            'farm.no-store',
-            `the store of the farm cannot be reached: ${(error as Error).message}`,
-          ),
-        )
+        this.store =
+          store ?? lateStore(host, storeAt(config.store.addresses, port), noStore(runtime, 'farm.no-store'))
         const onEvent: ConstructorParameters<typeof HandOver>[4]['onEvent'] = (level, event, text) =>
           runtime.event(level, event, text)
         this.turn = new HandOver(packets, this.store, runtime, new XdrBytes(), {

@@ -58,7 +58,7 @@ const options = v.pipe(
 export const election = declareService({
   options,
   required: ['members', 'members: {n1: ADDRESS, n2: ADDRESS}'],
-  hasOwnDirectory: true,
+  inLab: { directory: 'own-folder' },
   ports: onUdpAndTcp,
   check({ members, name }, node) {
     const self = name ?? node.name

@@ -48,7 +48,8 @@ const options = v.pipe(
 export const files = declareService({
   options,
   required: ['a directory', 'directory: PATH'],
-  sharesCounters: true,
+  belongsToNetwork: true,
+  inLab: { directory: 'path' },
   needsRealTime: true,
   ports: onTcp,
   async start(given, { network, path, warn }) {

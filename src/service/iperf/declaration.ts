@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
-import { type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portOption } from '../options.ts'
 
 export const IPERF_PORT = 5_201
@@ -29,8 +29,10 @@ const options = v.pipe(
 
 export const iperf = declareService({
   options,
-  sharesCounters: true,
+  belongsToNetwork: true,
   ports: given => onTcp({ port: iperfPort(given) }),
+  usesUdpToo: true,
+  check: addressNeedsKernel,
   async start(given, { host, warn }) {
     const { IperfServer } = await import('./server.ts')
     const { TcpNetwork } = await import('./tcp-network.ts')

@@ -61,8 +61,8 @@ const options = v.pipe(
 export const jobs = declareService({
   options,
   required: ['a directory', 'directory: PATH'],
-  needs: { member: 'the jobs are those of a cluster: add {member: {cluster: NAME, store: ADDRESS}}' },
-  hasOwnDirectory: true,
+  needs: { member: 'the jobs are those of a cluster: add {member: true}' },
+  inLab: { directory: 'own-folder' },
   ports: onTcp,
   start: async (given, context) => (await import('./start.ts')).startJobs(given, context),
 })

@@ -184,7 +184,7 @@ export class JobServer {
     for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= LOOK_MS) {
       if (left <= 0)
         throw new StackError('ERR_NOT_CONNECTED', `the store of ${this.options.cluster} does not answer`, {
-          hint: 'the node goes on trying: see its services.member.store',
+          hint: 'the node goes on trying: see cluster.store in its file',
         })
       await this.wait(LOOK_MS)
     }

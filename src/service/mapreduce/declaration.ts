@@ -46,8 +46,8 @@ const options = v.pipe(
 
 export const mapreduce = declareService({
   options,
-  needs: { member: 'it works for a cluster: add {member: {cluster: NAME, store: ADDRESS}}' },
-  hasOwnDirectory: true,
+  needs: { member: 'it works for a cluster: add {member: true}' },
+  inLab: { directory: 'own-folder' },
   needsRealTime: true,
   ports: onTcp,
   start: async (given, context) => (await import('./start.ts')).startMapReduce(given, context),

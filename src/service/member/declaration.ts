@@ -2,54 +2,53 @@
 
 import * as v from 'valibot'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../cluster/limits.ts'
-import { NAME_BYTES } from '../../cluster/member-types.ts'
+import { clusterName, locateStore, storeKeys } from '../cluster-options.ts'
 import { declareService } from '../declaration.ts'
-import { storeAddresses, storePort, wholeNumber } from '../options.ts'
-import type { MemberConfig } from './start.ts'
-
-const memberName = v.pipe(
-  v.string(),
-  v.nonEmpty('must be a name'),
-  v.check(text => !text.includes('/'), 'has no slash'),
-  v.check(text => Buffer.byteLength(text) <= NAME_BYTES, `has at most ${NAME_BYTES} bytes`),
-)
-const options = v.pipe(
-  v.optional(
-    v.union(
-      [
-        v.literal(false),
-        v.strictObject({
-          cluster: v.pipe(memberName, v.description('Which cluster it belongs to; a store may have several')),
-          store: v.pipe(
-            storeAddresses,
-            v.description(
-              "Address of the cluster's store, or of several nodes that have it; this node by default",
-            ),
-          ),
-          port: storePort,
-          name: v.pipe(
-            v.optional(memberName),
-            v.description("What the cluster calls it; the node's name by default"),
-          ),
-          heartbeatMs: v.pipe(
-            v.optional(wholeNumber(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX), HEARTBEAT_MS),
-            v.description(
-              `Milliseconds between signs of life (${HEARTBEAT_MS}); who misses nine has dropped out`,
-            ),
-          ),
-        }),
-      ],
-      'must be {cluster: NAME, store: ADDRESS}, or false',
-    ),
-    false,
-  ),
-  v.transform((value): MemberConfig | null => (value === false ? null : value)),
-  v.description('Member of a cluster, whose members share work: {cluster: NAME, store: ADDRESS}'),
-)
+import { serviceOptions, wholeNumber } from '../options.ts'
 
 export const member = declareService({
-  options,
-  required: ['a cluster', 'cluster: NAME'],
+  options: serviceOptions('Member of a cluster, whose members share work: true, or a map of options', {
+    cluster: v.pipe(
+      v.optional(clusterName, () => undefined),
+      v.description("Name of its cluster; that of the node's by default"),
+      v.transform(given => given ?? ''),
+    ),
+    ...storeKeys,
+    name: v.pipe(
+      v.optional(clusterName),
+      v.description("Its name in the cluster; the node's name by default"),
+    ),
+    heartbeatMs: v.pipe(
+      v.optional(wholeNumber(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX), HEARTBEAT_MS),
+      v.description(`Milliseconds between heartbeats (${HEARTBEAT_MS}); a member that misses nine drops out`),
+    ),
+  }),
+  inLab: { store: 'node' },
+  usesClusterStore: true,
+  inCluster: (given, cluster) => ({
+    ...given,
+    ...locateStore(given, cluster),
+    cluster: given.cluster || (cluster.name ?? ''),
+  }),
+  check({ cluster }, { kind }) {
+    if (kind === 'switch') return { message: 'a switch has no addresses, so it cannot reach a store' }
+    return cluster === ''
+      ? { message: 'it needs a cluster: add cluster: {name: NAME, store: ADDRESS}' }
+      : null
+  },
   describe: ({ cluster }) => [`member of ${cluster}`],
-  start: async (given, context) => new (await import('./start.ts')).NodeMember(given, context),
+  async start(given, context) {
+    const { Member } = await import('../../cluster/member.ts')
+    const { cluster, name = context.name, heartbeatMs } = given
+    const { runtime } = context.host
+    const store = await context.store(given, 'member.no-store')
+    // It joins as soon as the store can be reached.
+    const member = new Member(store, runtime, {
+      ...{ cluster, name, heartbeatMs },
+      address: context.address() ?? '',
+      onEvent: (level, event, text) => runtime.event(level, event, text),
+    })
+    let left: Promise<void> | null = null
+    return { member, store, close: () => (left ??= member.leave()) }
+  },
 })

@@ -60,6 +60,7 @@ const options = v.pipe(
 export const programs = declareService({
   options,
   required: ['a module', 'NAME: MODULE'],
-  needs: { names: 'clients find them by name: add {names: {store: ADDRESS}}' },
+  inLab: { '*': 'module', '*.module': 'module' },
+  needs: { names: 'clients find them by name: add {names: true}' },
   start: async (given, context) => (await import('./start.ts')).startPrograms(given, context),
 })

@@ -87,7 +87,7 @@ function noCandidate(name: string, node: string, { candidates }: ServiceBoard): 
     {
       hint:
         candidates.size === 0
-          ? `a node can if its file has services: {names: {store: ADDRESS}, programs: {${name}: MODULE}}`
+          ? `a node can if its file has cluster: {store: ADDRESS} and services: {names: true, programs: {${name}: MODULE}}`
           : `these can: ${others}`,
     },
   )

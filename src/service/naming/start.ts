@@ -1,15 +1,12 @@
 /** Services by name, for programs on a node: they are known as soon as their store can be reached. */
 
 import { pause } from '../../cluster/again.ts'
-import { storeOfService } from '../../cluster/late-store.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { Names } from './names.ts'
 
-export interface NamesConfig {
-  readonly store: readonly string[]
-  readonly port: number
+interface NamesConfig {
   readonly ttlMs: number
   /** Services of this node and their ports. */
   readonly announce: Readonly<Record<string, number>>
@@ -27,9 +24,13 @@ export class NodeNames {
   readonly announced: Promise<unknown>
   private isClosed = false
 
-  constructor({ store, port, ttlMs, announce }: NamesConfig, { host, name, addresses }: ServiceContext) {
+  constructor(
+    { ttlMs, announce }: NamesConfig,
+    { host, name, addresses }: ServiceContext,
+    store: StoreClient,
+  ) {
     const { runtime } = host
-    this.store = storeOfService(host, store, port, 'names', 'the store of names')
+    this.store = store
     this.label = labelOf(name)
     this.names = new Names(this.store, runtime, {
       ...{ name: this.label, ttlMs },
@@ -57,7 +58,6 @@ export class NodeNames {
   async close(): Promise<void> {
     this.isClosed = true
     await this.names.close()
-    await this.store.close()
   }
 }
 

@@ -2,9 +2,10 @@
 
 import * as v from 'valibot'
 import { parsePrefix } from '../../base/address.ts'
+import { locateStore, optionalStore, storeKeys } from '../cluster-options.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
-import { addressOption, directoryOption, ipAddress, portOption, storePort, wholeNumber } from '../options.ts'
+import { addressOption, directoryOption, ipAddress, portOption, wholeNumber } from '../options.ts'
 import { NFS_PORT } from './port.ts'
 import type { NfsConfig } from './start.ts'
 
@@ -65,14 +66,8 @@ const fields = v.strictObject({
   port: portOption(NFS_PORT, `Port on UDP and TCP (${NFS_PORT})`),
   address: addressOption,
   kernel,
-  store: v.pipe(
-    v.optional(v.union([ipAddress, v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(16))])),
-    v.transform(given => (typeof given === 'string' ? [given] : given)),
-    v.description(
-      'Address of a store, or of several nodes that have it: then files can be locked, and another node can take over',
-    ),
-  ),
-  storePort,
+  store: optionalStore('then files can be locked, and another node can take over'),
+  storePort: storeKeys.port,
   name: v.pipe(
     v.optional(name, 'files'),
     v.description('Of nodes with the same name and store, one serves and the others wait (files)'),
@@ -87,7 +82,7 @@ const settings = v.pipe(
   fields,
   v.check(
     ({ virtualAddress, store }) => virtualAddress === undefined || store !== undefined,
-    'virtualAddress is for nodes that take turns: add their store, as in {store: ADDRESS}',
+    'virtualAddress is for nodes that take turns: add their store, as in {store: true}',
   ),
 )
 
@@ -103,7 +98,12 @@ const options = v.pipe(
 export const nfs = declareService({
   options,
   required: ['an export', 'exports: {NAME: {directory: PATH}}'],
+  inLab: { store: 'node', 'exports.*.directory': 'path' },
   ports: onUdpAndTcp,
+  inCluster(given, cluster) {
+    const { store, port } = locateStore({ store: given.store ?? [], port: given.storePort }, cluster)
+    return { ...given, storePort: port, ...(given.store === undefined ? {} : { store }) }
+  },
   check: ({ kernel, virtualAddress }) =>
     kernel === true && virtualAddress !== undefined
       ? { key: 'virtualAddress', message: 'a virtual address is one of the node: leave out {kernel: true}' }

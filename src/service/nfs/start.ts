@@ -1,7 +1,6 @@
 /** The file server of a node: started with it, or when its turn comes, and entered in the node's rpcbind. */
 
 import { StackError } from '../../base/errors.ts'
-import { storeOfService } from '../../cluster/late-store.ts'
 import { RpcbindClient, RpcRegistration } from '../../rpc/index.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
@@ -39,12 +38,9 @@ async function serve(config: NfsConfig, context: ServiceContext): Promise<Close>
     ]),
   )
   const options = { ...config, exports }
-  if (config.store !== undefined)
-    return takeTurns(
-      options,
-      context,
-      storeOfService(context.host, config.store, config.storePort, 'nfs', 'its store'),
-    )
+  const { store, storePort: port } = config
+  if (store !== undefined)
+    return takeTurns(options, context, await context.store({ store, port }, 'nfs.no-store'))
   const server = await NfsServer.start(context.host, options)
   try {
     const forget = await register(config, context, server)
@@ -89,10 +85,7 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
     onTrouble: error =>
       runtime.event('warn', 'nfs.not-serving', `${options.name}: ${(error as Error).message}`),
   })
-  return async () => {
-    await server.close()
-    await store.close()
-  }
+  return () => server.close()
 }
 
 /** @returns takes the entries away */

@@ -52,6 +52,8 @@ const options = v.pipe(
 export const own = declareService({
   options,
   required: ['a module', 'NAME: MODULE'],
+  inLab: { '*': 'module', '*.module': 'module' },
+  usesClusterStore: true,
   describe: Object.keys,
   start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
 })

@@ -28,16 +28,19 @@ export interface OwnService<Options = Record<string, unknown>> {
   ): RunningService | undefined | Promise<RunningService | undefined>
 }
 
-/** @param entry - its path in the file, for messages @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
-export async function loadOwn(
-  entry: string,
-  given: OwnServices[string],
-  importFile: ServiceContext['importFile'],
-): Promise<{
+interface Loaded {
   readonly file: ImportedFile
   readonly service: OwnService<unknown>
   readonly options: unknown
-}> {
+  /** Mistakes in the options, with their paths below the service's entry. */
+  readonly problems: readonly { readonly path: readonly (string | number)[]; readonly message: string }[]
+}
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+export async function loadOwn(
+  given: OwnServices[string],
+  importFile: ServiceContext['importFile'],
+): Promise<Loaded> {
   const { module, ...keys } = given
   const file = await importFile(module)
   const service = (file.exported['default'] ?? file.exported) as OwnService<unknown>
@@ -45,18 +48,20 @@ export async function loadOwn(
     throw new StackError('ERR_BAD_CONFIG', `${file.path} declares no service`, {
       hint: 'write: export default { start(options, { host }) { return { close() {} } } }',
     })
-  if (service.options === undefined) return { file, service, options: keys }
+  if (service.options === undefined) return { file, service, options: keys, problems: [] }
   if (typeof service.options?.['~standard']?.validate !== 'function')
     throw new StackError('ERR_BAD_CONFIG', `the options of ${file.path} are no schema`, {
       hint: 'make them with valibot, zod or another library that follows Standard Schema, or leave them out',
     })
   const checked = await service.options['~standard'].validate(keys)
-  if (checked.issues === undefined) return { file, service, options: checked.value }
-  const problems = checked.issues.map(({ path = [], message }) => {
-    const where = [entry, ...path.map(step => String(typeof step === 'object' ? step.key : step))]
-    return `${where.join('.')}: ${message}`
-  })
-  throw new StackError('ERR_BAD_CONFIG', problems.join('\n'), { hint: `${file.path} declares the options` })
+  if (checked.issues === undefined) return { file, service, options: checked.value, problems: [] }
+  const problems = checked.issues.map(({ path = [], message }) => ({
+    path: path
+      .map(step => (typeof step === 'object' ? step.key : step))
+      .map(key => (typeof key === 'number' ? key : String(key))),
+    message,
+  }))
+  return { file, service, options: keys, problems }
 }
 
 /** @throws StackError; those that had started are closed then */
@@ -97,7 +102,13 @@ async function startOne(
   given: OwnServices[string],
   context: ServiceContext,
 ): Promise<RunningService> {
-  const { file, service, options } = await loadOwn(`services.own.${name}`, given, context.importFile)
+  const { file, service, options, problems } = await loadOwn(given, context.importFile)
+  if (problems.length > 0) {
+    const lines = problems.map(
+      ({ path, message }) => `${['services.own', name, ...path].join('.')}: ${message}`,
+    )
+    throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: `${file.path} declares the options` })
+  }
   try {
     return (await service.start(options, context)) ?? {}
   } catch (cause) {

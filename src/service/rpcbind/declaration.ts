@@ -39,7 +39,7 @@ const options = v.pipe(
 
 export const rpcbind = declareService({
   options,
-  sharesCounters: true,
+  belongsToNetwork: true,
   ports: onUdpAndTcp,
   async start(given, { host: { runtime } }) {
     const { RpcbindServer } = await import('../../rpc/rpcbind/server.ts')

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
-import { type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portNumber, portOption } from '../options.ts'
 import { SmallServices } from './small-services.ts'
 import { StreamServices } from './stream-services.ts'
@@ -52,8 +52,10 @@ const portsOf = (given: ServicePorts) =>
     given[protocol] === null ? [] : [{ protocol, port: given[protocol] }],
   )
 
+const common = { ports: portsOf, belongsToNetwork: true, check: addressNeedsKernel }
+
 const optionsOnly = (standard: number) =>
-  declareService({ options: smallService(standard), ports: portsOf, start: () => ({}) })
+  declareService({ options: smallService(standard), ...common, start: () => ({}) })
 
 export const echo = optionsOnly(7)
 export const discard = optionsOnly(9)
@@ -61,8 +63,7 @@ export const discard = optionsOnly(9)
 /** Starts all three: they share their counters and their limits. */
 export const chargen = declareService({
   options: smallService(19),
-  ports: portsOf,
-  sharesCounters: true,
+  ...common,
   start(given, { host, find }) {
     const on = (protocol: 'udp' | 'tcp') => ({
       echo: find(echo)!.options[protocol],

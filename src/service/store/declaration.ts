@@ -3,10 +3,11 @@
 import * as v from 'valibot'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
+import type { StoreServer } from '../../store/server/server.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
-import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../kernel-options.ts'
 import { directoryOption, portOption, size, wholeNumber } from '../options.ts'
 
 const STORE_NAME_MAX = 63
@@ -126,12 +127,16 @@ const options = v.pipe(
 export const store = declareService({
   options,
   required: ['a directory', 'directory: PATH'],
-  hasOwnDirectory: true,
+  inLab: { directory: 'own-folder' },
   ports: onTcp,
+  usesUdpToo: true,
+  check: addressNeedsKernel,
   async start(given, context) {
     const server = await open(given, context)
     return { server, close: () => server.close(), abandon: () => server.abandon() }
   },
+  // Other members and commands reach it on the node.
+  listenAgain: ({ port }, { server }) => (server as StoreServer).listen(port),
 })
 
 async function open(

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { WITNESS_PORT } from '../../store/device/port.ts'
 import { declareService, onTcp } from '../declaration.ts'
-import { type KernelPlace, kernelKeys } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../kernel-options.ts'
 import { directoryOption, portOption } from '../options.ts'
 
 /** Where a node keeps what it knows of clusters whose third vote it has. */
@@ -38,8 +38,10 @@ const options = v.pipe(
 export const witness = declareService({
   options,
   required: ['a directory', 'directory: PATH'],
-  hasOwnDirectory: true,
+  inLab: { directory: 'own-folder' },
   ports: onTcp,
+  usesUdpToo: true,
+  check: addressNeedsKernel,
   async start(given, { host, disk, path }) {
     const { WitnessServer } = await import('../../store/device/server.ts')
     const server = await WitnessServer.start(host, { ...given, directory: path(given.directory), disk })

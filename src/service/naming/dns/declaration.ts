@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { declareService, onUdpAndTcp } from '../../declaration.ts'
-import { kernelKeys } from '../../kernel-options.ts'
+import { addressNeedsKernel, kernelKeys } from '../../kernel-options.ts'
 import { ipAddress, portOption, wholeNumber } from '../../options.ts'
 import { DNS_PORT } from './constants.ts'
 import { isDnsName } from './names-text.ts'
@@ -65,5 +65,6 @@ const options = v.pipe(
 export const dns = declareService({
   options,
   ports: onUdpAndTcp,
+  check: addressNeedsKernel,
   start: async (given, context) => (await import('./start.ts')).startDns(given, context),
 })
