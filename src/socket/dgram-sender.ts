@@ -22,7 +22,7 @@ import {
   UDP_PAYLOAD_MAX_V6,
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
-import type { SendCallback } from './dgram-arguments.ts'
+import type { SendCallback } from './dgram-types.ts'
 import { DgramVerdicts } from './dgram-verdicts.ts'
 import { readUdpError } from './endpoint.ts'
 import { errnoNameOf, systemError } from './errors.ts'
@@ -69,7 +69,7 @@ export class DgramSender {
    * @param address - as the program gave it, for errors
    */
   send(
-    list: readonly Uint8Array[],
+    list: readonly ArrayBufferView[],
     found: string | null,
     port: number | undefined,
     address: string | undefined,
@@ -84,7 +84,7 @@ export class DgramSender {
 
   /** @returns the request, or the name of what is wrong */
   private request(
-    list: readonly Uint8Array[],
+    list: readonly ArrayBufferView[],
     size: number,
     found: string | null,
     port: number | undefined,
@@ -101,7 +101,9 @@ export class DgramSender {
       return 'ENOBUFS'
     }
     for (const part of list) {
-      copyBytes(arena, 'edge', data.dblk.bytes, data.wptr, part, 0, part.byteLength)
+      const bytes =
+        part instanceof Uint8Array ? part : new Uint8Array(part.buffer, part.byteOffset, part.byteLength)
+      copyBytes(arena, 'edge', data.dblk.bytes, data.wptr, bytes, 0, part.byteLength)
       data.wptr += part.byteLength
     }
     mp.cont = data

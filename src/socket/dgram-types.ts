@@ -10,6 +10,9 @@ export type Lookup = (
   callback: (error: Error | null, address: string, family: number) => void,
 ) => void
 
+/** Called when a datagram was handed to the network, or could not be. */
+export type SendCallback = (error: Error | null, bytes: number) => void
+
 export interface SocketOptions {
   readonly type: SocketType
   readonly reuseAddr?: boolean

@@ -1,3 +1,5 @@
+import cluster from 'node:cluster'
+import dgram from 'node:dgram'
 import { describe, expect, it } from 'vitest'
 import { makeTestHost, type TestHost } from '../../test/support/socket/host.ts'
 import type { DriverInfo } from '../streams/module.ts'
@@ -231,6 +233,21 @@ describe('socket/dgram', () => {
     expect(String(await got)).toBe('y')
     server.close()
     client.close()
+    await host.finish()
+  })
+
+  it("is Node's own class, and binds on the stack even in a cluster's worker or when given a descriptor", async () => {
+    const host = makeTestHost()
+    const socket = createSocket(host, 'udp4')
+    expect(socket).toBeInstanceOf(dgram.Socket)
+    Object.assign(cluster, { isWorker: true })
+    try {
+      await new Promise<void>(resolve => socket.bind({ port: 53, fd: 99 }, resolve))
+    } finally {
+      Object.assign(cluster, { isWorker: false })
+    }
+    expect(() => createSocket(host, 'udp4').bindSync({ port: 53 })).toThrow('EADDRINUSE')
+    socket.close()
     await host.finish()
   })
 

@@ -1,10 +1,11 @@
 /** Resolves names without a name server: a socket's default unless its program supplies a better lookup. */
 import { isIP, type LookupFunction } from 'node:net'
 import { addressesOfHost, isLocalhost } from '../base/hosts.ts'
+import type { Lookup } from './dgram-types.ts'
 import type { Hosts, SocketHost } from './host.ts'
 
 /** Addresses are their own; of names, only this host's is known. */
-export function findAddress(
+function findAddress(
   name: string,
   family: 4 | 6,
   callback: (error: Error | null, address: string, family: number) => void,
@@ -95,4 +96,16 @@ function answer(
   if (first === undefined) process.nextTick(callback, notFound(name), '', 0)
   else if (all === true) process.nextTick(callback, null, found)
   else process.nextTick(callback, null, first.address, first.family)
+}
+
+/** The lookup of a stack's datagram sockets: the stack's own if it has one, otherwise {@link findAddress}. */
+export function finderOf(host: SocketHost): Lookup {
+  if (host.lookup === undefined && host.hosts === undefined) return findAddress
+  const lookup = lookupOf(host)
+  return (name, family, callback) =>
+    isIP(name) === 0
+      ? lookup(name, { family }, (error, found, version) =>
+          callback(error, found as string, version ?? family),
+        )
+      : findAddress(name, family, callback)
 }

@@ -108,3 +108,7 @@ export function attemptsError(errors: readonly Error[]): AggregateError & { code
 export function descriptorError(name: string, value: unknown): CodedError {
   return argumentValueError(name, value, "names something of the kernel's, which this stack does not have")
 }
+
+export function blockedError(address: string): CodedError {
+  return coded(Error, 'ERR_IP_BLOCKED', `IP(${address}) is blocked by net.BlockList`)
+}

@@ -8,7 +8,6 @@ import {
 } from 'node:net'
 import { isUint8Array } from 'node:util/types'
 import type { SocketName } from '../transport/names.ts'
-import { checkNumber } from './dgram-arguments.ts'
 import { argumentTypeError } from './errors.ts'
 import { checkInt32 } from './net-arguments.ts'
 import { argumentValueError, descriptorError } from './net-errors.ts'
@@ -54,7 +53,8 @@ export function checkOptions(options: unknown): void {
   for (const name of NOT_SUPPORTED)
     if (given[name]) throw argumentValueError(`options.${name}`, given[name], 'is not supported')
   const { keepAliveInitialDelay, fd, handle, typeOfService, blockList } = given
-  if (keepAliveInitialDelay !== undefined) checkNumber('options.keepAliveInitialDelay', keepAliveInitialDelay)
+  if (keepAliveInitialDelay !== undefined && typeof keepAliveInitialDelay !== 'number')
+    throw argumentTypeError('options.keepAliveInitialDelay', 'of type number', keepAliveInitialDelay)
   if (hasTypeOfService && typeOfService !== undefined)
     checkTypeOfService(typeOfService, 'options.typeOfService')
   if (blockList) checkBlockList(blockList)
@@ -63,9 +63,9 @@ export function checkOptions(options: unknown): void {
 }
 
 /** @throws TypeError */
-export function checkBlockList(value: unknown): BlockList {
+export function checkBlockList(value: unknown, name = 'blockList'): BlockList {
   if (value instanceof BlockList) return value
-  throw argumentTypeError('options.blockList', 'an net.BlockList', value)
+  throw argumentTypeError(`options.${name}`, 'an net.BlockList', value)
 }
 
 export interface ServerOptions extends ServerOpts {

@@ -6,8 +6,10 @@
 // Beside it go copies of docs/examples, docs/benchmarks (as results) and docs/reference/entry-points.md, and what data/write.mjs
 // of the last release writes, with any new format added.
 
+import dgram from 'node:dgram'
 import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
+import net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { filesUnder, isMain } from '../../scripts/project/source-text.mjs'
@@ -60,7 +62,10 @@ const members = owner =>
 function describeExport(value, classes) {
   if (typeof value !== 'function') return typeof value
   if (!/^class\b/.test(Function.prototype.toString.call(value))) return 'function'
-  const all = [...members(value).map(name => `static ${name}`), ...members(value.prototype)]
+  // A socket has most of its calls from Node's own class.
+  const bases = [dgram.Socket, net.Socket, net.Server].filter(base => value.prototype instanceof base)
+  const methods = [value, ...bases].flatMap(({ prototype }) => members(prototype))
+  const all = [...members(value).map(name => `static ${name}`), ...methods]
   // Several classes may have one name: it is the smallest that has all of its members.
   const declared = classes.find(
     one => one.name === value.name && members(value.prototype).every(name => one.members.has(name)),
