@@ -6,9 +6,12 @@ import type { RpcProcedure } from '../rpc/stub-types.ts'
 import { xdrVoid } from '../rpc/xdr/index.ts'
 import { StoreClient } from '../store/client/client.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
-import { StoreV1Client } from '../store/protocol/store-client.ts'
-import { storeV1Procedures } from '../store/protocol/store-procedures.ts'
-import type { Change, StorePlace } from '../store/protocol/store-types.ts'
+import {
+  type Change,
+  type StorePlace,
+  StoreV1Client,
+  storeV1Procedures,
+} from '../store/protocol/store-types.ts'
 import type { OneCall } from './loads.ts'
 import { putOf } from './store-local.ts'
 

@@ -2,8 +2,16 @@
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { XdrCodec } from '../rpc/xdr/index.ts'
 import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
-import { dropsXdr, pieceXdr, presenceXdr, viewXdr } from './member-codecs.ts'
-import type { Drops, Piece, Presence, View } from './member-types.ts'
+import {
+  type Drops,
+  dropsXdr,
+  type Piece,
+  type Presence,
+  pieceXdr,
+  presenceXdr,
+  type View,
+  viewXdr,
+} from './member-types.ts'
 import { type ClusterKeys, textOfKey } from './names.ts'
 
 /** A member that is there, whether it is in the view or not. */

@@ -1,15 +1,19 @@
 // Made from member.x by putnext rpcgen. Edits are lost when it runs again.
+import { type XdrCodec, xdr } from '../rpc/xdr/index.ts'
+
 export const NAME_BYTES = 63
 export const MEMBERS = 256
 export const GROUPS = 64
 
 export type Name = string
+export const nameXdr: XdrCodec<Name> = xdr.string(63)
 
 /** Work of this group is done here. */
 export interface Served {
   readonly group: Name
   readonly weight: number
 }
+export const servedXdr: XdrCodec<Served> = xdr.struct(() => ({ group: nameXdr, weight: xdr.uint }))
 
 /** here/NAME: written by the member itself. It ends with the member's lease. */
 export interface Presence {
@@ -21,18 +25,31 @@ export interface Presence {
   readonly isLeaving: boolean
   readonly serves: readonly Served[]
 }
+export const presenceXdr: XdrCodec<Presence> = xdr.struct(() => ({
+  address: xdr.string(64),
+  heartbeatMs: xdr.uint,
+  latencyUs: xdr.uint,
+  isLeaving: xdr.bool,
+  serves: xdr.array(servedXdr, 64),
+}))
 
 export interface Seat {
   readonly name: Name
   readonly address: string
   readonly incarnation: bigint
 }
+export const seatXdr: XdrCodec<Seat> = xdr.struct(() => ({
+  name: nameXdr,
+  address: xdr.string(64),
+  incarnation: xdr.hyper,
+}))
 
 /** This member decides instead of the master who does the work of a group. */
 export interface Delegate {
   readonly group: Name
   readonly member: bigint
 }
+export const delegateXdr: XdrCodec<Delegate> = xdr.struct(() => ({ group: nameXdr, member: xdr.hyper }))
 
 /** view: one follows the other, and each has the next number. */
 export interface View {
@@ -42,6 +59,12 @@ export interface View {
   readonly master: bigint
   readonly delegates: readonly Delegate[]
 }
+export const viewXdr: XdrCodec<View> = xdr.struct(() => ({
+  number: xdr.uhyperNumber,
+  members: xdr.array(seatXdr, 256),
+  master: xdr.hyper,
+  delegates: xdr.array(delegateXdr, 64),
+}))
 
 /** work/GROUP/NAME */
 export interface Piece {
@@ -54,9 +77,16 @@ export interface Piece {
   /** the owner removes it when it has stopped */
   readonly isOver: boolean
 }
+export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
+  owner: xdr.hyper,
+  number: xdr.hyper,
+  next: xdr.hyper,
+  isOver: xdr.bool,
+}))
 
 /** drops/NAME: ends when the member was well for a while. */
 export interface Drops {
   readonly count: number
   readonly last: bigint
 }
+export const dropsXdr: XdrCodec<Drops> = xdr.struct(() => ({ count: xdr.uint, last: xdr.hyper }))

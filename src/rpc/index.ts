@@ -39,5 +39,5 @@ export {
   SYSTEM_ERR,
 } from './status.ts'
 export { RpcStatusError } from './status-error.ts'
-export * from './stub-types.ts'
+export * from './stubs.ts'
 export type { RpcTrace, RpcTraceEvent } from './trace.ts'

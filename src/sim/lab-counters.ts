@@ -8,7 +8,7 @@ import { RpcClient } from '../rpc/client.ts'
 import { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
-import { StoreV1Client } from '../store/protocol/store-client.ts'
+import { StoreV1Client } from '../store/protocol/store-types.ts'
 import { pause, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 const KEY = 'count'

@@ -17,6 +17,7 @@ import { MSG_ACCEPTED, PROG_MISMATCH, RPC_MISMATCH } from '../../src/rpc/status.
 import {
   decodeMessage,
   encodeMessage,
+  type XdrCodec,
   XdrDecoder,
   XdrEncoder,
   XdrError,
@@ -27,6 +28,7 @@ import { Arena } from '../../src/streams/mblk/arena.ts'
 import type { Mblk } from '../../src/streams/mblk/mblk.ts'
 import { chainOf, flat } from '../../src/streams/testing/messages.ts'
 import { Color, type Everything, everythingXdr } from '../support/xdr/example.ts'
+import { everythingTable } from '../support/xdr/example-tables.ts'
 import type { FuzzTarget } from './target.ts'
 
 const arena = new Arena({ sizeBytes: 4 * 1024 * 1024 })
@@ -89,9 +91,12 @@ const SMALL: Everything = {
   outcome: { paint: Color.BLUE },
 }
 
-function decode(mp: Mblk): Everything | XdrError {
+/** Used for all inputs, so soon unrolled. A new table is read by the loop. */
+const USED_TABLE = everythingTable()
+
+function decode(codec: XdrCodec<Everything>, mp: Mblk): Everything | XdrError {
   try {
-    return decodeMessage(decoder, everythingXdr, mp, 'args')
+    return decodeMessage(decoder, codec, mp, 'args')
   } catch (error) {
     if (error instanceof XdrError) return error
     throw error
@@ -101,8 +106,8 @@ function decode(mp: Mblk): Everything | XdrError {
 }
 
 /** What is decoded is encoded as the same bytes: there is only one way to say anything, but for what is no number. */
-function checkSame(value: Everything, input: Uint8Array): void {
-  const again = bytesOf(encodeMessage(encoder, everythingXdr, value))
+function checkSame(codec: XdrCodec<Everything>, value: Everything, input: Uint8Array): void {
+  const again = bytesOf(encodeMessage(encoder, codec, value))
   const hasNan = Number.isNaN(value.f) || Number.isNaN(value.d)
   assert(hasNan ? again.length === input.length : same(again, input), 'encoded otherwise than it came')
 }
@@ -111,18 +116,27 @@ const xdrTarget: FuzzTarget = {
   name: 'xdr-decode',
   seeds: [EVERYTHING, SMALL].map(value => bytesOf(encodeMessage(encoder, everythingXdr, value))),
   run(input, random) {
-    const got = decode(divided(input, random))
-    const whole = decode(chainOf(arena, input))
+    const got = decode(everythingXdr, chainOf(arena, input))
+    for (const codec of [everythingXdr, everythingTable(), USED_TABLE]) {
+      const other = decode(codec, divided(input, random))
+      if (got instanceof XdrError) {
+        assert(
+          other instanceof XdrError && other.message === got.message,
+          'table or division change the fault',
+        )
+        continue
+      }
+      assert(!(other instanceof XdrError), 'table or division make it bad')
+      checkSame(everythingXdr, other, input)
+      checkSame(codec, got, input)
+      other.data.free()
+    }
     if (got instanceof XdrError) {
-      assert(whole instanceof XdrError && whole.message === got.message, 'the division changes the fault')
       assert(got.code === 'ERR_PROTOCOL' && got.path.startsWith('args'), `odd fault: ${got.message}`)
       checkWhole()
       return `${got.fault} ${got.path.replace(/\d+/g, '')}`
     }
-    assert(!(whole instanceof XdrError), 'the division makes it good')
-    checkSame(got, input)
     got.data.free()
-    whole.data.free()
     checkWhole()
     return `${got.tags.length} ${got.entries.length} ${got.root === null}`
   },

@@ -13,9 +13,6 @@ const PUBLIC = {
   'docs/examples/rpc/mount3.x': 'src/service/nfs/protocol',
 }
 
-/** Calls go by the table of procedures: nobody needs the classes over it. */
-const UNUSED = ['src/rpc/rpcbind/rpcbind-client.ts']
-
 const own = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
   .filter(path => path.endsWith('.x'))
   .map(path => [join('src', path), dirname(join('src', path))] as const)
@@ -27,19 +24,16 @@ describe.each([...own, ...Object.entries(PUBLIC)])('what is generated from %s', 
   ])
   const specifiers = {
     xdr: relative(folder, 'src/rpc/xdr/index.ts'),
-    rpc: relative(folder, 'src/rpc/stub-types.ts'),
+    rpc: relative(folder, 'src/rpc/stubs.ts'),
   }
-  const files = found === null ? [] : [...generate(found, { file, specifiers })]
+  const files = found === null ? [] : [...generate(found, { file, specifiers, oneFile: true })]
 
   it('has no errors and no warnings', () => {
     expect(problems).toEqual([])
     expect(files).not.toEqual([])
   })
 
-  it.each(files.filter(([name]) => !UNUSED.includes(join(folder, name))))(
-    '%s is what rpcgen makes of it, to the byte',
-    async (name, made) => {
-      await expect(made).toMatchFileSnapshot(join(ROOT, folder, name))
-    },
-  )
+  it.each(files)('%s is what rpcgen makes of it, to the byte', async (name, made) => {
+    await expect(made).toMatchFileSnapshot(join(ROOT, folder, name))
+  })
 })

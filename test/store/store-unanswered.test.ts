@@ -7,7 +7,7 @@ import { foundGroup } from '../../src/store/client/group.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
 import { STORE_PORT } from '../../src/store/protocol/port.ts'
 import { StoreRefusal } from '../../src/store/protocol/refusal.ts'
-import { StoreV1Client } from '../../src/store/protocol/store-client.ts'
+import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
 
 const PROCEDURES = /STORE_|procedure|idempotent|atMostOnce|interface file/

@@ -7,11 +7,11 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { fileName, readWhole } from '../../store/journal/files.ts'
 import { type Recovered, recover } from '../../store/journal/recover.ts'
 import { readSnapshot } from '../../store/journal/snapshot.ts'
-import { commandXdr } from '../../store/protocol/store-codecs.ts'
 import {
   type Change,
   type Command,
   CommandKind,
+  commandXdr,
   type Operation,
   OperationKind,
 } from '../../store/protocol/store-types.ts'

@@ -2,11 +2,11 @@
 import type { CallMaker, RpcCallLine } from '../../node/rpc-calls.ts'
 import { NETIDS } from '../../rpc/rpcbind/netid.ts'
 import {
+  type Rpcblist,
   rpcbindV2Procedures,
   rpcbindV3Procedures,
   rpcbindV4Procedures,
-} from '../../rpc/rpcbind/rpcbind-procedures.ts'
-import type { Rpcblist } from '../../rpc/rpcbind/rpcbind-types.ts'
+} from '../../rpc/rpcbind/rpcbind-types.ts'
 import { programName, RPCBIND_PORT, RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'

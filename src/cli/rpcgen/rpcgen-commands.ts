@@ -18,6 +18,7 @@ const rpcgen: CommandSpec = {
       summary: 'directory to write to; made if it is missing',
       fallback: 'only check',
     },
+    'one-file': { type: 'flag', summary: 'write only F-types.ts, which has everything' },
     wireshark: { type: 'flag', summary: 'also a dissector for Wireshark, in Lua' },
     with: { type: 'string', repeat: true, value: 'FILE', summary: 'read this file first, as part of FILE' },
     include: {

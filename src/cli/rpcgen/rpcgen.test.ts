@@ -37,7 +37,13 @@ describe('cli/rpcgen', () => {
     const before = read()
     expect((await runLine(program, ['rpcgen', from, '-o', out, '--wireshark'])).stdout).toContain('calc.lua')
     expect(read()).toEqual(before)
-    expect(before[0]).toContain('sum(a: number, b: number, options?: RpcCallOptions): Promise<number>')
+    expect(before[4]).toContain('sum(a: number, b: number, options?: RpcCallOptions): Promise<number>')
+  })
+
+  it('--one-file leaves out the files that only export names again', async () => {
+    const out = join(directory, 'out')
+    await runLine(program, ['rpcgen', file('calc.x', SUM), '-o', out, '--one-file'])
+    expect(readdirSync(out)).toEqual(['calc-types.ts'])
   })
 
   it('checks only, without -o; includes are looked for beside the file and in -I', async () => {

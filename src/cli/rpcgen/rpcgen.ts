@@ -47,7 +47,12 @@ export const rpcgen: CommandRun = async ({ args, out, host }) => {
     return EXIT_DONE
   }
   const imports = args.string('imports') === '.js' ? '.js' : '.ts'
-  const files = generate(found, { file: basename(file), imports, wireshark: args.flag('wireshark') })
+  const files = generate(found, {
+    file: basename(file),
+    imports,
+    oneFile: args.flag('one-file'),
+    wireshark: args.flag('wireshark'),
+  })
   write(directory, files)
   const paths = [...files.keys()].map(name => join(directory, name))
   out.report({ ...reported, files: paths }, paths.join('\n'))

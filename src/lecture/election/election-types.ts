@@ -1,4 +1,8 @@
 // Made from election.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 export const MEMBERS = 30
 export const STEPS = 256
 
@@ -10,6 +14,7 @@ export const VoteKind = {
   ELECTED: 4,
 } as const
 export type VoteKind = (typeof VoteKind)[keyof typeof VoteKind]
+export const voteKindXdr: XdrCodec<VoteKind> = xdr.enum(VoteKind)
 
 export interface Vote {
   /** checksum of the members and their rule: others do not belong together */
@@ -31,6 +36,19 @@ export interface Vote {
   /** of a nomination: its sender waits for nothing in this round */
   readonly isOver: boolean
 }
+export const voteXdr: XdrCodec<Vote> = xdr.struct(() => ({
+  group: xdr.uint,
+  election: xdr.uint,
+  from: xdr.int,
+  to: xdr.int,
+  time: xdr.uhyperNumber,
+  kind: voteKindXdr,
+  round: xdr.uint,
+  who: xdr.int,
+  agreedRound: xdr.uint,
+  hears: xdr.uint,
+  isOver: xdr.bool,
+}))
 
 export const StepKind = {
   ENTERS: 0,
@@ -45,6 +63,7 @@ export const StepKind = {
   GOES_ON: 9,
 } as const
 export type StepKind = (typeof StepKind)[keyof typeof StepKind]
+export const stepKindXdr: XdrCodec<StepKind> = xdr.enum(StepKind)
 
 /** Something that a member did. */
 export interface Step {
@@ -61,6 +80,16 @@ export interface Step {
   /** who acknowledged, or who agrees: a bit each */
   readonly members: number
 }
+export const stepXdr: XdrCodec<Step> = xdr.struct(() => ({
+  time: xdr.uhyperNumber,
+  election: xdr.uint,
+  round: xdr.uint,
+  member: xdr.int,
+  kind: stepKindXdr,
+  who: xdr.int,
+  by: xdr.int,
+  members: xdr.uint,
+}))
 
 export interface Question {
   /** whatever happens after the answer has a larger one */
@@ -68,8 +97,13 @@ export interface Question {
   /** steps with larger numbers are wanted */
   readonly after: number
 }
+export const questionXdr: XdrCodec<Question> = xdr.struct(() => ({
+  time: xdr.uhyperNumber,
+  after: xdr.uhyperNumber,
+}))
 
 export type MemberName = string
+export const memberNameXdr: XdrCodec<MemberName> = xdr.string(63)
 
 export interface Progress {
   readonly names: readonly MemberName[]
@@ -83,6 +117,15 @@ export interface Progress {
   /** in order; the oldest are forgotten */
   readonly steps: readonly Step[]
 }
+export const progressXdr: XdrCodec<Progress> = xdr.struct(() => ({
+  names: xdr.array(memberNameXdr, 30),
+  self: xdr.int,
+  rule: xdr.string(15),
+  election: xdr.uint,
+  round: xdr.uint,
+  winner: xdr.int,
+  steps: xdr.array(stepXdr, 256),
+}))
 
 export const Heard = {
   HEARD: 0,
@@ -90,3 +133,35 @@ export const Heard = {
   NOT_READY: 2,
 } as const
 export type Heard = (typeof Heard)[keyof typeof Heard]
+export const heardXdr: XdrCodec<Heard> = xdr.enum(Heard)
+
+export const ELECTION = 544239107
+export const ELECTION_V1 = 1
+
+/** The procedures of version 1 of ELECTION. */
+export const electionV1Procedures = rpcProcedures(544239107, 1, {
+  say: [1, 'ELECTION_SAY', voteXdr, heardXdr, 'idempotent'],
+  call: [2, 'ELECTION_CALL', xdr.void, xdr.uint],
+  progress: [3, 'ELECTION_PROGRESS', questionXdr, progressXdr, 'idempotent'],
+})
+
+/** Calls version 1 of ELECTION: each method is a procedure on the other side. */
+export interface ElectionV1Client {
+  say(argument: Vote, options?: RpcCallOptions): Promise<Heard>
+  /** begins an election unless one is under way; its number */
+  call(options?: RpcCallOptions): Promise<number>
+  progress(argument: Question, options?: RpcCallOptions): Promise<Progress>
+}
+export const ElectionV1Client = rpcClientClass<ElectionV1Client>('ElectionV1Client', electionV1Procedures)
+
+/** The methods that a server of version 1 of ELECTION implements. */
+export interface ElectionV1Service {
+  say(argument: Vote, context: RpcContext): Awaitable<Heard>
+  /** begins an election unless one is under way; its number */
+  call(context: RpcContext): Awaitable<number>
+  progress(argument: Question, context: RpcContext): Awaitable<Progress>
+}
+/** The dispatch table of version 1 of ELECTION, to be registered with a server. */
+export function electionV1Service(service: ElectionV1Service): RpcService {
+  return rpcService('ELECTION', 544239107, 1, electionV1Procedures, service)
+}

@@ -1,7 +1,6 @@
 /** The other members, as datagrams reach them. */
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
-import { ElectionV1Client } from './election-client.ts'
-import type { Vote } from './election-types.ts'
+import { ElectionV1Client, type Vote } from './election-types.ts'
 
 /** Too short for the client to send it again: members say again what matters. */
 const TIMEOUT_MS = 400

@@ -13,8 +13,8 @@ import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Envelope } from '../../store/commit/sites.ts'
 import { type ElectionMessage, restartMember, startMember } from './election.ts'
-import { electionV1Service } from './election-server.ts'
 import {
+  electionV1Service,
   Heard,
   type Progress,
   type Question,

@@ -35,35 +35,31 @@ export function object(head: string, properties: readonly string[], tail = '', i
   return bracketed(head, '{', properties, '}', tail, indent)
 }
 
-interface Import {
-  readonly from: string
-  /** Names, `type` in front of those that are only types. */
-  readonly names: ReadonlySet<string>
+/** `head[a, b]tail`, or an element a line. */
+export function array(head: string, elements: readonly string[], tail = '', indent = ''): string {
+  return bracketed(head, '[', elements, ']', tail, indent)
 }
 
-/** Packages first, then files, each with its names in order; one without names is left out. */
-export function imports(list: readonly Import[]): string {
-  return list
-    .filter(({ names }) => names.size > 0)
-    .toSorted(
-      (a, b) => Number(a.from.startsWith('.')) - Number(b.from.startsWith('.')) || order(a.from, b.from),
-    )
-    .map(importLine)
-    .join('')
+/** `head value`, with the value on a line of its own if it is too long. */
+export function assigned(head: string, value: string): string {
+  return `${head}${head.length + value.length < WIDTH ? ' ' : '\n  '}${value}\n`
 }
 
-function importLine({ from, names }: Import): string {
+/**
+ * `import { a, b } from 'file'`, or the same with `export`; nothing without names.
+ * @param names - with `type` in front of those that are only types
+ */
+export function namesLine(word: 'import' | 'export', from: string, names: Iterable<string>): string {
   const bare = (name: string) => name.replace(/^type /, '')
-  // A value import also imports the type.
-  const kept = [...names].filter(name => !(name.startsWith('type ') && names.has(bare(name))))
-  const sorted = kept.toSorted((a, b) => order(bare(a), bare(b)))
+  const sorted = [...names].toSorted((a, b) => order(bare(a), bare(b)))
+  if (sorted.length === 0) return ''
   const onlyTypes = sorted.every(name => name.startsWith('type '))
   const items = onlyTypes ? sorted.map(bare) : sorted
-  return `${object(onlyTypes ? 'import type ' : 'import ', items, ` from '${from}'`)}\n`
+  return `${object(onlyTypes ? `${word} type ` : `${word} `, items, ` from '${from}'`)}\n`
 }
 
 /** The order that the formatter keeps imports in: letters before their small ones, runs of digits as numbers. */
-function order(a: string, b: string): number {
+export function order(a: string, b: string): number {
   const [x, y] = [parts(a), parts(b)]
   for (let at = 0; at < Math.min(x.length, y.length); at++) {
     const [left, right] = [x[at]!, y[at]!]

@@ -1,49 +1,23 @@
 /**
- * Codecs straight from an interface, without generated code: for tools that are given a `.x` file at run time. Values are as the
+ * Tables for the codecs of ../xdr/table.ts, straight from an interface: for tools that are given a `.x` file at run time. Values are as the
  * generated code has them, but fields are called as in the file, hypers are always bigints and opaques always copies.
  */
-import type { XdrDecoder } from '../xdr/decoder.ts'
-import type { XdrEncoder } from '../xdr/encoder.ts'
+import { type XdrCodec, type XdrFieldTable, xdr } from '../xdr/index.ts'
+import { PRIMITIVES } from './emit-codecs.ts'
 import {
-  type XdrCodec,
-  xdrArray,
-  xdrArrayFixed,
-  xdrBool,
-  xdrDouble,
-  xdrEnum,
-  xdrFloat,
-  xdrHyper,
-  xdrInt,
-  xdrLatin1,
-  xdrList,
-  xdrOpaque,
-  xdrOpaqueFixed,
-  xdrOptional,
-  xdrQuadruple,
-  xdrString,
-  xdrUhyper,
-  xdrUint,
-  xdrVoid,
-} from '../xdr/index.ts'
-import type { Primitive } from './ast.ts'
-import type { IdlField, NamedType, ResolvedArm, TypeBody, WireType } from './model.ts'
+  behindNames,
+  type IdlField,
+  type NamedType,
+  type ResolvedArm,
+  type TypeBody,
+  type WireType,
+} from './model.ts'
 import { listEntryOf, visibleFields } from './typescript-names.ts'
 
 type Codec = XdrCodec<unknown>
 type Union = Extract<TypeBody, { kind: 'union' }>
 /** A struct or a union as a value. */
 export type DynamicFields = Readonly<Record<string, unknown>>
-
-const PRIMITIVES: Readonly<Record<Primitive, unknown>> = {
-  int: xdrInt,
-  'unsigned int': xdrUint,
-  hyper: xdrHyper,
-  'unsigned hyper': xdrUhyper,
-  float: xdrFloat,
-  double: xdrDouble,
-  quadruple: xdrQuadruple,
-  bool: xdrBool,
-}
 
 /** The arm of a union that a discriminant chooses. @param value - booleans are 0 and 1. @returns null if there is none */
 export function armOf({ arms }: Union, value: number): ResolvedArm | null {
@@ -57,55 +31,39 @@ export class DynamicCodecs {
 
   /** Several parameters are one tuple, one after the other on the wire. */
   argument(parameters: readonly IdlField[]): Codec {
-    if (parameters.length === 0) return xdrVoid as Codec
+    if (parameters.length === 0) return xdr.void
     if (parameters.length === 1) return this.of(parameters[0]!.type)
-    const codecs = parameters.map(({ type }) => this.of(type))
-    return {
-      encode: (xdr, value) => {
-        for (const [at, codec] of codecs.entries())
-          xdr.putNested(parameters[at]!.name, (value as readonly unknown[])[at], codec)
-      },
-      decode: xdr => codecs.map((codec, at) => xdr.nested(parameters[at]!.name, codec)),
-    }
+    return xdr.arguments(...parameters.map(({ name, type }) => [name, this.of(type)] as const))
   }
 
   of(type: WireType): Codec {
     const list = listEntryOf(type)
-    if (list !== null) return xdrList(this.#ofNamed(list)) as Codec
+    if (list !== null) return xdr.list(this.#ofNamed(list))
     switch (type.kind) {
       case 'void':
-        return xdrVoid as Codec
+        return xdr.void
       case 'primitive':
-        return PRIMITIVES[type.primitive] as Codec
+        return xdr[PRIMITIVES[type.primitive]]
       case 'string': {
         const max = type.max ?? undefined
-        return (type.style.string === 'latin1' ? xdrLatin1(max) : xdrString(max)) as Codec
+        return type.style.string === 'latin1' ? xdr.latin1(max) : xdr.string(max)
       }
       case 'opaque':
-        return (type.isFixed ? xdrOpaqueFixed(type.size!) : xdrOpaque(type.size ?? undefined)) as Codec
+        return type.isFixed ? xdr.opaqueFixed(type.size!) : xdr.opaque(type.size ?? undefined)
       case 'array': {
         const of = this.of(type.of)
-        return (type.isFixed ? xdrArrayFixed(of, type.size!) : xdrArray(of, type.size ?? undefined)) as Codec
+        return type.isFixed ? xdr.arrayFixed(of, type.size!) : xdr.array(of, type.size ?? undefined)
       }
       case 'optional':
-        return xdrOptional(this.of(type.of)) as Codec
+        return xdr.optional(this.of(type.of))
       case 'named':
         return this.#ofNamed(type.type)
     }
   }
 
-  /** Found when it is first used: the type may hold itself. */
   #ofNamed(type: NamedType): Codec {
-    let made = this.#named.get(type)
-    if (made !== undefined) return made
-    let real: Codec | null = null
-    const found = (): Codec => {
-      real ??= this.#ofBody(type)
-      return real
-    }
-    made = { encode: (xdr, value) => found().encode(xdr, value), decode: xdr => found().decode(xdr) }
-    this.#named.set(type, made)
-    return made
+    if (!this.#named.has(type)) this.#named.set(type, this.#ofBody(type))
+    return this.#named.get(type)!
   }
 
   #ofBody({ body, isListEntry }: NamedType): Codec {
@@ -113,44 +71,29 @@ export class DynamicCodecs {
       case 'alias':
         return this.of(body.type)
       case 'enum':
-        return xdrEnum(Object.fromEntries(body.members.map(({ name, value }) => [name, value]))) as Codec
+        return xdr.enum(Object.fromEntries(body.members.map(({ name, value }) => [name, value])))
       case 'struct':
-        return this.#struct(visibleFields(body.fields, isListEntry))
-      case 'union':
-        return this.#union(body)
+        return xdr.struct(() => this.#table(visibleFields(body.fields, isListEntry)))
+      case 'union': {
+        const { name, type } = body.discriminant
+        return xdr.union(name, this.of(type) as XdrCodec<number | boolean>, () => this.#arms(body))
+      }
     }
   }
 
-  #struct(fields: readonly IdlField[]): Codec {
-    const codecs = fields.map(({ type }) => this.of(type))
-    return {
-      encode(xdr, value) {
-        for (const [at, { name }] of fields.entries())
-          xdr.putNested(name, (value as DynamicFields)[name], codecs[at]!)
-      },
-      decode: xdr => Object.fromEntries(fields.map(({ name }, at) => [name, xdr.nested(name, codecs[at]!)])),
-    }
+  #table(fields: readonly IdlField[]): XdrFieldTable {
+    return Object.fromEntries(fields.map(({ name, type }) => [name, this.of(type)]))
   }
 
-  #union(body: Union): Codec {
-    const { name, type } = body.discriminant
-    const discriminant = this.of(type)
-    const codecs = new Map(body.arms.map(arm => [arm, arm.field === null ? null : this.of(arm.field.type)]))
-    return {
-      encode(xdr: XdrEncoder, value) {
-        const fields = value as DynamicFields
-        xdr.putNested(name, fields[name], discriminant)
-        const arm = armOf(body, Number(fields[name]))
-        if (arm === null) return xdr.refuseDiscriminant(name, fields[name])
-        if (arm.field !== null) xdr.putNested(arm.field.name, fields[arm.field.name], codecs.get(arm)!)
-      },
-      decode(xdr: XdrDecoder) {
-        const chosen = xdr.nested(name, discriminant)
-        const arm = armOf(body, Number(chosen))
-        if (arm === null) return xdr.failDiscriminant(name, Number(chosen))
-        if (arm.field === null) return { [name]: chosen }
-        return { [name]: chosen, [arm.field.name]: xdr.nested(arm.field.name, codecs.get(arm)!) }
-      },
+  #arms({ discriminant, arms }: Union): Record<string, XdrFieldTable> {
+    const real = behindNames(discriminant.type)
+    const isBool = real.kind === 'primitive' && real.primitive === 'bool'
+    const rows: Record<string, XdrFieldTable> = {}
+    for (const { cases, isDefault, field } of arms) {
+      const table = this.#table(field === null ? [] : [field])
+      for (const { value } of cases) rows[String(isBool ? value === 1 : value)] = table
+      if (isDefault) rows.default = table
     }
+    return rows
   }
 }

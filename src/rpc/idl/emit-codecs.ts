@@ -1,191 +1,98 @@
-/** The file of codecs: for each type how it is written and read, field by field. */
-import { call, imports, object, WIDTH } from './code.ts'
-import { Codecs } from './codec-text.ts'
-import type { Specifiers } from './emit-types.ts'
-import {
-  behindNames,
-  type IdlField,
-  type IdlInterface,
-  type NamedType,
-  typesIn,
-  type WireType,
-} from './model.ts'
-import { enumBehind, type TypeScriptNames, typeText, visibleFields } from './typescript-names.ts'
+/** The codec of each type: a call of `putnext/xdr`, which gets a table for a struct or a union. */
+import { assigned, object, quoted, WIDTH } from './code.ts'
+import type { IdlField, NamedType, WireType } from './model.ts'
+import type { FileScope } from './scope.ts'
+import { listEntryOf, visibleFields } from './typescript-names.ts'
 import { type UnionBody, unionText } from './union-arms.ts'
 
-export function emitCodecs(
-  from: IdlInterface,
-  names: TypeScriptNames,
-  specifiers: Specifiers,
-  typesFile: string,
-): string {
-  const emitter = new CodecEmitter(names)
-  const parts = inOrder(from.types).map(type => emitter.type(type))
-  const head = imports([
-    { from: specifiers.xdr, names: emitter.runtime },
-    { from: typesFile, names: emitter.types },
-  ])
-  return [head, ...parts].filter(part => part !== '').join('\n')
-}
+/** The names that the language's own types have in `xdr`. */
+export const PRIMITIVES = {
+  int: 'int',
+  'unsigned int': 'uint',
+  hyper: 'hyper',
+  'unsigned hyper': 'uhyper',
+  float: 'float',
+  double: 'double',
+  quadruple: 'quadruple',
+  bool: 'bool',
+} as const
 
-/** A typedef's codec is made of the others when the file is loaded, so it stands behind them; the rest stays in order. */
-function inOrder(types: readonly NamedType[]): NamedType[] {
-  const placed = new Set<NamedType>()
-  const place = (type: NamedType): void => {
-    if (placed.has(type)) return
-    placed.add(type)
-    if (type.body.kind === 'alias') for (const part of typesIn(type.body)) within(part)
-    ordered.push(type)
-  }
-  const within = (type: WireType): void => {
-    if (type.kind === 'named') place(type.type)
-    else if (type.kind === 'array' || type.kind === 'optional') within(type.of)
-  }
-  const ordered: NamedType[] = []
-  for (const type of types) place(type)
-  return ordered
-}
-
-class CodecEmitter {
-  readonly runtime = new Set<string>()
-  readonly types = new Set<string>()
-  readonly #names: TypeScriptNames
-  readonly #codecs: Codecs
-
-  constructor(names: TypeScriptNames) {
-    this.#names = names
-    this.#codecs = new Codecs(names, name => this.runtime.add(name))
-  }
-
-  type(type: NamedType): string {
-    const name = this.#names.type(type)
-    this.runtime.add('type XdrCodec')
-    this.types.add(`type ${name}`)
-    const head = `export const ${this.#names.codec(type)}: XdrCodec<${name}> =`
-    const { body } = type
-    switch (body.kind) {
-      case 'alias':
-        return `${assigned(head, this.#codecs.codec(body.type))}\n`
-      case 'enum': {
-        this.runtime.add('xdrEnum')
-        this.types.add(name)
-        const values = `export const ${this.#names.values(type)}: ReadonlySet<${name}> =`
-        return `${assigned(head, `xdrEnum(${name})`)}\n${assigned(values, `new Set(Object.values(${name}))`)}\n`
-      }
-      case 'struct':
-        return this.#struct(head, visibleFields(body.fields, type.isListEntry))
-      case 'union':
-        return this.#union(head, name, body)
+export function emitCodec(type: NamedType, scope: FileScope): string {
+  const { body } = type
+  const name = scope.names.type(type)
+  const head = `export const ${codecName(type, scope)}: ${scope.imported('xdr', 'XdrCodec', 'type ')}<${name}> =`
+  switch (body.kind) {
+    case 'alias':
+      return assigned(head, codecText(body.type, scope))
+    case 'enum':
+      return assigned(head, `${scope.builtIn('enum')}(${name})`)
+    case 'struct': {
+      const fields = visibleFields(body.fields, type.isListEntry)
+      const forms = scope.names.fields(fields)
+      const rows = fields.map(field => fieldRow(field, forms, scope))
+      return table(head, scope.builtIn('struct'), [], rows)
     }
-  }
-
-  #struct(head: string, fields: readonly IdlField[]): string {
-    const forms = this.#names.fields(fields)
-    const puts = fields.map(field => `${this.#put(field, `value.${forms.get(field.name)}`, forms, '    ')}\n`)
-    const gets = fields.map(
-      field => `${this.#get(field, `${forms.get(field.name)}: `, forms, ',', '      ')}\n`,
-    )
-    return `${head} {\n  encode(xdr, value) {\n${puts.join('')}  },\n  decode(xdr) {\n    return {\n${gets.join('')}    }\n  },\n}\n`
-  }
-
-  #put({ name, type }: IdlField, value: string, forms: ReadonlyMap<string, string>, indent: string): string {
-    const { head, args } = this.#codecs.put(type, forms.get(name)!, value)
-    return call(head, args, '', indent)
-  }
-
-  #get(
-    { name, type }: IdlField,
-    before: string,
-    forms: ReadonlyMap<string, string>,
-    tail: string,
-    indent: string,
-  ): string {
-    const { head, args } = this.#codecs.get(type, forms.get(name)!)
-    return call(`${before}${head}`, args, tail, indent)
-  }
-
-  #union(head: string, name: string, body: UnionBody): string {
-    const { discriminant } = body
-    const forms = this.#names.fields([discriminant, ...body.arms.flatMap(({ field }) => field ?? [])])
-    const encode = this.#encodeUnion(name, body, forms)
-    const decode = this.#decodeUnion(body, forms)
-    return `${head} {\n  encode(xdr, value) {\n${encode}  },\n  decode(xdr) {\n${decode}  },\n}\n`
-  }
-
-  #encodeUnion(name: string, body: UnionBody, forms: ReadonlyMap<string, string>): string {
-    const { discriminant } = body
-    const text = unionText(body, this.#names)
-    const form = forms.get(discriminant.name)!
-    const first = this.#put(discriminant, `value.${form}`, forms, '    ')
-    const shown = text.arms.filter(({ field }) => field !== null || text.isOpen || text.rest?.field != null)
-    const taken = (field: IdlField): string => {
-      const property = forms.get(field.name)!
-      return text.isNumber && text.rest !== null ? this.#cast(field, property) : `value.${property}`
+    case 'union': {
+      const { discriminant, arms } = body
+      const forms = scope.names.fields([discriminant, ...arms.flatMap(({ field }) => field ?? [])])
+      const first = [quoted(forms.get(discriminant.name)!), codecText(discriminant.type, scope)]
+      return table(head, scope.builtIn('union'), first, unionRows(body, forms, scope))
     }
-    const blocks = shown.map(({ field, cases }) => {
-      this.#useEnum(discriminant)
-      const put = field === null ? '' : `${this.#put(field, taken(field), forms, '        ')}\n`
-      return `${cases.map(one => `      case ${one}:\n`).join('')}${put}        break\n`
-    })
-    if (text.rest !== null && text.rest.field !== null) {
-      const { field } = text.rest
-      blocks.push(`      default:\n${this.#put(field, taken(field), forms, '        ')}\n`)
-    }
-    if (text.isOpen)
-      blocks.push(`      default:\n        xdr.refuseDiscriminant('${form}', (value as ${name}).${form})\n`)
-    return blocks.length === 0
-      ? `${first}\n`
-      : `${first}\n    switch (value.${form}) {\n${blocks.join('')}    }\n`
-  }
-
-  /** TypeScript cannot narrow the union to this arm by a number. */
-  #cast({ type }: IdlField, property: string): string {
-    const text = typeText(type, this.#names, name => {
-      const from = name === 'XdrOpaque' ? this.runtime : this.types
-      from.add(`type ${name}`)
-    })
-    return `(value as { readonly ${property}: ${text} }).${property}`
-  }
-
-  #decodeUnion(body: UnionBody, forms: ReadonlyMap<string, string>): string {
-    const { discriminant } = body
-    const text = unionText(body, this.#names)
-    const form = forms.get(discriminant.name)!
-    const first = this.#get(discriminant, 'const discriminant = ', forms, '', '    ')
-    const made = (field: IdlField | null): string => {
-      const properties = [`${form}: discriminant`]
-      if (field !== null) {
-        const { head, args } = this.#codecs.get(field.type, forms.get(field.name)!)
-        properties.push(`${forms.get(field.name)}: ${head}(${args.join(', ')})`)
-      }
-      return `${object('return ', properties, '', '        ')}\n`
-    }
-    if (text.arms.length === 0) return `${first}\n${made(text.rest?.field ?? null).replace(/^ {4}/gm, '')}`
-    this.#useEnum(discriminant)
-    // A number's case that does as the rest does is left to it; of an enum, TypeScript knows which one is left.
-    const own = text.arms.filter(({ field }) => !text.isNumber || field !== null || text.rest?.field !== null)
-    const blocks = own.map(
-      ({ field, cases }) => cases.map(one => `      case ${one}:\n`).join('') + made(field),
-    )
-    if (text.rest !== null) blocks.push(`      default:\n${made(text.rest.field)}`)
-    if (text.isOpen) {
-      const real = behindNames(discriminant.type)
-      const isBool = real.kind === 'primitive' && real.primitive === 'bool'
-      const value = isBool ? 'Number(discriminant)' : 'discriminant'
-      blocks.push(`      default:\n        return xdr.failDiscriminant('${form}', ${value})\n`)
-    }
-    if (own.length === 0) return `${first}\n${made(text.rest?.field ?? null).replace(/^ {4}/gm, '')}`
-    return `${first}\n    switch (discriminant) {\n${blocks.join('')}    }\n`
-  }
-
-  /** The object of an enum's numbers, which cases name. */
-  #useEnum({ type }: IdlField): void {
-    const of = enumBehind(type)
-    if (of !== null) this.types.add(this.#names.type(of))
   }
 }
 
-function assigned(head: string, value: string): string {
-  const line = `${head} ${value}`
-  return line.length <= WIDTH ? line : `${head}\n  ${value}`
+/** `head maker(first, () => ({ rows }))` */
+function table(head: string, maker: string, first: readonly string[], rows: readonly string[]): string {
+  const start = `${head} ${maker}(${[...first, '() => ('].join(', ')}`
+  if (start.length < WIDTH) return `${object(start, rows, '))')}\n`
+  const indented = rows.map(row => row.replaceAll('\n', '\n  '))
+  const last = object('() => (', indented, '),', '  ')
+  return `${head} ${maker}(\n${first.map(one => `  ${one},\n`).join('')}${last}\n)\n`
+}
+
+function fieldRow({ name, type }: IdlField, forms: ReadonlyMap<string, string>, scope: FileScope): string {
+  return `${forms.get(name)}: ${codecText(type, scope)}`
+}
+
+function unionRows(body: UnionBody, forms: ReadonlyMap<string, string>, scope: FileScope): string[] {
+  const row = (key: string, field: IdlField | null): string =>
+    field === null
+      ? `${key}: {}`
+      : object(`${key}: `, [fieldRow(field, forms, scope)], ',', '  ').slice(2, -1)
+  const { arms, rest } = unionText(body, scope.names)
+  return [
+    ...arms.flatMap(({ cases, field }) => cases.map(one => row(/^\w+$/.test(one) ? one : `[${one}]`, field))),
+    ...(rest === null ? [] : [row('default', rest.field)]),
+  ]
+}
+
+function codecName(type: NamedType, scope: FileScope): string {
+  return scope.exported('codecs', scope.names.codec(type))
+}
+
+/** An expression of type `XdrCodec`. */
+export function codecText(type: WireType, scope: FileScope): string {
+  const made = (name: string, ...args: (string | number | null)[]): string =>
+    `${scope.builtIn(name)}(${args.filter(arg => arg !== null).join(', ')})`
+  switch (type.kind) {
+    case 'void':
+      return scope.builtIn('void')
+    case 'primitive': {
+      const isNumber = type.primitive.endsWith('hyper') && type.style.hyper === 'number'
+      return scope.builtIn(`${PRIMITIVES[type.primitive]}${isNumber ? 'Number' : ''}`)
+    }
+    case 'string':
+      return made(type.style.string === 'latin1' ? 'latin1' : 'string', type.max)
+    case 'opaque':
+      return made(
+        `opaque${type.style.opaque === 'view' ? 'View' : ''}${type.isFixed ? 'Fixed' : ''}`,
+        type.size,
+      )
+    case 'array':
+      return made(type.isFixed ? 'arrayFixed' : 'array', codecText(type.of, scope), type.size)
+    case 'optional':
+      return made(listEntryOf(type) === null ? 'optional' : 'list', codecText(type.of, scope))
+    case 'named':
+      return codecName(type.type, scope)
+  }
 }

@@ -1,56 +1,55 @@
-/** The file of types: constants, enums as objects of numbers, structs as interfaces, unions as unions. */
-import { imports, quoted, tsdoc, WIDTH } from './code.ts'
-import type { Constant, IdlInterface, NamedType, TypeBody } from './model.ts'
+/** Constants and types: enums as objects of numbers, structs as interfaces, unions as unions, each with its codec. */
+import { assigned, quoted, tsdoc, WIDTH } from './code.ts'
+import { emitCodec } from './emit-codecs.ts'
+import type { Constant, IdlField, IdlInterface, NamedType, TypeBody, WireType } from './model.ts'
 import { memberName } from './names.ts'
-import { type TypeScriptNames, typeText, visibleFields } from './typescript-names.ts'
+import type { FileScope } from './scope.ts'
+import { visibleFields } from './typescript-names.ts'
 import { type UnionBody, unionText } from './union-arms.ts'
 
-/** Where generated files find what they stand on. */
-export interface Specifiers {
-  readonly xdr: string
-  readonly rpc: string
-}
-
-type Use = (name: string) => void
-
-export function emitTypes(from: IdlInterface, names: TypeScriptNames, specifiers: Specifiers): string {
-  const used = new Set<string>()
-  const use: Use = name => {
-    if (name === 'XdrOpaque') used.add('type XdrOpaque')
-  }
-  const parts = [
-    ...constants(from.constants),
-    ...from.types.map(type => tsdoc(docOf(type)) + typeOf(type, names, use)),
+/** @returns the paragraphs of the file */
+export function emitTypes(from: IdlInterface, scope: FileScope): string[] {
+  return [
+    from.constants.map(one => tsdoc(one.doc) + constant(one)).join(''),
+    ...inOrder(from.types).map(type => tsdoc(docOf(type)) + typeOf(type, scope) + emitCodec(type, scope)),
   ]
-  const head = imports([{ from: specifiers.xdr, names: used }])
-  return [head, ...parts].filter(part => part !== '').join('\n')
 }
 
-function constants(list: readonly Constant[]): string[] {
-  return list.length === 0 ? [] : [list.map(one => `${tsdoc(one.doc)}${constant(one)}`).join('')]
+/** A typedef and a union's discriminant use other codecs when the file is loaded, so those come first. */
+function inOrder(types: readonly NamedType[]): NamedType[] {
+  const ordered = new Set<NamedType>()
+  const place = (type: NamedType): void => {
+    if (ordered.has(type)) return
+    if (type.body.kind === 'alias') within(type.body.type)
+    if (type.body.kind === 'union') within(type.body.discriminant.type)
+    ordered.add(type)
+  }
+  const within = (type: WireType): void => {
+    if (type.kind === 'named') place(type.type)
+    else if (type.kind === 'array' || type.kind === 'optional') within(type.of)
+  }
+  for (const type of types) place(type)
+  return [...ordered]
 }
 
 function constant({ name, value }: Constant): string {
-  if (typeof value === 'string') {
-    const line = `export const ${name} = ${quoted(value)}\n`
-    return line.length <= WIDTH + 1 ? line : `export const ${name} =\n  ${quoted(value)}\n`
-  }
+  if (typeof value === 'string') return assigned(`export const ${name} =`, quoted(value))
   const isSafe = value <= BigInt(Number.MAX_SAFE_INTEGER) && value >= BigInt(Number.MIN_SAFE_INTEGER)
   return `export const ${name} = ${value}${isSafe ? '' : 'n'}\n`
 }
 
-function typeOf(type: NamedType, names: TypeScriptNames, use: Use): string {
-  const name = names.type(type)
+function typeOf(type: NamedType, scope: FileScope): string {
+  const name = scope.names.type(type)
   const { body } = type
   switch (body.kind) {
     case 'alias':
-      return `export type ${name} = ${typeText(body.type, names, use)}\n`
+      return `export type ${name} = ${scope.typeText(body.type)}\n`
     case 'enum':
       return enumText(name, body)
     case 'struct':
-      return structText(name, visibleFields(body.fields, type.isListEntry), names, use)
+      return structText(name, visibleFields(body.fields, type.isListEntry), scope)
     case 'union':
-      return unionType(name, body, names, use)
+      return unionType(name, body, scope)
   }
 }
 
@@ -61,30 +60,24 @@ function enumText(name: string, { members }: Extract<TypeBody, { kind: 'enum' }>
   return `export const ${name} = {\n${lines.join('')}} as const\nexport type ${name} = (typeof ${name})[keyof typeof ${name}]\n`
 }
 
-function structText(
-  name: string,
-  fields: Extract<TypeBody, { kind: 'struct' }>['fields'],
-  names: TypeScriptNames,
-  use: Use,
-): string {
-  const forms = names.fields(fields)
+function structText(name: string, fields: readonly IdlField[], scope: FileScope): string {
+  const forms = scope.names.fields(fields)
   const lines = fields.map(
-    field =>
-      `${tsdoc(field.doc, '  ')}  readonly ${forms.get(field.name)}: ${typeText(field.type, names, use)}\n`,
+    field => `${tsdoc(field.doc, '  ')}  readonly ${forms.get(field.name)}: ${scope.typeText(field.type)}\n`,
   )
   return `export interface ${name} {\n${lines.join('')}}\n`
 }
 
-function unionType(name: string, body: UnionBody, names: TypeScriptNames, use: Use): string {
-  const text = unionText(body, names)
+function unionType(name: string, body: UnionBody, scope: FileScope): string {
+  const text = unionText(body, scope.names)
   const fields = [body.discriminant, ...body.arms.flatMap(({ field }) => field ?? [])]
-  const forms = names.fields(fields)
+  const forms = scope.names.fields(fields)
   const all = text.rest === null ? text.arms : [...text.arms, text.rest]
   const hidden = text.isNumber ? [...new Set(text.arms.flatMap(({ field }) => field?.name ?? []))] : []
   const arms = all.map(arm => {
     const properties = [`readonly ${forms.get(body.discriminant.name)}: ${arm.type}`]
     if (arm.field !== null)
-      properties.push(`readonly ${forms.get(arm.field.name)}: ${typeText(arm.field.type, names, use)}`)
+      properties.push(`readonly ${forms.get(arm.field.name)}: ${scope.typeText(arm.field.type)}`)
     // A number cannot leave some values out, so that such an arm says what it lacks.
     if (arm === text.rest)
       for (const other of hidden)

@@ -60,7 +60,7 @@ describe(`rpc/idl: generated files${partly}`, () => {
   it('pass the project’s own type check', () => {
     const paths = {
       'putnext/xdr': [join(ROOT, 'src/rpc/xdr/index.ts')],
-      'putnext/rpc': [join(ROOT, 'src/rpc/stub-types.ts')],
+      'putnext/rpc': [join(ROOT, 'src/rpc/stubs.ts')],
     }
     const compilerOptions = { paths, typeRoots: [join(ROOT, 'node_modules/@types')] }
     const config = { extends: join(ROOT, 'tsconfig.json'), compilerOptions, include: ['generated'] }

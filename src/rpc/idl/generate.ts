@@ -1,10 +1,10 @@
 /** All files that are made of one interface. The same text and options give the same files, to the byte. */
-import { emitCodecs } from './emit-codecs.ts'
+import { assigned, namesLine } from './code.ts'
 import { emitDissector } from './emit-dissector.ts'
-import { emitClient, emitProcedures, emitServer } from './emit-stubs.ts'
-import { emitTypes, type Specifiers } from './emit-types.ts'
+import { emitStubs } from './emit-stubs.ts'
+import { emitTypes } from './emit-types.ts'
 import { type IdlInterface, type NamedType, typesIn, type WireType } from './model.ts'
-import { TypeScriptNames } from './typescript-names.ts'
+import { FileScope, type Specifiers } from './scope.ts'
 
 interface GenerateOptions {
   /** The interface file's name without a directory: part of the files' names and of their first lines. */
@@ -13,6 +13,8 @@ interface GenerateOptions {
   readonly imports?: '.ts' | '.js'
   /** Where the runtime is found; `putnext/xdr` and `putnext/rpc` without it. */
   readonly specifiers?: Partial<Specifiers>
+  /** Only `F-types.ts`, which has everything, without the files that export parts of it again. */
+  readonly oneFile?: boolean
   /** Also a dissector for Wireshark, in Lua. */
   readonly wireshark?: boolean
 }
@@ -20,26 +22,43 @@ interface GenerateOptions {
 /** Files by name, in the order in which they build on each other. */
 export function generate(found: IdlInterface, options: GenerateOptions): ReadonlyMap<string, string> {
   const from = withoutUnused(found)
-  const names = new TypeScriptNames(from)
+  const scope = new FileScope(from)
   const specifiers = { xdr: 'putnext/xdr', rpc: 'putnext/rpc', ...options.specifiers }
   const base = baseName(options.file)
-  const extension = options.imports ?? '.ts'
-  const file = (part: string): string => `./${base}-${part}${extension}`
-  const stubs = { types: file('types'), codecs: file('codecs'), procedures: file('procedures') }
   const note = `// Made from ${options.file.replace(/[^\x20-\x7e]/g, '?')} by putnext rpcgen. Edits are lost when it runs again.\n`
-  const hasPrograms = from.programs.length > 0
   const files = new Map<string, string>()
-  const add = (part: string, text: string): void =>
-    void files.set(`${base}-${part}.ts`, `${note}${text === '' ? 'export {}\n' : text}`)
-  add('types', emitTypes(from, names, specifiers))
-  add('codecs', emitCodecs(from, names, specifiers, stubs.types))
-  if (hasPrograms) {
-    add('procedures', emitProcedures(from, names, specifiers, stubs))
-    add('client', emitClient(from, names, specifiers, stubs))
-    add('server', emitServer(from, names, specifiers, stubs))
+  const add = (part: string, paragraphs: readonly string[]): void => {
+    const text = paragraphs.filter(paragraph => paragraph !== '').join('\n')
+    files.set(`${base}-${part}.ts`, note + (text || 'export {}\n'))
+  }
+  const body = [...emitTypes(from, scope), ...emitStubs(from, scope)]
+  add('types', [scope.importLines(specifiers), ...body])
+  if (options.oneFile !== true) {
+    const main = `./${base}-types${options.imports ?? '.ts'}`
+    const again = (names: Iterable<string>): string => namesLine('export', main, names)
+    const enums = from.types.filter(({ body }) => body.kind === 'enum')
+    add('codecs', [
+      namesLine(
+        'import',
+        main,
+        enums.map(type => scope.names.type(type)),
+      ),
+      again(scope.exports.codecs),
+      enums.map(type => enumValues(type, scope)).join(''),
+    ])
+    if (from.programs.length > 0)
+      for (const part of ['procedures', 'client', 'server'] as const) add(part, [again(scope.exports[part])])
   }
   if (options.wireshark === true) files.set(`${base}.lua`, emitDissector(from, base))
   return files
+}
+
+function enumValues(type: NamedType, { names }: FileScope): string {
+  const name = names.type(type)
+  return assigned(
+    `export const ${names.values(type)}: ReadonlySet<${name}> =`,
+    `new Set(Object.values(${name}))`,
+  )
 }
 
 /** `bootparam_prot.x` is `bootparam-prot`. */

@@ -47,8 +47,8 @@ export class TypeScriptNames {
   }
 }
 
-/** The TypeScript type for a wire type. @param use - called with each type that is named, so that it can be imported */
-export function typeText(type: WireType, names: TypeScriptNames, use: (name: string) => void): string {
+/** The TypeScript type for a wire type. @param viewType - imports `XdrOpaque` and returns its name */
+export function typeText(type: WireType, names: TypeScriptNames, viewType: () => string): string {
   switch (type.kind) {
     case 'void':
       return 'void'
@@ -57,16 +57,13 @@ export function typeText(type: WireType, names: TypeScriptNames, use: (name: str
     case 'string':
       return 'string'
     case 'opaque':
-      if (type.style.opaque === 'bytes') return 'Uint8Array'
-      use('XdrOpaque')
-      return 'XdrOpaque'
+      return type.style.opaque === 'bytes' ? 'Uint8Array' : viewType()
     case 'named':
-      use(names.type(type.type))
       return names.type(type.type)
     case 'array':
-      return `readonly ${typeText(type.of, names, use)}[]`
+      return `readonly ${typeText(type.of, names, viewType)}[]`
     case 'optional': {
-      const of = typeText(type.of, names, use)
+      const of = typeText(type.of, names, viewType)
       return listEntryOf(type) === null ? `${of} | null` : `readonly ${of}[]`
     }
   }

@@ -17,8 +17,6 @@ interface UnionText {
   readonly arms: readonly ArmText[]
   /** The last one, for all other values. */
   readonly rest: ArmText | null
-  /** Whether values are left that no arm has: a bool or an enum can be exhausted. */
-  readonly isOpen: boolean
   /** A number, of which TypeScript cannot take some values away: `rest` has all. */
   readonly isNumber: boolean
 }
@@ -35,7 +33,7 @@ export function unionText(body: UnionBody, names: TypeScriptNames): UnionText {
   const rest = hasRest
     ? { field: standard.field, cases: [], type: restType(discriminant, arms, left, names) }
     : null
-  return { arms, rest, isOpen: !hasRest && (left === null || left.length > 0), isNumber: all === null }
+  return { arms, rest, isNumber: all === null }
 }
 
 /** The values that a discriminant can have; `null` for a number. */

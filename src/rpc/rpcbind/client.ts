@@ -11,8 +11,14 @@ import { leaseText } from './lease.ts'
 import { type NetidTransport, netidOf } from './netid.ts'
 import type { RegistrationEntry, RegistrationTarget } from './registration.ts'
 import type { RpcbindEntry } from './registrations.ts'
-import { rpcbindV2Procedures, rpcbindV3Procedures, rpcbindV4Procedures } from './rpcbind-procedures.ts'
-import type { Rpcb, RpcbEntry, RpcbStatByvers } from './rpcbind-types.ts'
+import {
+  type Rpcb,
+  type RpcbEntry,
+  type RpcbStatByvers,
+  rpcbindV2Procedures,
+  rpcbindV3Procedures,
+  rpcbindV4Procedures,
+} from './rpcbind-types.ts'
 import { formatUniversal, parseUniversal, type SocketAddress } from './universal-address.ts'
 import { RPCBIND_PORT } from './well-known.ts'
 

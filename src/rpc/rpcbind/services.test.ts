@@ -8,7 +8,7 @@ import { isFromHere, type RpcbindCaller } from './caller.ts'
 import { leaseOf, leaseText } from './lease.ts'
 import { netidNamed } from './netid.ts'
 import { Registrations } from './registrations.ts'
-import { rpcbindV2Procedures, rpcbindV3Procedures, rpcbindV4Procedures } from './rpcbind-procedures.ts'
+import { rpcbindV2Procedures, rpcbindV3Procedures, rpcbindV4Procedures } from './rpcbind-types.ts'
 import { type RpcbindServiceOptions, RpcbindServices } from './services.ts'
 
 const PROGRAM = 0x2000_0001

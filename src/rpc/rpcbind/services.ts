@@ -19,14 +19,17 @@ import { NO_NETBUF, netbufOf, readNetbuf } from './netbuf.ts'
 import { type Netid, netidNamed, netidOfProtocol } from './netid.ts'
 import { NOBODY, type Registrations, type RpcbindEntry, SUPERUSER } from './registrations.ts'
 import {
+  type Netbuf,
+  type Pmap,
+  type Rpcb,
+  type RpcbEntryList,
   type RpcbindV2Service,
   type RpcbindV3Service,
   type RpcbindV4Service,
   rpcbindV2Service,
   rpcbindV3Service,
   rpcbindV4Service,
-} from './rpcbind-server.ts'
-import type { Netbuf, Pmap, Rpcb, RpcbEntryList } from './rpcbind-types.ts'
+} from './rpcbind-types.ts'
 import { type ProtocolVersion, RpcbindStatistics } from './statistics.ts'
 import { formatUniversal, mergedAddress, parseUniversal, type SocketAddress } from './universal-address.ts'
 

@@ -1,15 +1,8 @@
-/** A type of an interface as the two functions over it, and those of the language's own types (RFC 4506 §4). */
-import type { XdrDecoder } from './decoder.ts'
-import type { XdrEncoder } from './encoder.ts'
-import type { OpaqueSource, XdrOpaque } from './opaque.ts'
+/** The codecs of the language's own types (RFC 4506 §4). Structs and unions are in table.ts. */
+import { builtIn, type XdrCodec } from './field.ts'
+import type { XdrOpaque } from './opaque.ts'
 
-/** How values of one type are written and read. `rpcgen` makes one for each type of an interface, named `colorXdr` for `color`. */
-export interface XdrCodec<T> {
-  /** @throws XdrError if the value is not of the type; the encoder's message is freed then */
-  encode(xdr: XdrEncoder, value: T): void
-  /** @throws XdrError if the bytes are not of the type; the views made so far are freed then */
-  decode(xdr: XdrDecoder): T
-}
+export type { XdrCodec }
 
 export const xdrVoid: XdrCodec<void> = {
   encode() {},
@@ -17,89 +10,106 @@ export const xdrVoid: XdrCodec<void> = {
 }
 
 /** 32 bits, signed (§4.1). */
-export const xdrInt: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putInt('', value),
-  decode: xdr => xdr.int(''),
-}
+export const xdrInt: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putInt(name, value),
+  (xdr, name) => xdr.int(name),
+)
 
 /** 32 bits, unsigned (§4.2). */
-export const xdrUint: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putUint('', value),
-  decode: xdr => xdr.uint(''),
-}
+export const xdrUint: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putUint(name, value),
+  (xdr, name) => xdr.uint(name),
+)
 
-export const xdrBool: XdrCodec<boolean> = {
-  encode: (xdr, value) => xdr.putBool('', value),
-  decode: xdr => xdr.bool(''),
-}
+export const xdrBool: XdrCodec<boolean> = builtIn(
+  (xdr, name, value) => xdr.putBool(name, value),
+  (xdr, name) => xdr.bool(name),
+)
 
 /** 64 bits, signed (§4.5). */
-export const xdrHyper: XdrCodec<bigint> = {
-  encode: (xdr, value) => xdr.putHyper('', value),
-  decode: xdr => xdr.hyper(''),
-}
+export const xdrHyper: XdrCodec<bigint> = builtIn(
+  (xdr, name, value) => xdr.putHyper(name, value),
+  (xdr, name) => xdr.hyper(name),
+)
 
-export const xdrUhyper: XdrCodec<bigint> = {
-  encode: (xdr, value) => xdr.putUhyper('', value),
-  decode: xdr => xdr.uhyper(''),
-}
+export const xdrUhyper: XdrCodec<bigint> = builtIn(
+  (xdr, name, value) => xdr.putUhyper(name, value),
+  (xdr, name) => xdr.uhyper(name),
+)
 
 /** A signed hyper as a number: refused, both ways, beyond 2^53 - 1. */
-export const xdrHyperNumber: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putHyperNumber('', value),
-  decode: xdr => xdr.hyperNumber(''),
-}
+export const xdrHyperNumber: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putHyperNumber(name, value),
+  (xdr, name) => xdr.hyperNumber(name),
+)
 
-export const xdrUhyperNumber: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putUhyperNumber('', value),
-  decode: xdr => xdr.uhyperNumber(''),
-}
+export const xdrUhyperNumber: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putUhyperNumber(name, value),
+  (xdr, name) => xdr.uhyperNumber(name),
+)
 
-export const xdrFloat: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putFloat('', value),
-  decode: xdr => xdr.float(''),
-}
+export const xdrFloat: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putFloat(name, value),
+  (xdr, name) => xdr.float(name),
+)
 
-export const xdrDouble: XdrCodec<number> = {
-  encode: (xdr, value) => xdr.putDouble('', value),
-  decode: xdr => xdr.double(''),
-}
+export const xdrDouble: XdrCodec<number> = builtIn(
+  (xdr, name, value) => xdr.putDouble(name, value),
+  (xdr, name) => xdr.double(name),
+)
 
 /** @throws XdrError `xdr-not-supported`, always: no JavaScript value holds 128 bits of floating point (§4.8) */
-export const xdrQuadruple: XdrCodec<never> = {
-  encode: xdr => xdr.refuseQuadruple(''),
-  decode: xdr => xdr.refuseQuadruple(''),
-}
+export const xdrQuadruple: XdrCodec<never> = builtIn(
+  (xdr, name) => xdr.refuseQuadruple(name),
+  (xdr, name) => xdr.refuseQuadruple(name),
+)
 
 /** A string of UTF-8. @param max - bytes */
 export function xdrString(max?: number): XdrCodec<string> {
-  return { encode: (xdr, value) => xdr.putString('', value, max), decode: xdr => xdr.string('', max) }
+  return builtIn(
+    (xdr, name, value) => xdr.putString(name, value, max),
+    (xdr, name) => xdr.string(name, max),
+  )
 }
 
 /** A string whose bytes are the characters U+0000 to U+00FF. @param max - bytes */
 export function xdrLatin1(max?: number): XdrCodec<string> {
-  return { encode: (xdr, value) => xdr.putLatin1('', value, max), decode: xdr => xdr.latin1('', max) }
+  return builtIn(
+    (xdr, name, value) => xdr.putLatin1(name, value, max),
+    (xdr, name) => xdr.latin1(name, max),
+  )
 }
 
 /** Variable-length opaque, copied both ways (§4.10). */
 export function xdrOpaque(max?: number): XdrCodec<Uint8Array> {
-  return { encode: (xdr, value) => xdr.putOpaque('', value, max), decode: xdr => xdr.opaque('', max) }
+  return builtIn(
+    (xdr, name, value) => xdr.putOpaque(name, value, max),
+    (xdr, name) => xdr.opaque(name, max),
+  )
 }
 
 /** Fixed-length opaque, copied both ways (§4.9). */
 export function xdrOpaqueFixed(size: number): XdrCodec<Uint8Array> {
-  return {
-    encode: (xdr, value) => xdr.putOpaqueFixed('', value, size),
-    decode: xdr => xdr.opaqueFixed('', size),
-  }
+  return builtIn(
+    (xdr, name, value) => xdr.putOpaqueFixed(name, value, size),
+    (xdr, name) => xdr.opaqueFixed(name, size),
+  )
 }
 
 /** Variable-length opaque without a copy; see {@link XdrOpaque} for ownership. */
 export function xdrOpaqueView(max?: number): XdrCodec<XdrOpaque> {
-  return {
-    encode: (xdr, value: OpaqueSource) => xdr.putOpaque('', value, max),
-    decode: xdr => xdr.opaqueView('', max),
-  }
+  return builtIn(
+    (xdr, name, value) => xdr.putOpaque(name, value, max),
+    (xdr, name) => xdr.opaqueView(name, max),
+  )
+}
+
+/** Fixed-length opaque without a copy. */
+export function xdrOpaqueViewFixed(size: number): XdrCodec<XdrOpaque> {
+  return builtIn(
+    (xdr, name, value) => xdr.putOpaqueFixed(name, value, size),
+    (xdr, name) => xdr.opaqueViewFixed(name, size),
+  )
 }
 
 /**
@@ -108,31 +118,40 @@ export function xdrOpaqueView(max?: number): XdrCodec<XdrOpaque> {
  */
 export function xdrEnum<E extends number>(members: Readonly<Record<string, E>>): XdrCodec<E> {
   const values: ReadonlySet<number> = new Set(Object.values(members))
-  return {
-    encode: (xdr, value) => xdr.putEnum('', value, values),
-    decode: xdr => xdr.enum('', values) as E,
-  }
+  return builtIn(
+    (xdr, name, value) => xdr.putEnum(name, value, values),
+    (xdr, name) => xdr.enum(name, values) as E,
+  )
 }
 
 /** `T *name` (§4.19). */
 export function xdrOptional<T>(of: XdrCodec<T>): XdrCodec<T | null> {
-  return { encode: (xdr, value) => xdr.putOptional('', value, of), decode: xdr => xdr.optional('', of) }
+  return builtIn<T | null>(
+    (xdr, name, value) => xdr.putOptional(name, value, of),
+    (xdr, name) => xdr.optional(name, of),
+  )
 }
 
 /** `T name<max>` (§4.13). */
 export function xdrArray<T>(of: XdrCodec<T>, max?: number): XdrCodec<readonly T[]> {
-  return { encode: (xdr, value) => xdr.putArray('', value, of, max), decode: xdr => xdr.array('', of, max) }
+  return builtIn(
+    (xdr, name, value) => xdr.putArray(name, value, of, max),
+    (xdr, name) => xdr.array(name, of, max),
+  )
 }
 
 /** `T name[size]` (§4.12). */
 export function xdrArrayFixed<T>(of: XdrCodec<T>, size: number): XdrCodec<readonly T[]> {
-  return {
-    encode: (xdr, value) => xdr.putArrayFixed('', value, of, size),
-    decode: xdr => xdr.arrayFixed('', of, size),
-  }
+  return builtIn(
+    (xdr, name, value) => xdr.putArrayFixed(name, value, of, size),
+    (xdr, name) => xdr.arrayFixed(name, of, size),
+  )
 }
 
 /** A linked list as an array: `struct entry { …; entry *next; }` and `entry *name` (§4.19). @param of - an entry without its `next` */
 export function xdrList<T>(of: XdrCodec<T>, max?: number): XdrCodec<readonly T[]> {
-  return { encode: (xdr, value) => xdr.putList('', value, of, max), decode: xdr => xdr.list('', of, max) }
+  return builtIn(
+    (xdr, name, value) => xdr.putList(name, value, of, max),
+    (xdr, name) => xdr.list(name, of, max),
+  )
 }

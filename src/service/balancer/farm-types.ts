@@ -1,4 +1,6 @@
 // Made from farm.x by putnext rpcgen. Edits are lost when it runs again.
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 export const FLOWS = 256
 
 export interface SharedFlow {
@@ -16,6 +18,15 @@ export interface SharedFlow {
   /** the port by which the backend knows the client; 0 for direct return */
   readonly via: number
 }
+export const sharedFlowXdr: XdrCodec<SharedFlow> = xdr.struct(() => ({
+  protocol: xdr.uint,
+  client: xdr.arrayFixed(xdr.int, 4),
+  address: xdr.arrayFixed(xdr.int, 4),
+  ports: xdr.int,
+  backend: xdr.string(64),
+  isClosing: xdr.bool,
+  via: xdr.uint,
+}))
 
 /**
  * flows/HOLDER/PAGE: written by the balancer that has the lease with this number. flows/HOLDER/+PAGE has connections that the next one could
@@ -26,3 +37,7 @@ export interface FlowPage {
   readonly format: number
   readonly flows: readonly SharedFlow[]
 }
+export const flowPageXdr: XdrCodec<FlowPage> = xdr.struct(() => ({
+  format: xdr.uint,
+  flows: xdr.array(sharedFlowXdr, 256),
+}))

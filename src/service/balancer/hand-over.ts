@@ -9,8 +9,7 @@ import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { Leases } from '../../store/lease/leases.ts'
-import { flowPageXdr } from './farm-codecs.ts'
-import type { SharedFlow } from './farm-types.ts'
+import { flowPageXdr, type SharedFlow } from './farm-types.ts'
 import type { PacketBalancer } from './packets.ts'
 
 /** Format number of pages: their first four bytes. */

@@ -5,7 +5,6 @@ import type { RpcContext } from '../../rpc/stub-types.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
-import { type StoreV1Service, storeV1Service } from '../../store/protocol/store-server.ts'
 import {
   type Change,
   type ChangesReply,
@@ -18,6 +17,8 @@ import {
   type MembersTold,
   Outcome,
   type StoreStatus,
+  type StoreV1Service,
+  storeV1Service,
   type TxnReply,
 } from '../../store/protocol/store-types.ts'
 import { weightOfResult } from '../../store/protocol/weight.ts'

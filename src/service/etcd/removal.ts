@@ -2,8 +2,12 @@
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
-import { StoreV1Client } from '../../store/protocol/store-client.ts'
-import { MemberStage, type MembersTold, type MemberTold } from '../../store/protocol/store-types.ts'
+import {
+  MemberStage,
+  type MembersTold,
+  type MemberTold,
+  StoreV1Client,
+} from '../../store/protocol/store-types.ts'
 
 /** Between two checks whether this member has a leader. */
 const CHECK_MS = 200

@@ -4,8 +4,7 @@ import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import { hasJobEnded } from './job.ts'
-import { jobXdr, offerXdr } from './jobs-codecs.ts'
-import type { Job, Offer } from './jobs-types.ts'
+import { type Job, jobXdr, type Offer, offerXdr } from './jobs-types.ts'
 
 /** In order, as text. */
 const ID_DIGITS = 12

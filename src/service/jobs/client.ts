@@ -7,11 +7,11 @@ import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import { isOwnHost } from './access.ts'
 import { hasJobEnded } from './job.ts'
-import { JobsV1Client } from './jobs-client.ts'
-import { jobsV1Procedures } from './jobs-procedures.ts'
 import {
   FILES,
   type File,
+  JobsV1Client,
+  jobsV1Procedures,
   type KnownJob,
   type OutputPiece,
   type OutputQuestion,

@@ -1,4 +1,8 @@
 // Made from jobs.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 /** of a job, each on a node of its own */
 export const TASKS = 64
 export const FILES = 64
@@ -14,15 +18,20 @@ export const SUBMITTERS = 64
 export const ADDRESSES = 64
 
 export type Name = string
+export const nameXdr: XdrCodec<Name> = xdr.string(63)
 
 export type Word = string
+export const wordXdr: XdrCodec<Word> = xdr.string(65536)
 
 export type Text = string
+export const textXdr: XdrCodec<Text> = xdr.string(1024)
 
 export type Address = string
+export const addressXdr: XdrCodec<Address> = xdr.string(64)
 
 /** SHA-256 */
 export type Hash = Uint8Array
+export const hashXdr: XdrCodec<Hash> = xdr.opaqueFixed(32)
 
 export interface File {
   readonly name: string
@@ -31,11 +40,18 @@ export interface File {
   /** may be run */
   readonly isProgram: boolean
 }
+export const fileXdr: XdrCodec<File> = xdr.struct(() => ({
+  name: xdr.string(255),
+  hash: hashXdr,
+  size: xdr.uhyperNumber,
+  isProgram: xdr.bool,
+}))
 
 export interface Variable {
   readonly name: string
   readonly value: Word
 }
+export const variableXdr: XdrCodec<Variable> = xdr.struct(() => ({ name: xdr.string(255), value: wordXdr }))
 
 /** What somebody wants to be run. */
 export interface Order {
@@ -55,6 +71,18 @@ export interface Order {
   /** its sockets are those of the node */
   readonly onStack: boolean
 }
+export const orderXdr: XdrCodec<Order> = xdr.struct(() => ({
+  name: nameXdr,
+  command: xdr.array(wordXdr, 1024),
+  files: xdr.array(fileXdr, 64),
+  environment: xdr.array(variableXdr, 64),
+  nodes: xdr.uint,
+  cpus: xdr.uint,
+  memory: xdr.uhyperNumber,
+  retries: xdr.uint,
+  timeoutMs: xdr.uhyperNumber,
+  onStack: xdr.bool,
+}))
 
 /** An order that may arrive twice, because its answer was lost: the same key means the same job. */
 export interface Request {
@@ -63,6 +91,11 @@ export interface Request {
   /** its output will be read from the beginning */
   readonly isFollowed: boolean
 }
+export const requestXdr: XdrCodec<Request> = xdr.struct(() => ({
+  key: nameXdr,
+  order: orderXdr,
+  isFollowed: xdr.bool,
+}))
 
 export const TaskState = {
   WAITING: 0,
@@ -70,6 +103,7 @@ export const TaskState = {
   ENDED: 2,
 } as const
 export type TaskState = (typeof TaskState)[keyof typeof TaskState]
+export const taskStateXdr: XdrCodec<TaskState> = xdr.enum(TaskState)
 
 /** One run of the program on one node. */
 export interface Task {
@@ -87,6 +121,16 @@ export interface Task {
   /** why it did not end by itself */
   readonly trouble: Text
 }
+export const taskXdr: XdrCodec<Task> = xdr.struct(() => ({
+  state: taskStateXdr,
+  node: nameXdr,
+  incarnation: xdr.hyper,
+  number: xdr.hyper,
+  starts: xdr.uint,
+  failures: xdr.uint,
+  exitCode: xdr.int,
+  trouble: textXdr,
+}))
 
 export interface Job {
   readonly order: Order
@@ -104,6 +148,16 @@ export interface Job {
   readonly isFollowed: boolean
   readonly tasks: readonly Task[]
 }
+export const jobXdr: XdrCodec<Job> = xdr.struct(() => ({
+  order: orderXdr,
+  submitter: addressXdr,
+  submittedMs: xdr.uhyperNumber,
+  beganMs: xdr.uhyperNumber,
+  endedMs: xdr.uhyperNumber,
+  cancelled: textXdr,
+  isFollowed: xdr.bool,
+  tasks: xdr.array(taskXdr, 64),
+}))
 
 /** What a node has for jobs. */
 export interface Offer {
@@ -117,12 +171,26 @@ export interface Offer {
   /** addresses and prefixes; none: those of the cluster */
   readonly submitters: readonly Address[]
 }
+export const offerXdr: XdrCodec<Offer> = xdr.struct(() => ({
+  address: addressXdr,
+  addresses: xdr.array(addressXdr, 64),
+  port: xdr.uint,
+  incarnation: xdr.hyper,
+  cpus: xdr.uint,
+  memory: xdr.uhyperNumber,
+  submitters: xdr.array(addressXdr, 64),
+}))
 
 export interface Refusal {
   readonly code: string
   readonly message: Text
   readonly hint: Text
 }
+export const refusalXdr: XdrCodec<Refusal> = xdr.struct(() => ({
+  code: xdr.string(32),
+  message: textXdr,
+  hint: textXdr,
+}))
 
 export interface KnownJob {
   readonly id: number
@@ -130,32 +198,58 @@ export interface KnownJob {
   /** empty if it does not wait */
   readonly waitsFor: Text
 }
+export const knownJobXdr: XdrCodec<KnownJob> = xdr.struct(() => ({
+  id: xdr.uhyperNumber,
+  job: jobXdr,
+  waitsFor: textXdr,
+}))
 
 export type Submitted =
   | { readonly isDone: true; readonly id: bigint }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const submittedXdr: XdrCodec<Submitted> = xdr.union('isDone', xdr.bool, () => ({
+  true: { id: xdr.uhyper },
+  false: { refusal: refusalXdr },
+}))
 
 export type JobsTold =
   | { readonly isDone: true; readonly jobs: readonly KnownJob[] }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const jobsToldXdr: XdrCodec<JobsTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { jobs: xdr.array(knownJobXdr, 1100) },
+  false: { refusal: refusalXdr },
+}))
 
 export type Cancelled = { readonly isDone: true } | { readonly isDone: false; readonly refusal: Refusal }
+export const cancelledXdr: XdrCodec<Cancelled> = xdr.union('isDone', xdr.bool, () => ({
+  true: {},
+  false: { refusal: refusalXdr },
+}))
 
 export interface WaitQuestion {
   readonly id: number
   /** until it has ended; then the answer is what it is */
   readonly waitMs: number
 }
+export const waitQuestionXdr: XdrCodec<WaitQuestion> = xdr.struct(() => ({
+  id: xdr.uhyperNumber,
+  waitMs: xdr.uint,
+}))
 
 export type JobTold =
   | { readonly isDone: true; readonly job: KnownJob }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const jobToldXdr: XdrCodec<JobTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { job: knownJobXdr },
+  false: { refusal: refusalXdr },
+}))
 
 export const Stream = {
   STDOUT: 0,
   STDERR: 1,
 } as const
 export type Stream = (typeof Stream)[keyof typeof Stream]
+export const streamXdr: XdrCodec<Stream> = xdr.enum(Stream)
 
 export interface OutputQuestion {
   readonly id: number
@@ -169,6 +263,15 @@ export interface OutputQuestion {
   /** a number by which somebody is known who follows this output; 0: nobody does */
   readonly reader: number
 }
+export const outputQuestionXdr: XdrCodec<OutputQuestion> = xdr.struct(() => ({
+  id: xdr.uhyperNumber,
+  task: xdr.uint,
+  number: xdr.hyper,
+  stream: streamXdr,
+  offset: xdr.uhyperNumber,
+  waitMs: xdr.uint,
+  reader: xdr.uint,
+}))
 
 export interface OutputPiece {
   /** of the start whose output it is */
@@ -179,10 +282,20 @@ export interface OutputPiece {
   /** the program has ended, and this is the last */
   readonly isEnd: boolean
 }
+export const outputPieceXdr: XdrCodec<OutputPiece> = xdr.struct(() => ({
+  number: xdr.hyper,
+  offset: xdr.uhyperNumber,
+  bytes: xdr.opaque(262144),
+  isEnd: xdr.bool,
+}))
 
 export type OutputTold =
   | { readonly isDone: true; readonly piece: OutputPiece }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const outputToldXdr: XdrCodec<OutputTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { piece: outputPieceXdr },
+  false: { refusal: refusalXdr },
+}))
 
 /** One start of a task whose output is kept, though there was a later one. */
 export interface Start {
@@ -190,21 +303,38 @@ export interface Start {
   readonly node: Name
   readonly number: bigint
 }
+export const startXdr: XdrCodec<Start> = xdr.struct(() => ({
+  task: xdr.uint,
+  node: nameXdr,
+  number: xdr.hyper,
+}))
 
 export interface StartsQuestion {
   readonly id: number
   /** only those of the node that is asked */
   readonly isOwn: boolean
 }
+export const startsQuestionXdr: XdrCodec<StartsQuestion> = xdr.struct(() => ({
+  id: xdr.uhyperNumber,
+  isOwn: xdr.bool,
+}))
 
 export type StartsTold =
   | { readonly isDone: true; readonly starts: readonly Start[] }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const startsToldXdr: XdrCodec<StartsTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { starts: xdr.array(startXdr, 4096) },
+  false: { refusal: refusalXdr },
+}))
 
 export interface StartQuestion {
   readonly node: Name
   readonly output: OutputQuestion
 }
+export const startQuestionXdr: XdrCodec<StartQuestion> = xdr.struct(() => ({
+  node: nameXdr,
+  output: outputQuestionXdr,
+}))
 
 export interface FilePiece {
   readonly hash: Hash
@@ -212,11 +342,21 @@ export interface FilePiece {
   readonly offset: number
   readonly bytes: Uint8Array
 }
+export const filePieceXdr: XdrCodec<FilePiece> = xdr.struct(() => ({
+  hash: hashXdr,
+  size: xdr.uhyperNumber,
+  offset: xdr.uhyperNumber,
+  bytes: xdr.opaque(262144),
+}))
 
 /** - TRUE: how much of it is there */
 export type FileKept =
   | { readonly isDone: true; readonly next: bigint }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const fileKeptXdr: XdrCodec<FileKept> = xdr.union('isDone', xdr.bool, () => ({
+  true: { next: xdr.uhyper },
+  false: { refusal: refusalXdr },
+}))
 
 /** A file that the node finds itself: both are on the same machine. */
 export interface FilePlace {
@@ -224,12 +364,89 @@ export interface FilePlace {
   readonly size: number
   readonly path: string
 }
+export const filePlaceXdr: XdrCodec<FilePlace> = xdr.struct(() => ({
+  hash: hashXdr,
+  size: xdr.uhyperNumber,
+  path: xdr.string(4096),
+}))
 
 export interface FileQuestion {
   readonly hash: Hash
   readonly offset: number
 }
+export const fileQuestionXdr: XdrCodec<FileQuestion> = xdr.struct(() => ({
+  hash: hashXdr,
+  offset: xdr.uhyperNumber,
+}))
 
 export type FileTold =
   | { readonly isDone: true; readonly bytes: Uint8Array }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const fileToldXdr: XdrCodec<FileTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { bytes: xdr.opaque(262144) },
+  false: { refusal: refusalXdr },
+}))
+
+export const JOBS = 544239109
+export const JOBS_V1 = 1
+
+/** The procedures of version 1 of JOBS. */
+export const jobsV1Procedures = rpcProcedures(544239109, 1, {
+  submit: [1, 'JOBS_SUBMIT', orderXdr, submittedXdr],
+  list: [2, 'JOBS_LIST', xdr.uhyper, jobsToldXdr, 'idempotent'],
+  show: [3, 'JOBS_SHOW', waitQuestionXdr, jobToldXdr, 'idempotent'],
+  cancel: [4, 'JOBS_CANCEL', xdr.uhyper, cancelledXdr, 'idempotent'],
+  output: [5, 'JOBS_OUTPUT', outputQuestionXdr, outputToldXdr, 'idempotent'],
+  put: [6, 'JOBS_PUT', filePieceXdr, fileKeptXdr, 'idempotent'],
+  get: [7, 'JOBS_GET', fileQuestionXdr, fileToldXdr, 'idempotent'],
+  copy: [8, 'JOBS_COPY', fileXdr, fileKeptXdr, 'idempotent'],
+  request: [9, 'JOBS_REQUEST', requestXdr, submittedXdr, 'idempotent'],
+  earlier: [10, 'JOBS_EARLIER', startsQuestionXdr, startsToldXdr, 'idempotent'],
+  earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputToldXdr, 'idempotent'],
+  find: [12, 'JOBS_FIND', filePlaceXdr, fileKeptXdr, 'idempotent'],
+})
+
+/** Calls version 1 of JOBS: each method is a procedure on the other side. */
+export interface JobsV1Client {
+  submit(argument: Order, options?: RpcCallOptions): Promise<Submitted>
+  /** those with larger numbers, as many as fit; none: that was all */
+  list(argument: bigint, options?: RpcCallOptions): Promise<JobsTold>
+  show(argument: WaitQuestion, options?: RpcCallOptions): Promise<JobTold>
+  cancel(argument: bigint, options?: RpcCallOptions): Promise<Cancelled>
+  output(argument: OutputQuestion, options?: RpcCallOptions): Promise<OutputTold>
+  /** without bytes it only asks how much is there */
+  put(argument: FilePiece, options?: RpcCallOptions): Promise<FileKept>
+  get(argument: FileQuestion, options?: RpcCallOptions): Promise<FileTold>
+  /** get it from the others */
+  copy(argument: File, options?: RpcCallOptions): Promise<FileKept>
+  request(argument: Request, options?: RpcCallOptions): Promise<Submitted>
+  earlier(argument: StartsQuestion, options?: RpcCallOptions): Promise<StartsTold>
+  earlierOutput(argument: StartQuestion, options?: RpcCallOptions): Promise<OutputTold>
+  /** it takes what comes next of it; asked again until all is there */
+  find(argument: FilePlace, options?: RpcCallOptions): Promise<FileKept>
+}
+export const JobsV1Client = rpcClientClass<JobsV1Client>('JobsV1Client', jobsV1Procedures)
+
+/** The methods that a server of version 1 of JOBS implements. */
+export interface JobsV1Service {
+  submit(argument: Order, context: RpcContext): Awaitable<Submitted>
+  /** those with larger numbers, as many as fit; none: that was all */
+  list(argument: bigint, context: RpcContext): Awaitable<JobsTold>
+  show(argument: WaitQuestion, context: RpcContext): Awaitable<JobTold>
+  cancel(argument: bigint, context: RpcContext): Awaitable<Cancelled>
+  output(argument: OutputQuestion, context: RpcContext): Awaitable<OutputTold>
+  /** without bytes it only asks how much is there */
+  put(argument: FilePiece, context: RpcContext): Awaitable<FileKept>
+  get(argument: FileQuestion, context: RpcContext): Awaitable<FileTold>
+  /** get it from the others */
+  copy(argument: File, context: RpcContext): Awaitable<FileKept>
+  request(argument: Request, context: RpcContext): Awaitable<Submitted>
+  earlier(argument: StartsQuestion, context: RpcContext): Awaitable<StartsTold>
+  earlierOutput(argument: StartQuestion, context: RpcContext): Awaitable<OutputTold>
+  /** it takes what comes next of it; asked again until all is there */
+  find(argument: FilePlace, context: RpcContext): Awaitable<FileKept>
+}
+/** The dispatch table of version 1 of JOBS, to be registered with a server. */
+export function jobsV1Service(service: JobsV1Service): RpcService {
+  return rpcService('JOBS', 544239109, 1, jobsV1Procedures, service)
+}

@@ -1,8 +1,7 @@
 /** The other nodes of a cluster that take jobs, as one of them asks them. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
-import { JobsV1Client } from './jobs-client.ts'
-import { type File, type Hash, type Offer, PIECE_BYTES } from './jobs-types.ts'
+import { type File, type Hash, JobsV1Client, type Offer, PIECE_BYTES } from './jobs-types.ts'
 import { PIECES_UNDER_WAY } from './limits.ts'
 import { accepted } from './refusals.ts'
 

@@ -10,11 +10,11 @@ import { checkOrder } from './check-order.ts'
 import { JobFiles } from './files.ts'
 import { hasJobEnded } from './job.ts'
 import { JobNode, type TaskRunner } from './job-node.ts'
-import { jobsV1Service } from './jobs-server.ts'
 import {
   type File,
   type Job,
   type Start as JobStart,
+  jobsV1Service,
   type KnownJob,
   type Offer,
   type Order,

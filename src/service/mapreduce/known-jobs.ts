@@ -4,8 +4,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { jobKey, jobsOf } from './job-keys.ts'
-import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'
-import type { JobSpec, JobState } from './mapreduce-types.ts'
+import { type JobSpec, type JobState, jobSpecXdr, jobStateXdr } from './mapreduce-types.ts'
 
 export interface KnownJob {
   readonly job: string

@@ -1,4 +1,8 @@
 // Made from mapreduce.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 export const TASKS = 4096
 export const TEXT_BYTES = 4096
 export const CHUNK_BYTES = 262144
@@ -6,14 +10,18 @@ export const PROBLEMS = 20
 export const SKIPS = 1000
 
 export type Text = string
+export const textXdr: XdrCodec<Text> = xdr.string(4096)
 
 export type JobName = string
+export const jobNameXdr: XdrCodec<JobName> = xdr.string(63)
 
 /** Of one try at a task: no other one has it. */
 export type AttemptName = string
+export const attemptNameXdr: XdrCodec<AttemptName> = xdr.string(63)
 
 /** Whoever knows it may ask workers for the job. Only the store tells it. */
 export type Secret = Uint8Array
+export const secretXdr: XdrCodec<Secret> = xdr.opaqueFixed(16)
 
 export const StepKind = {
   NOTHING: 0,
@@ -22,11 +30,13 @@ export const StepKind = {
   FOLD: 3,
 } as const
 export type StepKind = (typeof StepKind)[keyof typeof StepKind]
+export const stepKindXdr: XdrCodec<StepKind> = xdr.enum(StepKind)
 
 export interface Step {
   readonly kind: StepKind
   readonly what: Text
 }
+export const stepXdr: XdrCodec<Step> = xdr.struct(() => ({ kind: stepKindXdr, what: textXdr }))
 
 export interface InputFile {
   readonly path: Text
@@ -34,6 +44,11 @@ export interface InputFile {
   /** which --input it belongs to */
   readonly input: number
 }
+export const inputFileXdr: XdrCodec<InputFile> = xdr.struct(() => ({
+  path: textXdr,
+  size: xdr.uhyperNumber,
+  input: xdr.uint,
+}))
 
 /** spec: written with the job, and never changed. */
 export interface JobSpec {
@@ -54,6 +69,20 @@ export interface JobSpec {
   /** a task that makes no progress for so long is given up */
   readonly timeoutMs: number
 }
+export const jobSpecXdr: XdrCodec<JobSpec> = xdr.struct(() => ({
+  secret: secretXdr,
+  map: stepXdr,
+  combine: stepXdr,
+  reduce: stepXdr,
+  files: xdr.array(inputFileXdr, 4096),
+  output: textXdr,
+  folder: textXdr,
+  maps: xdr.uint,
+  reduces: xdr.uint,
+  tries: xdr.uint,
+  skips: xdr.uint,
+  timeoutMs: xdr.uint,
+}))
 
 export const JobPhase = {
   WAITING: 0,
@@ -64,6 +93,7 @@ export const JobPhase = {
   FAILED: 5,
 } as const
 export type JobPhase = (typeof JobPhase)[keyof typeof JobPhase]
+export const jobPhaseXdr: XdrCodec<JobPhase> = xdr.enum(JobPhase)
 
 /** A task that is done, and who has what it made. No attempt: it is not done. */
 export interface Made {
@@ -71,6 +101,11 @@ export interface Made {
   readonly worker: string
   readonly address: string
 }
+export const madeXdr: XdrCodec<Made> = xdr.struct(() => ({
+  attempt: attemptNameXdr,
+  worker: xdr.string(63),
+  address: xdr.string(64),
+}))
 
 /** A line at which map fails, or a key at which reduce does. */
 export interface BadRecord {
@@ -81,11 +116,19 @@ export interface BadRecord {
   readonly what: Text
   readonly reason: Text
 }
+export const badRecordXdr: XdrCodec<BadRecord> = xdr.struct(() => ({
+  task: xdr.uint,
+  isKey: xdr.bool,
+  position: xdr.uhyperNumber,
+  what: textXdr,
+  reason: textXdr,
+}))
 
 export interface HotKey {
   readonly key: Text
   readonly records: number
 }
+export const hotKeyXdr: XdrCodec<HotKey> = xdr.struct(() => ({ key: textXdr, records: xdr.uhyperNumber }))
 
 /** Sorted lines for one output, in what a map task has written. */
 export interface RunPart {
@@ -94,11 +137,18 @@ export interface RunPart {
   readonly size: number
   readonly records: number
 }
+export const runPartXdr: XdrCodec<RunPart> = xdr.struct(() => ({
+  partition: xdr.uint,
+  offset: xdr.uhyperNumber,
+  size: xdr.uhyperNumber,
+  records: xdr.uint,
+}))
 
 /** What a task of a job in a shared folder tells the next ones. */
 export interface MapIndex {
   readonly parts: readonly RunPart[]
 }
+export const mapIndexXdr: XdrCodec<MapIndex> = xdr.struct(() => ({ parts: xdr.array(runPartXdr) }))
 
 /** For people. */
 export interface JobProgress {
@@ -119,6 +169,18 @@ export interface JobProgress {
   /** the latest ones */
   readonly problems: readonly Text[]
 }
+export const jobProgressXdr: XdrCodec<JobProgress> = xdr.struct(() => ({
+  bytes: xdr.uhyperNumber,
+  total: xdr.uhyperNumber,
+  running: xdr.uint,
+  backups: xdr.uint,
+  again: xdr.uint,
+  largest: xdr.uint,
+  largestBytes: xdr.uhyperNumber,
+  shuffledBytes: xdr.uhyperNumber,
+  hottest: hotKeyXdr,
+  problems: xdr.array(textXdr, 20),
+}))
 
 /** A task that somebody does. */
 export interface UnderWay {
@@ -126,6 +188,11 @@ export interface UnderWay {
   readonly task: number
   readonly worker: string
 }
+export const underWayXdr: XdrCodec<UnderWay> = xdr.struct(() => ({
+  isMap: xdr.bool,
+  task: xdr.uint,
+  worker: xdr.string(63),
+}))
 
 /** state: written by the master of the job. */
 export interface JobState {
@@ -140,6 +207,16 @@ export interface JobState {
   /** why it failed */
   readonly problem: Text
 }
+export const jobStateXdr: XdrCodec<JobState> = xdr.struct(() => ({
+  phase: jobPhaseXdr,
+  master: xdr.string(63),
+  maps: xdr.array(madeXdr, 4096),
+  reduces: xdr.array(madeXdr, 4096),
+  running: xdr.array(underWayXdr),
+  skipped: xdr.array(badRecordXdr, 1000),
+  progress: jobProgressXdr,
+  problem: textXdr,
+}))
 
 /** One attempt at a task. Asking again tells how it goes. */
 export interface Order {
@@ -158,6 +235,18 @@ export interface Order {
   /** the record at which it fails is worth a search */
   readonly isLast: boolean
 }
+export const orderXdr: XdrCodec<Order> = xdr.struct(() => ({
+  job: jobNameXdr,
+  secret: secretXdr,
+  number: xdr.hyper,
+  attempt: attemptNameXdr,
+  isMap: xdr.bool,
+  task: xdr.uint,
+  maps: xdr.array(madeXdr, 4096),
+  skipped: xdr.array(badRecordXdr, 1000),
+  begins: xdr.bool,
+  isLast: xdr.bool,
+}))
 
 export const OrderState = {
   RUNNING: 0,
@@ -167,6 +256,7 @@ export const OrderState = {
   REFUSED: 4,
 } as const
 export type OrderState = (typeof OrderState)[keyof typeof OrderState]
+export const orderStateXdr: XdrCodec<OrderState> = xdr.enum(OrderState)
 
 export interface Report {
   readonly state: OrderState
@@ -184,6 +274,17 @@ export interface Report {
   /** map tasks whose output is lost */
   readonly missing: readonly number[]
 }
+export const reportXdr: XdrCodec<Report> = xdr.struct(() => ({
+  state: orderStateXdr,
+  attempt: attemptNameXdr,
+  progress: xdr.uhyperNumber,
+  size: xdr.uhyperNumber,
+  parts: xdr.array(xdr.uhyperNumber, 1024),
+  hottest: hotKeyXdr,
+  problem: textXdr,
+  bad: xdr.array(badRecordXdr, 1),
+  missing: xdr.array(xdr.uint, 4096),
+}))
 
 export interface Want {
   readonly job: JobName
@@ -192,6 +293,13 @@ export interface Want {
   readonly part: number
   readonly offset: number
 }
+export const wantXdr: XdrCodec<Want> = xdr.struct(() => ({
+  job: jobNameXdr,
+  secret: secretXdr,
+  attempt: attemptNameXdr,
+  part: xdr.uint,
+  offset: xdr.uhyperNumber,
+}))
 
 export interface Chunk {
   readonly isThere: boolean
@@ -199,10 +307,60 @@ export interface Chunk {
   readonly runs: readonly number[]
   readonly bytes: Uint8Array
 }
+export const chunkXdr: XdrCodec<Chunk> = xdr.struct(() => ({
+  isThere: xdr.bool,
+  runs: xdr.array(xdr.uhyperNumber),
+  bytes: xdr.opaque(262144),
+}))
 
 export interface Farewell {
   readonly job: JobName
   readonly secret: Secret
   /** none: all of the job */
   readonly attempt: AttemptName
+}
+export const farewellXdr: XdrCodec<Farewell> = xdr.struct(() => ({
+  job: jobNameXdr,
+  secret: secretXdr,
+  attempt: attemptNameXdr,
+}))
+
+export const MAPREDUCE = 544239112
+export const MAPREDUCE_V1 = 1
+
+/** The procedures of version 1 of MAPREDUCE. */
+export const mapreduceV1Procedures = rpcProcedures(544239112, 1, {
+  hello: [1, 'MAPREDUCE_HELLO', xdr.void, xdr.uint, 'idempotent'],
+  run: [2, 'MAPREDUCE_RUN', orderXdr, reportXdr, 'idempotent'],
+  fetch: [3, 'MAPREDUCE_FETCH', wantXdr, chunkXdr, 'idempotent'],
+  forget: [4, 'MAPREDUCE_FORGET', farewellXdr, xdr.void, 'idempotent'],
+})
+
+/** Calls version 1 of MAPREDUCE: each method is a procedure on the other side. */
+export interface MapreduceV1Client {
+  /** How many tasks this worker does at a time. */
+  hello(options?: RpcCallOptions): Promise<number>
+  /** Begins an attempt, or tells how it goes. */
+  run(argument: Order, options?: RpcCallOptions): Promise<Report>
+  /** Reads what a map task made. */
+  fetch(argument: Want, options?: RpcCallOptions): Promise<Chunk>
+  /** Ends an attempt, or removes all that is left of a job. */
+  forget(argument: Farewell, options?: RpcCallOptions): Promise<void>
+}
+export const MapreduceV1Client = rpcClientClass<MapreduceV1Client>('MapreduceV1Client', mapreduceV1Procedures)
+
+/** The methods that a server of version 1 of MAPREDUCE implements. */
+export interface MapreduceV1Service {
+  /** How many tasks this worker does at a time. */
+  hello(context: RpcContext): Awaitable<number>
+  /** Begins an attempt, or tells how it goes. */
+  run(argument: Order, context: RpcContext): Awaitable<Report>
+  /** Reads what a map task made. */
+  fetch(argument: Want, context: RpcContext): Awaitable<Chunk>
+  /** Ends an attempt, or removes all that is left of a job. */
+  forget(argument: Farewell, context: RpcContext): Awaitable<void>
+}
+/** The dispatch table of version 1 of MAPREDUCE, to be registered with a server. */
+export function mapreduceV1Service(service: MapreduceV1Service): RpcService {
+  return rpcService('MAPREDUCE', 544239112, 1, mapreduceV1Procedures, service)
 }

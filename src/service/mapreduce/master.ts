@@ -8,11 +8,12 @@ import { RpcError } from '../../rpc/outcome.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { draftOf, draftPart, partName, specKey, stateKey } from './job-keys.ts'
-import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'
 import {
   JobPhase,
   type JobSpec,
   type JobState,
+  jobSpecXdr,
+  jobStateXdr,
   type Order,
   OrderState,
   type Report,

@@ -2,7 +2,7 @@
 import { RpcServer } from '../../rpc/index.ts'
 import { GROUP } from './job-keys.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
-import { mapreduceV1Service } from './mapreduce-server.ts'
+import { mapreduceV1Service } from './mapreduce-types.ts'
 import { leadJob } from './master.ts'
 import { MapReduceWorker, type MasterPlace } from './worker.ts'
 

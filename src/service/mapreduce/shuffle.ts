@@ -2,8 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
-import { MapreduceV1Client } from './mapreduce-client.ts'
-import type { Chunk, Made, Order } from './mapreduce-types.ts'
+import { type Chunk, type Made, MapreduceV1Client, type Order } from './mapreduce-types.ts'
 import type { Work, Workplace } from './workplace.ts'
 
 const TIMEOUT_MS = 5_000

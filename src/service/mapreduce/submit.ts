@@ -1,7 +1,7 @@
 /** Submits a job to a cluster, and reports its progress. */
 
 import { StackError } from '../../base/errors.ts'
-import { pieceXdr } from '../../cluster/member-codecs.ts'
+import { pieceXdr } from '../../cluster/member-types.ts'
 import { clusterKeys } from '../../cluster/names.ts'
 import { put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
@@ -9,8 +9,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { GROUP, jobKey, specKey, stateKey } from './job-keys.ts'
 import { REDUCES_MAX } from './limits.ts'
-import { jobSpecXdr, jobStateXdr } from './mapreduce-codecs.ts'
-import { JobPhase, type JobSpec, type JobState } from './mapreduce-types.ts'
+import { JobPhase, type JobSpec, type JobState, jobSpecXdr, jobStateXdr } from './mapreduce-types.ts'
 import { splitsOf } from './splits.ts'
 
 /** @throws StackError `ERR_ALREADY`, `ERR_BAD_ARGUMENT`, `ERR_BUSY` */

@@ -8,15 +8,15 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { StuckAt } from './current-record.ts'
 import { draftOf, draftPart, specKey } from './job-keys.ts'
-import { jobSpecXdr } from './mapreduce-codecs.ts'
-import type { MapreduceV1Service } from './mapreduce-server.ts'
 import {
   type BadRecord,
   CHUNK_BYTES,
   type Chunk,
   type Farewell,
   type JobSpec,
+  jobSpecXdr,
   type Made,
+  type MapreduceV1Service,
   type Order,
   OrderState,
   type Report,

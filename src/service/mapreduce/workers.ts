@@ -2,8 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { RpcClient } from '../../rpc/index.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
-import { MapreduceV1Client } from './mapreduce-client.ts'
-import type { Farewell, Order, Report } from './mapreduce-types.ts'
+import { type Farewell, MapreduceV1Client, type Order, type Report } from './mapreduce-types.ts'
 import type { WorkerSeat } from './plan.ts'
 import type { MasterPlace } from './worker.ts'
 

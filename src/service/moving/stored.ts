@@ -2,8 +2,17 @@
 import { StackError } from '../../base/errors.ts'
 import type { SavedSession } from '../../rpc/saved-sessions.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { storedPlaceXdr, storedSessionsXdr, storedStateXdr } from './moving-codecs.ts'
-import { CALLS, type Place, REPLY_BYTES, SESSIONS, type State, TROUBLE_BYTES } from './moving-types.ts'
+import {
+  CALLS,
+  type Place,
+  REPLY_BYTES,
+  SESSIONS,
+  type State,
+  storedPlaceXdr,
+  storedSessionsXdr,
+  storedStateXdr,
+  TROUBLE_BYTES,
+} from './moving-types.ts'
 
 /** Prefix of the keys that record where services run. */
 export const PLACES = 'service/'

@@ -2,8 +2,7 @@
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { storedXdr } from './naming-codecs.ts'
-import { ADDRESSES, type Health, TEXT_BYTES, TEXTS } from './naming-types.ts'
+import { ADDRESSES, type Health, storedXdr, TEXT_BYTES, TEXTS } from './naming-types.ts'
 
 /** Health of an instance: `leaving` finishes its current work, and gets no new work. */
 export type InstanceHealth = 'well' | 'ill' | 'leaving'

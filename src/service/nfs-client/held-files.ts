@@ -3,8 +3,7 @@ import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { CacheV1Client } from '../nfs/cache/cache-client.ts'
-import type { Begun } from '../nfs/cache/cache-types.ts'
+import { type Begun, CacheV1Client } from '../nfs/cache/cache-types.ts'
 import type { NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
 
 /** Clocks may differ in speed: a lease ends a tenth earlier here than at the server. */

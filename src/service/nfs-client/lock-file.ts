@@ -7,7 +7,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { type LeaseOptions, Leases } from '../../store/lease/leases.ts'
 import { LOCK_CALLERS, LOCKS } from '../nfs/file-locks.ts'
-import { storedCallersXdr, storedLockXdr } from '../nfs/locks-codecs.ts'
+import { storedCallersXdr, storedLockXdr } from '../nfs/locks-types.ts'
 
 /** A server that takes over needs ten seconds, and changes that are under way have to end. */
 const GRANT_MS = 30_000

@@ -7,8 +7,8 @@ import { RpcError } from '../../rpc/outcome.ts'
 import { rpcbindLookup } from '../../rpc/rpcbind/client.ts'
 import { StreamChannel } from '../../rpc/stream-channel.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { MountV3Client } from '../nfs/protocol/mount3-client.ts'
-import { NfsV3Client } from '../nfs/protocol/nfs3-client.ts'
+import { MountV3Client } from '../nfs/protocol/mount3-types.ts'
+import { NfsV3Client } from '../nfs/protocol/nfs3-types.ts'
 import { PatientCaller, type WaitReason } from './patience.ts'
 
 const NFS = 100_003

@@ -1,6 +1,5 @@
 /** One mounted export: the procedures of NFS by handles, each answered or thrown as {@link FilesError}. Names are as on the wire. */
 import { StackError } from '../../base/errors.ts'
-import type { NfsV3Client } from '../nfs/protocol/nfs3-client.ts'
 import {
   Createmode3,
   type Fattr3,
@@ -8,6 +7,7 @@ import {
   type FSSTAT3resok,
   type NfsFh3,
   Nfsstat3,
+  type NfsV3Client,
   type PostOpAttr,
   type PostOpFh3,
   type Sattr3,

@@ -8,7 +8,6 @@ import { attributesOf } from './attributes.ts'
 import { mayAccess } from './caller.ts'
 import { NfsFailure } from './failure.ts'
 import { itself } from './host-files.ts'
-import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import {
   ACCESS3_DELETE,
   ACCESS3_EXECUTE,
@@ -22,6 +21,7 @@ import {
   FSF3_SYMLINK,
   type NfsFh3,
   Nfsstat3,
+  type NfsV3Service,
 } from './protocol/nfs3-types.ts'
 import { attributesIn, type CallTarget, type NfsSite } from './site.ts'
 

@@ -7,9 +7,8 @@ import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../host/file-
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { NfsFailure } from './failure.ts'
 import { syncPlace } from './host-files.ts'
-import type { NfsV3Service } from './protocol/nfs3-server.ts'
 import type * as nfs from './protocol/nfs3-types.ts'
-import { Createmode3, Ftype3, Nfsstat3, TimeHow } from './protocol/nfs3-types.ts'
+import { Createmode3, Ftype3, Nfsstat3, type NfsV3Service, TimeHow } from './protocol/nfs3-types.ts'
 import { NOTHING_SET, setAttributes } from './set-attributes.ts'
 import { attributesIn, type CallTarget, type NfsSite, wccOf } from './site.ts'
 

@@ -7,13 +7,13 @@ import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Exported } from './exported.ts'
 import { NfsFailure, nfsStatusOf } from './failure.ts'
 import { targetOf } from './looking.ts'
-import type { MountV3Service } from './protocol/mount3-server.ts'
 import {
   type Exports,
   type Mountbody,
   type Mountlist,
   type Mountres3,
   Mountstat3,
+  type MountV3Service,
 } from './protocol/mount3-types.ts'
 import { toWireName } from './protocol/names.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'

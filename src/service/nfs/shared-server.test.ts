@@ -11,9 +11,8 @@ import { RpcClient, sysAuth } from '../../rpc/index.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { connectStore, wayToStore } from '../../store/client/remote.ts'
 import { lockFile } from '../nfs-client/lock-file.ts'
-import { MountV3Client } from './protocol/mount3-client.ts'
-import { NfsV3Client } from './protocol/nfs3-client.ts'
-import { Nfsstat3 as S } from './protocol/nfs3-types.ts'
+import { MountV3Client } from './protocol/mount3-types.ts'
+import { NfsV3Client, Nfsstat3 as S } from './protocol/nfs3-types.ts'
 
 let directory: string
 let keeper: Node

@@ -7,9 +7,17 @@ import { until } from '../../../test/support/until.ts'
 import { fileCalls } from '../../host/file-calls.ts'
 import { RpcbindClient, RpcRegistration, RpcServer } from '../../rpc/index.ts'
 import { NfsServer } from '../nfs/server.ts'
-import { NlmV4Client, StatusV1Client } from './nlm-client.ts'
-import { type NlmV4Service, nlmV4Service, statusV1Service } from './nlm-server.ts'
-import { type LockArgs, type RangeLock, type Restart, LockStatus as S } from './nlm-types.ts'
+import {
+  type LockArgs,
+  NlmV4Client,
+  type NlmV4Service,
+  nlmV4Service,
+  type RangeLock,
+  type Restart,
+  LockStatus as S,
+  StatusV1Client,
+  statusV1Service,
+} from './nlm-types.ts'
 
 const cookie = Uint8Array.of(7)
 let site: FileSite

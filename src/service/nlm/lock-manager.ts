@@ -12,11 +12,20 @@ import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import type { CallTarget, NfsSite } from '../nfs/site.ts'
 import { HeldLocks, type LockOwner, ownerKey } from './held-locks.ts'
 import type { LockingHosts } from './locking-hosts.ts'
-import { NlmV4Client, StatusV1Client } from './nlm-client.ts'
-import { NLM_PROGRAM, NLM_V4, STATUS_PROGRAM, STATUS_V1 } from './nlm-procedures.ts'
-import { type NlmV4Service, nlmV4Service, type StatusV1Service, statusV1Service } from './nlm-server.ts'
 import type * as nlm from './nlm-types.ts'
-import { LockStatus } from './nlm-types.ts'
+import {
+  LockStatus,
+  NLM_PROGRAM,
+  NLM_V4,
+  NlmV4Client,
+  type NlmV4Service,
+  nlmV4Service,
+  STATUS_PROGRAM,
+  STATUS_V1,
+  StatusV1Client,
+  type StatusV1Service,
+  statusV1Service,
+} from './nlm-types.ts'
 
 /** How long after a restart only former locks are granted, in ms. */
 export const GRACE_MS = 30_000

@@ -6,8 +6,7 @@ import { readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { createOwnFile, syncPath } from '../nfs/host-files.ts'
-import { storedHostsXdr } from './nlm-codecs.ts'
-import { HOSTS, type LockingHost } from './nlm-types.ts'
+import { HOSTS, type LockingHost, storedHostsXdr } from './nlm-types.ts'
 
 export class LockingHosts {
   /** Number of this life of the server: odd, and higher than that of the one before. */

@@ -1,9 +1,7 @@
 /** How a call of an object goes over the wire: the object's key and procedure, and right behind them the arguments, whose views stay views. */
 import { type RpcHandler, type RpcProcedure, rpcHandler } from '../../rpc/stub-types.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'
-import { keyXdr } from './objects-codecs.ts'
-import { OBJECTS, OBJECTS_V1 } from './objects-procedures.ts'
-import type { Key } from './objects-types.ts'
+import { type Key, keyXdr, OBJECTS, OBJECTS_V1 } from './objects-types.ts'
 
 const INVOKE = 3
 /** Procedure number for idempotent procedures: their calls are not remembered. */

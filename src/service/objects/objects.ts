@@ -10,9 +10,13 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import { ExportedObjects } from './exported.ts'
 import { invocations } from './invoke.ts'
-import { objectReferenceXdr } from './objects-codecs.ts'
-import { objectsV1Service } from './objects-server.ts'
-import type { Held, Holding, ObjectPlace } from './objects-types.ts'
+import {
+  type Held,
+  type Holding,
+  type ObjectPlace,
+  objectReferenceXdr,
+  objectsV1Service,
+} from './objects-types.ts'
 import { ObjectPeer } from './peer.ts'
 import type { RemoteObject } from './remote-object.ts'
 

@@ -8,9 +8,7 @@ import { Timer } from '../../base/timers.ts'
 import { RpcClient } from '../../rpc/client.ts'
 import { channelSource } from '../../rpc/client-source.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { ObjectsV1Client } from './objects-client.ts'
-import { OBJECTS, OBJECTS_V1 } from './objects-procedures.ts'
-import { type Key, OBJECTS_HELD } from './objects-types.ts'
+import { type Key, OBJECTS, OBJECTS_HELD, OBJECTS_V1, ObjectsV1Client } from './objects-types.ts'
 import { goneError, RemoteObject } from './remote-object.ts'
 
 /** So often within the time for which it holds them. */

@@ -1,8 +1,13 @@
 /** Makes one store of several nodes. */
 import type { SocketHost } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import type { StoreV1Client } from '../protocol/store-client.ts'
-import { type MemberRequest, MemberStage, type MembersTold, MemberWish } from '../protocol/store-types.ts'
+import {
+  type MemberRequest,
+  MemberStage,
+  type MembersTold,
+  MemberWish,
+  type StoreV1Client,
+} from '../protocol/store-types.ts'
 import { LeaderLink, type MemberAddress, pause } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 

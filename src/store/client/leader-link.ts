@@ -6,8 +6,7 @@ import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { LeaseTime } from '../lease/lease.ts'
-import { StoreV1Client } from '../protocol/store-client.ts'
-import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
 export interface MemberAddress {

@@ -3,7 +3,6 @@ import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import type { StoreV1Client } from '../protocol/store-client.ts'
 import type {
   Among,
   Change,
@@ -11,6 +10,7 @@ import type {
   GrantRequest,
   Holder,
   StoreStatus,
+  StoreV1Client,
   Together,
 } from '../protocol/store-types.ts'
 import { checkOptions, need } from './arguments.ts'

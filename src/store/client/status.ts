@@ -1,7 +1,6 @@
 /** The status that a store reports. */
 import { StackError } from '../../base/errors.ts'
-import type { StoreV1Client } from '../protocol/store-client.ts'
-import type { StoreStatus } from '../protocol/store-types.ts'
+import type { StoreStatus, StoreV1Client } from '../protocol/store-types.ts'
 import { answered } from './away.ts'
 
 const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }

@@ -3,7 +3,6 @@ import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { isNotLeading } from '../client/away.ts'
 import { LeaderLink } from '../client/leader-link.ts'
-import type { StoreV1Client } from '../protocol/store-client.ts'
 import type {
   Decide,
   Outcome,
@@ -11,6 +10,7 @@ import type {
   Prepare,
   SiteMessage,
   StorePlace,
+  StoreV1Client,
 } from '../protocol/store-types.ts'
 import type { StorePeer } from './store-peer.ts'
 

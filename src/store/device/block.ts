@@ -8,8 +8,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { u32 } from '../journal/record.ts'
-import { deviceStateXdr } from './witness-codecs.ts'
-import type { DeviceState } from './witness-types.ts'
+import { type DeviceState, deviceStateXdr } from './witness-types.ts'
 
 const MAGIC = new TextEncoder().encode('putnextd')
 const FORMAT_VERSION = 1

@@ -1,8 +1,7 @@
 /** A witness process on another host. */
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { QuorumDevice } from './device.ts'
-import { WitnessV1Client } from './witness-client.ts'
-import type { Answer, Ask } from './witness-types.ts'
+import { type Answer, type Ask, WitnessV1Client } from './witness-types.ts'
 
 /** Timeout of a call: a later answer is of no use to a candidate. */
 const TIMEOUT_MS = 2_000

@@ -5,8 +5,7 @@ import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import { DeviceFolder } from './folder.ts'
 import { WITNESS_PORT } from './port.ts'
-import { witnessV1Service } from './witness-server.ts'
-import { type Answer, type Ask, QuestionKind, Verdict } from './witness-types.ts'
+import { type Answer, type Ask, QuestionKind, Verdict, witnessV1Service } from './witness-types.ts'
 
 /** Any client may name a new one. */
 const CLUSTERS_MAX = 1_000

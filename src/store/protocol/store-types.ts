@@ -1,4 +1,8 @@
 // Made from store.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 export const KEY_BYTES = 65536
 /** With what it was before, a value fits into one message. */
 export const VALUE_BYTES = 1572864
@@ -15,6 +19,7 @@ export const KEY_TOLD_BYTES = 200
 export const LEASES_TOLD = 1000
 
 export type Key = string
+export const keyXdr: XdrCodec<Key> = xdr.latin1(65536)
 
 export interface KeyValue {
   readonly key: Key
@@ -28,6 +33,14 @@ export interface KeyValue {
   /** the lease that it ends with; 0 for none */
   readonly lease: bigint
 }
+export const keyValueXdr: XdrCodec<KeyValue> = xdr.struct(() => ({
+  key: keyXdr,
+  value: xdr.opaque(1572864),
+  createRevision: xdr.hyper,
+  modRevision: xdr.hyper,
+  changes: xdr.hyper,
+  lease: xdr.hyper,
+}))
 
 export const SortOrder = {
   SORT_NONE: 0,
@@ -35,6 +48,7 @@ export const SortOrder = {
   SORT_DESCENDING: 2,
 } as const
 export type SortOrder = (typeof SortOrder)[keyof typeof SortOrder]
+export const sortOrderXdr: XdrCodec<SortOrder> = xdr.enum(SortOrder)
 
 export const SortTarget = {
   SORT_KEY: 0,
@@ -44,6 +58,7 @@ export const SortTarget = {
   SORT_VALUE: 4,
 } as const
 export type SortTarget = (typeof SortTarget)[keyof typeof SortTarget]
+export const sortTargetXdr: XdrCodec<SortTarget> = xdr.enum(SortTarget)
 
 export interface Range {
   readonly key: Key
@@ -65,6 +80,21 @@ export interface Range {
   readonly minCreateRevision: bigint
   readonly maxCreateRevision: bigint
 }
+export const rangeXdr: XdrCodec<Range> = xdr.struct(() => ({
+  key: keyXdr,
+  end: keyXdr,
+  limit: xdr.hyper,
+  bytes: xdr.uint,
+  revision: xdr.hyper,
+  order: sortOrderXdr,
+  target: sortTargetXdr,
+  keysOnly: xdr.bool,
+  countOnly: xdr.bool,
+  minModRevision: xdr.hyper,
+  maxModRevision: xdr.hyper,
+  minCreateRevision: xdr.hyper,
+  maxCreateRevision: xdr.hyper,
+}))
 
 export interface Put {
   readonly key: Key
@@ -77,6 +107,14 @@ export interface Put {
   /** change the value alone; the key must exist */
   readonly keepLease: boolean
 }
+export const putXdr: XdrCodec<Put> = xdr.struct(() => ({
+  key: keyXdr,
+  value: xdr.opaque(1572864),
+  lease: xdr.hyper,
+  previous: xdr.bool,
+  keepValue: xdr.bool,
+  keepLease: xdr.bool,
+}))
 
 export interface Remove {
   readonly key: Key
@@ -84,6 +122,11 @@ export interface Remove {
   readonly end: Key
   readonly previous: boolean
 }
+export const removeXdr: XdrCodec<Remove> = xdr.struct(() => ({
+  key: keyXdr,
+  end: keyXdr,
+  previous: xdr.bool,
+}))
 
 export const Comparison = {
   EQUAL: 0,
@@ -92,6 +135,7 @@ export const Comparison = {
   NOT_EQUAL: 3,
 } as const
 export type Comparison = (typeof Comparison)[keyof typeof Comparison]
+export const comparisonXdr: XdrCodec<Comparison> = xdr.enum(Comparison)
 
 export const CompareTarget = {
   COMPARE_CHANGES: 0,
@@ -103,6 +147,7 @@ export const CompareTarget = {
   COMPARE_CHANGED: 5,
 } as const
 export type CompareTarget = (typeof CompareTarget)[keyof typeof CompareTarget]
+export const compareTargetXdr: XdrCodec<CompareTarget> = xdr.enum(CompareTarget)
 
 /** Of one key, or of all in a range. */
 export interface Compare {
@@ -114,6 +159,14 @@ export interface Compare {
   readonly number: bigint
   readonly value: Uint8Array
 }
+export const compareXdr: XdrCodec<Compare> = xdr.struct(() => ({
+  key: keyXdr,
+  end: keyXdr,
+  result: comparisonXdr,
+  target: compareTargetXdr,
+  number: xdr.hyper,
+  value: xdr.opaque(1572864),
+}))
 
 export const OperationKind = {
   RANGE: 0,
@@ -122,12 +175,19 @@ export const OperationKind = {
   TXN: 3,
 } as const
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind]
+export const operationKindXdr: XdrCodec<OperationKind> = xdr.enum(OperationKind)
 
 export type Operation =
   | { readonly kind: typeof OperationKind.RANGE; readonly range: Range }
   | { readonly kind: typeof OperationKind.PUT; readonly put: Put }
   | { readonly kind: typeof OperationKind.REMOVE; readonly remove: Remove }
   | { readonly kind: typeof OperationKind.TXN; readonly txn: Txn }
+export const operationXdr: XdrCodec<Operation> = xdr.union('kind', operationKindXdr, () => ({
+  [OperationKind.RANGE]: { range: rangeXdr },
+  [OperationKind.PUT]: { put: putXdr },
+  [OperationKind.REMOVE]: { remove: removeXdr },
+  [OperationKind.TXN]: { txn: txnXdr },
+}))
 
 /** Done as one, with one revision: `success` if all comparisons hold, else `failure`. */
 export interface Txn {
@@ -135,6 +195,11 @@ export interface Txn {
   readonly success: readonly Operation[]
   readonly failure: readonly Operation[]
 }
+export const txnXdr: XdrCodec<Txn> = xdr.struct(() => ({
+  compares: xdr.array(compareXdr, 65536),
+  success: xdr.array(operationXdr, 65536),
+  failure: xdr.array(operationXdr, 65536),
+}))
 
 export interface RangeResult {
   readonly values: readonly KeyValue[]
@@ -143,32 +208,56 @@ export interface RangeResult {
   /** in the range, without limit and filters; up to where `bytes` ended it */
   readonly count: bigint
 }
+export const rangeResultXdr: XdrCodec<RangeResult> = xdr.struct(() => ({
+  values: xdr.array(keyValueXdr),
+  more: xdr.bool,
+  count: xdr.hyper,
+}))
 
 export interface PutResult {
   readonly previous: KeyValue | null
 }
+export const putResultXdr: XdrCodec<PutResult> = xdr.struct(() => ({ previous: xdr.optional(keyValueXdr) }))
 
 export interface RemoveResult {
   readonly removed: bigint
   readonly previous: readonly KeyValue[]
 }
+export const removeResultXdr: XdrCodec<RemoveResult> = xdr.struct(() => ({
+  removed: xdr.hyper,
+  previous: xdr.array(keyValueXdr),
+}))
 
 export type OperationResult =
   | { readonly kind: typeof OperationKind.RANGE; readonly range: RangeResult }
   | { readonly kind: typeof OperationKind.PUT; readonly put: PutResult }
   | { readonly kind: typeof OperationKind.REMOVE; readonly remove: RemoveResult }
   | { readonly kind: typeof OperationKind.TXN; readonly txn: TxnResult }
+export const operationResultXdr: XdrCodec<OperationResult> = xdr.union('kind', operationKindXdr, () => ({
+  [OperationKind.RANGE]: { range: rangeResultXdr },
+  [OperationKind.PUT]: { put: putResultXdr },
+  [OperationKind.REMOVE]: { remove: removeResultXdr },
+  [OperationKind.TXN]: { txn: txnResultXdr },
+}))
 
 export interface TxnResult {
   readonly succeeded: boolean
   readonly results: readonly OperationResult[]
 }
+export const txnResultXdr: XdrCodec<TxnResult> = xdr.struct(() => ({
+  succeeded: xdr.bool,
+  results: xdr.array(operationResultXdr),
+}))
 
 /** Shows that its sender holds a lease. */
 export interface Holder {
   readonly lease: bigint
   readonly cookie: Uint8Array
 }
+export const holderXdr: XdrCodec<Holder> = xdr.struct(() => ({
+  lease: xdr.hyper,
+  cookie: xdr.opaqueFixed(16),
+}))
 
 /** A lease lasts as long as somebody renews it; then its keys are removed. */
 export interface Grant {
@@ -178,6 +267,12 @@ export interface Grant {
   /** if it ends unfinished, what was changed under it returns to what it was */
   readonly savepoint: boolean
 }
+export const grantXdr: XdrCodec<Grant> = xdr.struct(() => ({
+  lease: xdr.hyper,
+  ttlMs: xdr.uhyperNumber,
+  cookie: xdr.opaqueFixed(16),
+  savepoint: xdr.bool,
+}))
 
 export const CommandKind = {
   CHANGE: 0,
@@ -195,6 +290,7 @@ export const CommandKind = {
   JUMP: 12,
 } as const
 export type CommandKind = (typeof CommandKind)[keyof typeof CommandKind]
+export const commandKindXdr: XdrCodec<CommandKind> = xdr.enum(CommandKind)
 
 /**
  * What a store's log holds. It is never changed, only extended.
@@ -219,6 +315,21 @@ export type Command =
   | { readonly kind: typeof CommandKind.SITE; readonly site: SiteState }
   | { readonly kind: typeof CommandKind.SEVERAL; readonly several: readonly Change[] }
   | { readonly kind: typeof CommandKind.JUMP; readonly jumped: bigint }
+export const commandXdr: XdrCodec<Command> = xdr.union('kind', commandKindXdr, () => ({
+  [CommandKind.CHANGE]: { change: changeXdr },
+  [CommandKind.GRANT]: { grant: grantXdr },
+  [CommandKind.REVOKE]: { revoked: xdr.hyper },
+  [CommandKind.FINISH]: { finished: xdr.hyper },
+  [CommandKind.COMPACT]: { compacted: xdr.hyper },
+  [CommandKind.PREPARE]: { prepare: prepareXdr },
+  [CommandKind.DECIDE]: { decide: decideXdr },
+  [CommandKind.COMMIT]: { commit: commitXdr },
+  [CommandKind.FORGET]: { forgotten: txnIdXdr },
+  [CommandKind.FOUND]: { cluster: xdr.hyper },
+  [CommandKind.SITE]: { site: siteStateXdr },
+  [CommandKind.SEVERAL]: { several: xdr.array(changeXdr, 1024) },
+  [CommandKind.JUMP]: { jumped: xdr.hyper },
+}))
 
 /**
  * Numbers the changes of one client, so that one that is sent again has its effect once. A session is a lease: while it lasts, the store
@@ -230,8 +341,14 @@ export interface Request {
   /** its client waits for no change below this number: one that comes late is refused */
   readonly settled: number
 }
+export const requestXdr: XdrCodec<Request> = xdr.struct(() => ({
+  session: xdr.hyper,
+  number: xdr.uhyperNumber,
+  settled: xdr.uhyperNumber,
+}))
 
 export type TxnId = Uint8Array
+export const txnIdXdr: XdrCodec<TxnId> = xdr.opaqueFixed(16)
 
 /** Where a store is reached. The cluster tells who it is: another store may have this address one day. */
 export interface StorePlace {
@@ -240,6 +357,12 @@ export interface StorePlace {
   readonly address: string
   readonly port: number
 }
+export const storePlaceXdr: XdrCodec<StorePlace> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+}))
 
 /** A participant's yes: it can do its part, and keeps what it needs for that until it hears the decision. */
 export interface Prepare {
@@ -253,6 +376,14 @@ export interface Prepare {
   /** since 1970, by the participant's clock */
   readonly atMs: number
 }
+export const prepareXdr: XdrCodec<Prepare> = xdr.struct(() => ({
+  id: txnIdXdr,
+  participant: xdr.hyper,
+  coordinator: storePlaceXdr,
+  others: xdr.array(storePlaceXdr, 64),
+  change: changeXdr,
+  atMs: xdr.uhyperNumber,
+}))
 
 export interface Decide {
   readonly id: TxnId
@@ -260,6 +391,12 @@ export interface Decide {
   readonly isCommitted: boolean
   readonly byHand: boolean
 }
+export const decideXdr: XdrCodec<Decide> = xdr.struct(() => ({
+  id: txnIdXdr,
+  participant: xdr.hyper,
+  isCommitted: xdr.bool,
+  byHand: xdr.bool,
+}))
 
 /** The coordinator's decision, with its own part. Of an abort it writes nothing. */
 export interface Commit {
@@ -269,6 +406,12 @@ export interface Commit {
   /** since 1970, by the coordinator's clock */
   readonly atMs: number
 }
+export const commitXdr: XdrCodec<Commit> = xdr.struct(() => ({
+  id: txnIdXdr,
+  change: changeXdr,
+  participants: xdr.array(storePlaceXdr, 64),
+  atMs: xdr.uhyperNumber,
+}))
 
 /** A person decided, and the coordinator has not said the same. */
 export interface ByHand {
@@ -276,6 +419,11 @@ export interface ByHand {
   readonly atMs: number
   readonly isContradicted: boolean
 }
+export const byHandXdr: XdrCodec<ByHand> = xdr.struct(() => ({
+  coordinator: storePlaceXdr,
+  atMs: xdr.uhyperNumber,
+  isContradicted: xdr.bool,
+}))
 
 /** What a participant heard. Whatever else comes for this transaction comes late. */
 export interface Decided {
@@ -283,14 +431,21 @@ export interface Decided {
   readonly isCommitted: boolean
   readonly byHand: ByHand | null
 }
+export const decidedXdr: XdrCodec<Decided> = xdr.struct(() => ({
+  id: txnIdXdr,
+  isCommitted: xdr.bool,
+  byHand: xdr.optional(byHandXdr),
+}))
 
 export const CommitProtocol = {
   E3PC: 0,
   THREE_PHASE: 1,
 } as const
 export type CommitProtocol = (typeof CommitProtocol)[keyof typeof CommitProtocol]
+export const commitProtocolXdr: XdrCodec<CommitProtocol> = xdr.enum(CommitProtocol)
 
 export type StorePlaces = readonly StorePlace[]
+export const storePlacesXdr: XdrCodec<StorePlaces> = xdr.array(storePlaceXdr, 30)
 
 /** How far a store is with one of them. */
 export interface SiteState {
@@ -308,6 +463,17 @@ export interface SiteState {
   /** since 1970, by this store's clock, when it said yes */
   readonly atMs: number
 }
+export const siteStateXdr: XdrCodec<SiteState> = xdr.struct(() => ({
+  id: txnIdXdr,
+  protocol: commitProtocolXdr,
+  sites: storePlacesXdr,
+  self: xdr.uint,
+  phase: xdr.string(16),
+  elected: xdr.hyperNumber,
+  attempt: xdr.hyperNumber,
+  prepare: xdr.optional(prepareXdr),
+  atMs: xdr.uhyperNumber,
+}))
 
 export interface Change {
   readonly txn: Txn
@@ -315,6 +481,11 @@ export interface Change {
   readonly holder: Holder | null
   readonly request: Request | null
 }
+export const changeXdr: XdrCodec<Change> = xdr.struct(() => ({
+  txn: txnXdr,
+  holder: xdr.optional(holderXdr),
+  request: xdr.optional(requestXdr),
+}))
 
 export const PartKind = {
   HEAD: 0,
@@ -329,46 +500,68 @@ export const PartKind = {
   MEMBERS: 9,
 } as const
 export type PartKind = (typeof PartKind)[keyof typeof PartKind]
+export const partKindXdr: XdrCodec<PartKind> = xdr.enum(PartKind)
 
 export interface SavedHead {
   readonly cluster: bigint
   readonly revision: bigint
   readonly compacted: bigint
 }
+export const savedHeadXdr: XdrCodec<SavedHead> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  revision: xdr.hyper,
+  compacted: xdr.hyper,
+}))
 
 /** What a key was when a lease with a savepoint first changed it. */
 export interface Undo {
   readonly key: Key
   readonly before: KeyValue | null
 }
+export const undoXdr: XdrCodec<Undo> = xdr.struct(() => ({ key: keyXdr, before: xdr.optional(keyValueXdr) }))
 
 export interface TxnDone {
   readonly revision: bigint
   readonly result: TxnResult
 }
+export const txnDoneXdr: XdrCodec<TxnDone> = xdr.struct(() => ({ revision: xdr.hyper, result: txnResultXdr }))
 
 export interface Answer {
   readonly number: number
   readonly done: TxnDone
 }
+export const answerXdr: XdrCodec<Answer> = xdr.struct(() => ({ number: xdr.uhyperNumber, done: txnDoneXdr }))
 
 export interface SavedLease {
   readonly grant: Grant
   readonly undo: readonly Undo[]
   readonly answers: readonly Answer[]
 }
+export const savedLeaseXdr: XdrCodec<SavedLease> = xdr.struct(() => ({
+  grant: grantXdr,
+  undo: xdr.array(undoXdr),
+  answers: xdr.array(answerXdr),
+}))
 
 /** Of a session: its client sends no change below this number any more. */
 export interface SavedSettled {
   readonly session: bigint
   readonly settled: number
 }
+export const savedSettledXdr: XdrCodec<SavedSettled> = xdr.struct(() => ({
+  session: xdr.hyper,
+  settled: xdr.uhyperNumber,
+}))
 
 /** Of a revision whose changes were not made in the order of their keys: the place of each, key by key. */
 export interface SavedOrder {
   readonly revision: bigint
   readonly places: readonly number[]
 }
+export const savedOrderXdr: XdrCodec<SavedOrder> = xdr.struct(() => ({
+  revision: xdr.hyper,
+  places: xdr.array(xdr.uint),
+}))
 
 /**
  * What a snapshot is made of: the head first, then leases, then every value since the last compaction, by key.
@@ -385,35 +578,66 @@ export type SavedPart =
   | { readonly kind: typeof PartKind.ORDERS; readonly orders: readonly SavedOrder[] }
   | { readonly kind: typeof PartKind.SETTLED; readonly settled: readonly SavedSettled[] }
   | { readonly kind: typeof PartKind.MEMBERS; readonly members: Uint8Array }
+export const savedPartXdr: XdrCodec<SavedPart> = xdr.union('kind', partKindXdr, () => ({
+  [PartKind.HEAD]: { head: savedHeadXdr },
+  [PartKind.LEASES]: { leases: xdr.array(savedLeaseXdr) },
+  [PartKind.VALUES]: { values: xdr.array(keyValueXdr) },
+  [PartKind.SAVED_PREPARED]: { prepared: xdr.array(prepareXdr) },
+  [PartKind.SAVED_COMMITTED]: { committed: xdr.array(commitXdr) },
+  [PartKind.SAVED_DECIDED]: { decided: xdr.array(decidedXdr) },
+  [PartKind.SAVED_SITES]: { sites: xdr.array(siteStateXdr) },
+  [PartKind.ORDERS]: { orders: xdr.array(savedOrderXdr) },
+  [PartKind.SETTLED]: { settled: xdr.array(savedSettledXdr) },
+  [PartKind.MEMBERS]: { members: xdr.opaque(65536) },
+}))
 
 /**
  * Why nothing was done: a name of `refusal.ts`, for some with a revision after a space; empty if it was done.
  */
 export type Refusal = string
+export const refusalXdr: XdrCodec<Refusal> = xdr.string(64)
 
 export type TxnReply =
   | { readonly isDone: true; readonly done: TxnDone }
   | { readonly isDone: false; readonly refusal: Refusal }
+export const txnReplyXdr: XdrCodec<TxnReply> = xdr.union('isDone', xdr.bool, () => ({
+  true: { done: txnDoneXdr },
+  false: { refusal: refusalXdr },
+}))
 
 /** A command of several changes, as the log has it. */
 export type ChangesAtOnce = Uint8Array
+export const changesAtOnceXdr: XdrCodec<ChangesAtOnce> = xdr.opaque()
 
 export type RepliesAtOnce = readonly TxnReply[]
+export const repliesAtOnceXdr: XdrCodec<RepliesAtOnce> = xdr.array(txnReplyXdr, 1024)
 
 export interface GrantRequest {
   readonly ttlMs: number
   readonly savepoint: boolean
 }
+export const grantRequestXdr: XdrCodec<GrantRequest> = xdr.struct(() => ({
+  ttlMs: xdr.uhyperNumber,
+  savepoint: xdr.bool,
+}))
 
 export type GrantReply =
   | { readonly isGranted: true; readonly grant: Grant }
   | { readonly isGranted: false; readonly refusal: Refusal }
+export const grantReplyXdr: XdrCodec<GrantReply> = xdr.union('isGranted', xdr.bool, () => ({
+  true: { grant: grantXdr },
+  false: { refusal: refusalXdr },
+}))
 
 /** For interfaces that know leases by their number alone: whoever says it holds the lease. */
 export interface LeaseQuestion {
   readonly lease: bigint
   readonly renews: boolean
 }
+export const leaseQuestionXdr: XdrCodec<LeaseQuestion> = xdr.struct(() => ({
+  lease: xdr.hyper,
+  renews: xdr.bool,
+}))
 
 export interface LeaseSeen {
   readonly refusal: Refusal
@@ -424,11 +648,21 @@ export interface LeaseSeen {
   /** of the store then */
   readonly revision: bigint
 }
+export const leaseSeenXdr: XdrCodec<LeaseSeen> = xdr.struct(() => ({
+  refusal: refusalXdr,
+  ttlMs: xdr.uhyperNumber,
+  leftMs: xdr.uhyperNumber,
+  revision: xdr.hyper,
+}))
 
 export interface ChangeOfKey {
   readonly now: KeyValue
   readonly before: KeyValue | null
 }
+export const changeOfKeyXdr: XdrCodec<ChangeOfKey> = xdr.struct(() => ({
+  now: keyValueXdr,
+  before: xdr.optional(keyValueXdr),
+}))
 
 export interface ChangesOfRevision {
   readonly revision: bigint
@@ -436,6 +670,11 @@ export interface ChangesOfRevision {
   /** the rest of this revision follows */
   readonly more: boolean
 }
+export const changesOfRevisionXdr: XdrCodec<ChangesOfRevision> = xdr.struct(() => ({
+  revision: xdr.hyper,
+  changes: xdr.array(changeOfKeyXdr),
+  more: xdr.bool,
+}))
 
 export interface ChangesRequest {
   readonly key: Key
@@ -447,6 +686,13 @@ export interface ChangesRequest {
   /** how long to wait for something to tell */
   readonly waitMs: number
 }
+export const changesRequestXdr: XdrCodec<ChangesRequest> = xdr.struct(() => ({
+  key: keyXdr,
+  end: keyXdr,
+  since: xdr.hyper,
+  skip: xdr.uint,
+  waitMs: xdr.uint,
+}))
 
 export interface ChangesTold {
   /** where to go on: the next question's `since` and `skip` */
@@ -455,10 +701,19 @@ export interface ChangesTold {
   /** none: nothing changed before `next` */
   readonly revisions: readonly ChangesOfRevision[]
 }
+export const changesToldXdr: XdrCodec<ChangesTold> = xdr.struct(() => ({
+  next: xdr.hyper,
+  skip: xdr.uint,
+  revisions: xdr.array(changesOfRevisionXdr),
+}))
 
 export type ChangesReply =
   | { readonly isTold: true; readonly told: ChangesTold }
   | { readonly isTold: false; readonly refusal: Refusal }
+export const changesReplyXdr: XdrCodec<ChangesReply> = xdr.union('isTold', xdr.bool, () => ({
+  true: { told: changesToldXdr },
+  false: { refusal: refusalXdr },
+}))
 
 export const Outcome = {
   UNDECIDED: 0,
@@ -470,11 +725,16 @@ export const Outcome = {
   ELSEWHERE: -1,
 } as const
 export type Outcome = (typeof Outcome)[keyof typeof Outcome]
+export const outcomeXdr: XdrCodec<Outcome> = xdr.enum(Outcome)
 
 export interface OutcomeRequest {
   readonly id: TxnId
   readonly coordinator: bigint
 }
+export const outcomeRequestXdr: XdrCodec<OutcomeRequest> = xdr.struct(() => ({
+  id: txnIdXdr,
+  coordinator: xdr.hyper,
+}))
 
 /** A message of a protocol; what it does not say is empty or 0. */
 export interface SiteSays {
@@ -483,6 +743,12 @@ export interface SiteSays {
   readonly round: number
   readonly attempt: number
 }
+export const siteSaysXdr: XdrCodec<SiteSays> = xdr.struct(() => ({
+  kind: xdr.string(16),
+  phase: xdr.string(16),
+  round: xdr.hyperNumber,
+  attempt: xdr.hyperNumber,
+}))
 
 export interface SiteMessage {
   readonly id: TxnId
@@ -494,11 +760,24 @@ export interface SiteMessage {
   readonly change: Change | null
   readonly says: SiteSays
 }
+export const siteMessageXdr: XdrCodec<SiteMessage> = xdr.struct(() => ({
+  id: txnIdXdr,
+  protocol: commitProtocolXdr,
+  sites: storePlacesXdr,
+  from: xdr.uint,
+  to: xdr.uint,
+  change: xdr.optional(changeXdr),
+  says: siteSaysXdr,
+}))
 
 export interface Among {
   readonly protocol: CommitProtocol
   readonly parts: readonly Part[]
 }
+export const amongXdr: XdrCodec<Among> = xdr.struct(() => ({
+  protocol: commitProtocolXdr,
+  parts: xdr.array(partXdr, 30),
+}))
 
 export const OpenStage = {
   /** this store said yes, and does not know the decision */
@@ -511,8 +790,10 @@ export const OpenStage = {
   TELLING: 3,
 } as const
 export type OpenStage = (typeof OpenStage)[keyof typeof OpenStage]
+export const openStageXdr: XdrCodec<OpenStage> = xdr.enum(OpenStage)
 
 export type KeyTold = string
+export const keyToldXdr: XdrCodec<KeyTold> = xdr.latin1(200)
 
 /** For people: a transaction that is not over. */
 export interface OpenTxn {
@@ -526,13 +807,25 @@ export interface OpenTxn {
   readonly keyCount: number
   readonly evidence: string
 }
+export const openTxnXdr: XdrCodec<OpenTxn> = xdr.struct(() => ({
+  id: txnIdXdr,
+  stage: openStageXdr,
+  isCommitted: xdr.bool,
+  coordinator: storePlaceXdr,
+  ageMs: xdr.uhyperNumber,
+  keys: xdr.array(keyToldXdr, 16),
+  keyCount: xdr.uint,
+  evidence: xdr.string(1000),
+}))
 
 export type OpenTxns = readonly OpenTxn[]
+export const openTxnsXdr: XdrCodec<OpenTxns> = xdr.array(openTxnXdr, 1000)
 
 export interface Part {
   readonly store: StorePlace
   readonly change: Change
 }
+export const partXdr: XdrCodec<Part> = xdr.struct(() => ({ store: storePlaceXdr, change: changeXdr }))
 
 export interface Together {
   /** as participants reach it */
@@ -540,6 +833,11 @@ export interface Together {
   readonly own: Change
   readonly parts: readonly Part[]
 }
+export const togetherXdr: XdrCodec<Together> = xdr.struct(() => ({
+  coordinator: storePlaceXdr,
+  own: changeXdr,
+  parts: xdr.array(partXdr, 64),
+}))
 
 /** For people: a lease that has keys. */
 export interface LeaseTold {
@@ -550,11 +848,22 @@ export interface LeaseTold {
   readonly keys: readonly KeyTold[]
   readonly keyCount: number
 }
+export const leaseToldXdr: XdrCodec<LeaseTold> = xdr.struct(() => ({
+  lease: xdr.hyper,
+  ttlMs: xdr.uhyperNumber,
+  leftMs: xdr.uhyperNumber,
+  keys: xdr.array(keyToldXdr, 16),
+  keyCount: xdr.uint,
+}))
 
 export interface LeasesTold {
   readonly leases: readonly LeaseTold[]
   readonly others: number
 }
+export const leasesToldXdr: XdrCodec<LeasesTold> = xdr.struct(() => ({
+  leases: xdr.array(leaseToldXdr, 1000),
+  others: xdr.uint,
+}))
 
 /** Of a member that does not lead: its name alone. */
 export interface StoreStatus {
@@ -565,12 +874,24 @@ export interface StoreStatus {
   readonly keys: bigint
   readonly leases: bigint
 }
+export const storeStatusXdr: XdrCodec<StoreStatus> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  name: xdr.string(255),
+  revision: xdr.hyper,
+  compacted: xdr.hyper,
+  keys: xdr.hyper,
+  leases: xdr.hyper,
+}))
 
 /** Who answers its clients; none while they elect one, or in one that waits to be founded. */
 export interface LeaderTold {
   readonly address: string
   readonly port: number
 }
+export const leaderToldXdr: XdrCodec<LeaderTold> = xdr.struct(() => ({
+  address: xdr.string(64),
+  port: xdr.uint,
+}))
 
 export interface MemberTold {
   readonly id: bigint
@@ -584,6 +905,16 @@ export interface MemberTold {
   /** it does not answer the leader */
   readonly silent: boolean
 }
+export const memberToldXdr: XdrCodec<MemberTold> = xdr.struct(() => ({
+  id: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+  votes: xdr.bool,
+  leads: xdr.bool,
+  behind: xdr.uhyperNumber,
+  silent: xdr.bool,
+}))
 
 export const MemberStage = {
   ALONE: 0,
@@ -592,6 +923,7 @@ export const MemberStage = {
   LEADING: 3,
 } as const
 export type MemberStage = (typeof MemberStage)[keyof typeof MemberStage]
+export const memberStageXdr: XdrCodec<MemberStage> = xdr.enum(MemberStage)
 
 export interface MembersTold {
   readonly cluster: bigint
@@ -608,6 +940,18 @@ export interface MembersTold {
   /** it does not answer the leader */
   readonly witnessSilent: boolean
 }
+export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  self: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+  stage: memberStageXdr,
+  term: xdr.uhyperNumber,
+  members: xdr.array(memberToldXdr, 64),
+  witness: xdr.string(255),
+  witnessSilent: xdr.bool,
+}))
 
 export const MemberWish = {
   ADD_MEMBER: 0,
@@ -617,10 +961,140 @@ export const MemberWish = {
   SET_WITNESS: 3,
 } as const
 export type MemberWish = (typeof MemberWish)[keyof typeof MemberWish]
+export const memberWishXdr: XdrCodec<MemberWish> = xdr.enum(MemberWish)
 
 export interface MemberRequest {
   readonly wish: MemberWish
   readonly name: string
   readonly address: string
   readonly port: number
+}
+export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
+  wish: memberWishXdr,
+  name: xdr.string(63),
+  address: xdr.string(255),
+  port: xdr.uint,
+}))
+
+export const STORE = 544239105
+export const STORE_V1 = 1
+
+/** The procedures of version 1 of STORE. */
+export const storeV1Procedures = rpcProcedures(544239105, 1, {
+  txn: [1, 'STORE_TXN', changeXdr, txnReplyXdr],
+  grant: [2, 'STORE_GRANT', grantRequestXdr, grantReplyXdr],
+  renew: [3, 'STORE_RENEW', holderXdr, xdr.hyperNumber, 'idempotent'],
+  release: [4, 'STORE_RELEASE', holderXdr, refusalXdr],
+  compact: [5, 'STORE_COMPACT', xdr.hyper, refusalXdr],
+  changes: [6, 'STORE_CHANGES', changesRequestXdr, changesReplyXdr, 'idempotent'],
+  status: [7, 'STORE_STATUS', xdr.void, storeStatusXdr, 'idempotent'],
+  together: [8, 'STORE_TOGETHER', togetherXdr, txnReplyXdr],
+  prepare: [9, 'STORE_PREPARE', prepareXdr, refusalXdr, 'idempotent'],
+  check: [10, 'STORE_CHECK', prepareXdr, refusalXdr, 'idempotent'],
+  decide: [11, 'STORE_DECIDE', decideXdr, refusalXdr, 'idempotent'],
+  outcome: [12, 'STORE_OUTCOME', outcomeRequestXdr, outcomeXdr, 'idempotent'],
+  openTxns: [13, 'STORE_OPEN_TXNS', xdr.void, openTxnsXdr, 'idempotent'],
+  leases: [14, 'STORE_LEASES', xdr.void, leasesToldXdr, 'idempotent'],
+  revoke: [15, 'STORE_REVOKE', xdr.hyper, refusalXdr],
+  site: [16, 'STORE_SITE', siteMessageXdr, refusalXdr, 'idempotent'],
+  among: [17, 'STORE_AMONG', amongXdr, refusalXdr],
+  leader: [18, 'STORE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
+  members: [19, 'STORE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
+  found: [20, 'STORE_FOUND', xdr.void, refusalXdr],
+  changeMembers: [21, 'STORE_CHANGE_MEMBERS', memberRequestXdr, refusalXdr, 'idempotent'],
+  changeAll: [22, 'STORE_CHANGE_ALL', changesAtOnceXdr, repliesAtOnceXdr],
+  lease: [23, 'STORE_LEASE', leaseQuestionXdr, leaseSeenXdr, 'idempotent'],
+  grantAs: [24, 'STORE_GRANT_AS', grantXdr, grantReplyXdr, 'idempotent'],
+  jump: [25, 'STORE_JUMP', xdr.hyper, refusalXdr, 'idempotent'],
+})
+
+/** Calls version 1 of STORE: each method is a procedure on the other side. */
+export interface StoreV1Client {
+  txn(argument: Change, options?: RpcCallOptions): Promise<TxnReply>
+  grant(argument: GrantRequest, options?: RpcCallOptions): Promise<GrantReply>
+  /** milliseconds left; 0: ended; -1: another member answers */
+  renew(argument: Holder, options?: RpcCallOptions): Promise<number>
+  /** finished: what was changed under it stays */
+  release(argument: Holder, options?: RpcCallOptions): Promise<Refusal>
+  compact(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
+  changes(argument: ChangesRequest, options?: RpcCallOptions): Promise<ChangesReply>
+  status(options?: RpcCallOptions): Promise<StoreStatus>
+  /** coordinates a transaction over several stores */
+  together(argument: Together, options?: RpcCallOptions): Promise<TxnReply>
+  /** empty: yes */
+  prepare(argument: Prepare, options?: RpcCallOptions): Promise<Refusal>
+  /** whether a part that only reads still holds */
+  check(argument: Prepare, options?: RpcCallOptions): Promise<Refusal>
+  decide(argument: Decide, options?: RpcCallOptions): Promise<Refusal>
+  /** of what that store coordinates, or has heard */
+  outcome(argument: OutcomeRequest, options?: RpcCallOptions): Promise<Outcome>
+  openTxns(options?: RpcCallOptions): Promise<OpenTxns>
+  leases(options?: RpcCallOptions): Promise<LeasesTold>
+  /** ends a lease whose holder has not finished */
+  revoke(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
+  /** empty: heard, and kept */
+  site(argument: SiteMessage, options?: RpcCallOptions): Promise<Refusal>
+  /** empty: committed */
+  among(argument: Among, options?: RpcCallOptions): Promise<Refusal>
+  leader(options?: RpcCallOptions): Promise<LeaderTold>
+  members(options?: RpcCallOptions): Promise<MembersTold>
+  /** begins a new store, which has this member alone */
+  found(options?: RpcCallOptions): Promise<Refusal>
+  /** asks the leader */
+  changeMembers(argument: MemberRequest, options?: RpcCallOptions): Promise<Refusal>
+  /** each by itself; "locked" without a pause */
+  changeAll(argument: ChangesAtOnce, options?: RpcCallOptions): Promise<RepliesAtOnce>
+  lease(argument: LeaseQuestion, options?: RpcCallOptions): Promise<LeaseSeen>
+  /** its client chose the number, and the cookie by which a copy is known */
+  grantAs(argument: Grant, options?: RpcCallOptions): Promise<GrantReply>
+  /** goes on at this revision, as after a backup was loaded */
+  jump(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
+}
+export const StoreV1Client = rpcClientClass<StoreV1Client>('StoreV1Client', storeV1Procedures)
+
+/** The methods that a server of version 1 of STORE implements. */
+export interface StoreV1Service {
+  txn(argument: Change, context: RpcContext): Awaitable<TxnReply>
+  grant(argument: GrantRequest, context: RpcContext): Awaitable<GrantReply>
+  /** milliseconds left; 0: ended; -1: another member answers */
+  renew(argument: Holder, context: RpcContext): Awaitable<number>
+  /** finished: what was changed under it stays */
+  release(argument: Holder, context: RpcContext): Awaitable<Refusal>
+  compact(argument: bigint, context: RpcContext): Awaitable<Refusal>
+  changes(argument: ChangesRequest, context: RpcContext): Awaitable<ChangesReply>
+  status(context: RpcContext): Awaitable<StoreStatus>
+  /** coordinates a transaction over several stores */
+  together(argument: Together, context: RpcContext): Awaitable<TxnReply>
+  /** empty: yes */
+  prepare(argument: Prepare, context: RpcContext): Awaitable<Refusal>
+  /** whether a part that only reads still holds */
+  check(argument: Prepare, context: RpcContext): Awaitable<Refusal>
+  decide(argument: Decide, context: RpcContext): Awaitable<Refusal>
+  /** of what that store coordinates, or has heard */
+  outcome(argument: OutcomeRequest, context: RpcContext): Awaitable<Outcome>
+  openTxns(context: RpcContext): Awaitable<OpenTxns>
+  leases(context: RpcContext): Awaitable<LeasesTold>
+  /** ends a lease whose holder has not finished */
+  revoke(argument: bigint, context: RpcContext): Awaitable<Refusal>
+  /** empty: heard, and kept */
+  site(argument: SiteMessage, context: RpcContext): Awaitable<Refusal>
+  /** empty: committed */
+  among(argument: Among, context: RpcContext): Awaitable<Refusal>
+  leader(context: RpcContext): Awaitable<LeaderTold>
+  members(context: RpcContext): Awaitable<MembersTold>
+  /** begins a new store, which has this member alone */
+  found(context: RpcContext): Awaitable<Refusal>
+  /** asks the leader */
+  changeMembers(argument: MemberRequest, context: RpcContext): Awaitable<Refusal>
+  /** each by itself; "locked" without a pause */
+  changeAll(argument: ChangesAtOnce, context: RpcContext): Awaitable<RepliesAtOnce>
+  lease(argument: LeaseQuestion, context: RpcContext): Awaitable<LeaseSeen>
+  /** its client chose the number, and the cookie by which a copy is known */
+  grantAs(argument: Grant, context: RpcContext): Awaitable<GrantReply>
+  /** goes on at this revision, as after a backup was loaded */
+  jump(argument: bigint, context: RpcContext): Awaitable<Refusal>
+}
+/** The dispatch table of version 1 of STORE, to be registered with a server. */
+export function storeV1Service(service: StoreV1Service): RpcService {
+  return rpcService('STORE', 544239105, 1, storeV1Procedures, service)
 }

@@ -10,7 +10,6 @@ import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { HeldCalls } from './held-calls.ts'
 import type { Others } from './member-log.ts'
-import { RaftV1Client } from './raft-client.ts'
 import {
   Heard,
   MEMBERS,
@@ -18,6 +17,7 @@ import {
   type Members,
   RaftKind,
   type RaftMessage,
+  RaftV1Client,
   type Said,
 } from './raft-types.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'

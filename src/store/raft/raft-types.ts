@@ -1,4 +1,8 @@
 // Made from raft.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+
 export const MEMBERS = 64
 export const ENTRIES = 65536
 export const ENTRY_BYTES = 8388608
@@ -9,6 +13,10 @@ export interface Entry {
   readonly term: number
   readonly data: Uint8Array
 }
+export const entryXdr: XdrCodec<Entry> = xdr.struct(() => ({
+  term: xdr.uhyperNumber,
+  data: xdr.opaque(8388608),
+}))
 
 export interface Member {
   readonly id: bigint
@@ -16,6 +24,12 @@ export interface Member {
   readonly address: string
   readonly port: number
 }
+export const memberXdr: XdrCodec<Member> = xdr.struct(() => ({
+  id: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+}))
 
 /** A quorum device, which has a vote and no data: see witness.ts. */
 export interface Witness {
@@ -28,6 +42,12 @@ export interface Witness {
   /** the entry that says so */
   readonly since: number
 }
+export const witnessXdr: XdrCodec<Witness> = xdr.struct(() => ({
+  place: xdr.string(255),
+  number: xdr.uhyperNumber,
+  holders: xdr.array(xdr.hyper, 64),
+  since: xdr.uhyperNumber,
+}))
 
 /** Who decides. While one group takes over from another, a majority of each is needed. */
 export interface Members {
@@ -42,6 +62,14 @@ export interface Members {
   /** all of them know the commands of this level: see ../protocol/levels.ts */
   readonly level: number
 }
+export const membersXdr: XdrCodec<Members> = xdr.struct(() => ({
+  all: xdr.array(memberXdr, 64),
+  voters: xdr.array(xdr.hyper, 64),
+  leaving: xdr.array(xdr.hyper, 64),
+  removed: xdr.array(xdr.hyper, 64),
+  witness: xdr.optional(witnessXdr),
+  level: xdr.uint,
+}))
 
 export const RaftKind = {
   RAFT_PRE_VOTE: 0,
@@ -58,6 +86,7 @@ export const RaftKind = {
   RAFT_WHOLE: 7,
 } as const
 export type RaftKind = (typeof RaftKind)[keyof typeof RaftKind]
+export const raftKindXdr: XdrCodec<RaftKind> = xdr.enum(RaftKind)
 
 export interface AskVote {
   readonly lastIndex: number
@@ -65,6 +94,11 @@ export interface AskVote {
   /** the leader asked for it: nobody has to be loyal to it */
   readonly isTransfer: boolean
 }
+export const askVoteXdr: XdrCodec<AskVote> = xdr.struct(() => ({
+  lastIndex: xdr.uhyperNumber,
+  lastTerm: xdr.uhyperNumber,
+  isTransfer: xdr.bool,
+}))
 
 export interface Append {
   readonly previousIndex: number
@@ -74,6 +108,13 @@ export interface Append {
   readonly round: number
   readonly entries: readonly Entry[]
 }
+export const appendXdr: XdrCodec<Append> = xdr.struct(() => ({
+  previousIndex: xdr.uhyperNumber,
+  previousTerm: xdr.uhyperNumber,
+  commit: xdr.uhyperNumber,
+  round: xdr.uhyperNumber,
+  entries: xdr.array(entryXdr, 65536),
+}))
 
 export interface Appended {
   readonly isAccepted: boolean
@@ -87,6 +128,13 @@ export interface Appended {
    */
   readonly forgot: number
 }
+export const appendedXdr: XdrCodec<Appended> = xdr.struct(() => ({
+  isAccepted: xdr.bool,
+  index: xdr.uhyperNumber,
+  term: xdr.uhyperNumber,
+  round: xdr.uhyperNumber,
+  forgot: xdr.uint,
+}))
 
 /** - RAFT_WHOLE: as the member said */
 export type RaftBody =
@@ -98,6 +146,16 @@ export type RaftBody =
   | { readonly kind: typeof RaftKind.RAFT_APPENDED; readonly appended: Appended }
   | { readonly kind: typeof RaftKind.RAFT_TIMEOUT_NOW }
   | { readonly kind: typeof RaftKind.RAFT_WHOLE; readonly forgot: number }
+export const raftBodyXdr: XdrCodec<RaftBody> = xdr.union('kind', raftKindXdr, () => ({
+  [RaftKind.RAFT_PRE_VOTE]: { preVote: askVoteXdr },
+  [RaftKind.RAFT_PRE_VOTED]: { preVoted: xdr.bool },
+  [RaftKind.RAFT_VOTE]: { vote: askVoteXdr },
+  [RaftKind.RAFT_VOTED]: { voted: xdr.bool },
+  [RaftKind.RAFT_APPEND]: { append: appendXdr },
+  [RaftKind.RAFT_APPENDED]: { appended: appendedXdr },
+  [RaftKind.RAFT_TIMEOUT_NOW]: {},
+  [RaftKind.RAFT_WHOLE]: { forgot: xdr.uint },
+}))
 
 export interface RaftMessage {
   readonly from: bigint
@@ -106,6 +164,12 @@ export interface RaftMessage {
   readonly term: number
   readonly body: RaftBody
 }
+export const raftMessageXdr: XdrCodec<RaftMessage> = xdr.struct(() => ({
+  from: xdr.hyper,
+  to: xdr.hyper,
+  term: xdr.uhyperNumber,
+  body: raftBodyXdr,
+}))
 
 export interface Say {
   readonly cluster: bigint
@@ -113,6 +177,11 @@ export interface Say {
   readonly from: Member
   readonly messages: readonly RaftMessage[]
 }
+export const sayXdr: XdrCodec<Say> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  from: memberXdr,
+  messages: xdr.array(raftMessageXdr, 1024),
+}))
 
 /** A piece of a snapshot, in order. The first has the number 0. */
 export interface Piece {
@@ -131,6 +200,18 @@ export interface Piece {
   /** so is all of it */
   readonly isLast: boolean
 }
+export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  from: xdr.hyper,
+  to: xdr.hyper,
+  term: xdr.uhyperNumber,
+  index: xdr.uhyperNumber,
+  indexTerm: xdr.uhyperNumber,
+  number: xdr.uint,
+  bytes: xdr.opaque(1048576),
+  endsPart: xdr.bool,
+  isLast: xdr.bool,
+}))
 
 export const Heard = {
   HEARD: 0,
@@ -141,8 +222,44 @@ export const Heard = {
   HAS_ALL: 4,
 } as const
 export type Heard = (typeof Heard)[keyof typeof Heard]
+export const heardXdr: XdrCodec<Heard> = xdr.enum(Heard)
 
 export interface Said {
   readonly heard: Heard
   readonly messages: readonly RaftMessage[]
+}
+export const saidXdr: XdrCodec<Said> = xdr.struct(() => ({
+  heard: heardXdr,
+  messages: xdr.array(raftMessageXdr, 1024),
+}))
+
+export const RAFT = 544239106
+export const RAFT_V1 = 1
+
+/** The procedures of version 1 of RAFT. */
+export const raftV1Procedures = rpcProcedures(544239106, 1, {
+  say: [1, 'RAFT_SAY', sayXdr, saidXdr, 'idempotent'],
+  piece: [2, 'RAFT_PIECE', pieceXdr, heardXdr, 'idempotent'],
+  level: [3, 'RAFT_LEVEL', xdr.void, xdr.uint, 'idempotent'],
+})
+
+/** Calls version 1 of RAFT: each method is a procedure on the other side. */
+export interface RaftV1Client {
+  say(argument: Say, options?: RpcCallOptions): Promise<Said>
+  piece(argument: Piece, options?: RpcCallOptions): Promise<Heard>
+  /** of commands, which this member knows */
+  level(options?: RpcCallOptions): Promise<number>
+}
+export const RaftV1Client = rpcClientClass<RaftV1Client>('RaftV1Client', raftV1Procedures)
+
+/** The methods that a server of version 1 of RAFT implements. */
+export interface RaftV1Service {
+  say(argument: Say, context: RpcContext): Awaitable<Said>
+  piece(argument: Piece, context: RpcContext): Awaitable<Heard>
+  /** of commands, which this member knows */
+  level(context: RpcContext): Awaitable<number>
+}
+/** The dispatch table of version 1 of RAFT, to be registered with a server. */
+export function raftV1Service(service: RaftV1Service): RpcService {
+  return rpcService('RAFT', 544239106, 1, raftV1Procedures, service)
 }

@@ -1,8 +1,7 @@
 /** A snapshot on its way from one member to another, piece by piece. */
 import type { Journal } from '../journal/journal.ts'
 import type { SnapshotInfo } from '../journal/snapshot.ts'
-import type { RaftV1Client } from './raft-client.ts'
-import { Heard, type Piece } from './raft-types.ts'
+import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
 
 const PIECE_BYTES = 512 * 1024
 const NOTHING = new Uint8Array(0)

@@ -3,17 +3,16 @@ import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import { StoreV1Client } from '../protocol/store-client.ts'
 import {
   type LeaderTold,
   type MemberRequest,
   MemberStage,
   type MembersTold,
   MemberWish,
+  StoreV1Client,
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
-import { RaftV1Client } from '../raft/raft-client.ts'
-import type { Member } from '../raft/raft-types.ts'
+import { type Member, RaftV1Client } from '../raft/raft-types.ts'
 import type { Replica } from './replica.ts'
 
 /** Until another node is given up that is to be added. */

@@ -11,8 +11,15 @@ import { said } from '../raft/held-calls.ts'
 import { Links } from '../raft/links.ts'
 import { MemberLog } from '../raft/member-log.ts'
 import { readMembers, writeMembers } from '../raft/members.ts'
-import type { RaftV1Service } from '../raft/raft-server.ts'
-import { Heard, type Member, type Members, type Piece, type Said, type Say } from '../raft/raft-types.ts'
+import {
+  Heard,
+  type Member,
+  type Members,
+  type Piece,
+  type RaftV1Service,
+  type Said,
+  type Say,
+} from '../raft/raft-types.ts'
 import { SnapshotIntake } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
 import { clusterIn, type Restored, restore } from './restored.ts'

@@ -1,8 +1,7 @@
 /** The state of a store when it was opened. */
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Journal } from '../journal/journal.ts'
-import { commandXdr, savedPartXdr } from '../protocol/store-codecs.ts'
-import { CommandKind, PartKind } from '../protocol/store-types.ts'
+import { CommandKind, commandXdr, PartKind, savedPartXdr } from '../protocol/store-types.ts'
 import { isCommand } from '../raft/members.ts'
 import { StoreState } from '../state/state.ts'
 

@@ -9,7 +9,6 @@ import type { Participant } from '../commit/participant.ts'
 import type { StoreSites } from '../commit/store-sites.ts'
 import { refusalOr, StoreRefusal } from '../protocol/refusal.ts'
 import { readSeveral } from '../protocol/several.ts'
-import type { StoreV1Service } from '../protocol/store-server.ts'
 import {
   type Among,
   type Change,
@@ -32,6 +31,7 @@ import {
   type Prepare,
   type SiteMessage,
   type StoreStatus,
+  type StoreV1Service,
   type Together,
   type TxnReply,
 } from '../protocol/store-types.ts'

@@ -13,13 +13,13 @@ import type { Finding } from '../journal/cases.ts'
 import { type CommandLog, OwnLog } from '../journal/command-log.ts'
 import { Journal } from '../journal/journal.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
-import { commandXdr, savedPartXdr } from '../protocol/store-codecs.ts'
 import {
   type Change,
   type ChangesTold,
   COOKIE_BYTES,
   type Command,
   CommandKind,
+  commandXdr,
   type Grant,
   type GrantRequest,
   type Holder,
@@ -27,6 +27,7 @@ import {
   type LeasesTold,
   type LeaseTold,
   type Request,
+  savedPartXdr,
   type Txn,
   type TxnDone,
   type TxnReply,

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../base/prng.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { EVERYTHING } from '../protocol/requests.ts'
-import { savedPartXdr } from '../protocol/store-codecs.ts'
 import {
   CommandKind,
   type Compare,
@@ -13,6 +12,7 @@ import {
   OperationKind,
   type Range,
   SortTarget,
+  savedPartXdr,
 } from '../protocol/store-types.ts'
 import { savedParts } from './saved.ts'
 import { type OneCommand, StoreState } from './state.ts'

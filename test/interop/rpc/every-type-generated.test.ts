@@ -10,7 +10,7 @@ const directory = import.meta.dirname
 describe('interop/rpc: what is generated for every-type.x', () => {
   const text = readFileSync(join(directory, FILE), 'utf8')
   const { interface: found, problems } = analyze([{ name: FILE, text }])
-  const specifiers = { xdr: '../../../src/rpc/xdr/index.ts', rpc: '../../../src/rpc/stub-types.ts' }
+  const specifiers = { xdr: '../../../src/rpc/xdr/index.ts', rpc: '../../../src/rpc/stubs.ts' }
   const options = { file: FILE, specifiers, wireshark: true }
   const files = found === null ? new Map<string, string>() : generate(found, options)
 

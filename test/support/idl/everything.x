@@ -48,9 +48,18 @@ program EVERY_PROG {
     cells EVERY_LIST(cells) = 3;
     key EVERY_BYTES(opaque data<100>) = 4;
   } = 1;
-  version EVERY_V2 { int constructor(int) = 1; tree *then(tree *) = 2; } = 2;
+  version EVERY_V2 { int constructor(int) = 1; tree *then(tree *) = 2; int new(void) = 3; } = 2;
 } = 0x20000099;
 program EMPTY_PROG { version EMPTY_V1 { } = 1; } = 0x20000100;
+
+/* Names that the generated file imports or declares for itself. */
+const xdr = 1;
+const rpcService = 2;
+const treeXdr = 3;
+struct every_v2_client { late_choice early; /* @view */ opaque fixed_view[8]; };
+union late_choice switch (late_kind kind) { case LATE_ONE: int one; };
+enum late_kind { LATE_ONE = 1, LATE_TWO = 2 };
+union a_union_whose_name_is_too_long switch (bool is_set) { case TRUE: int one; };
 
 /* Names that every object of JavaScript has. */
 enum inherited { __proto__ = 7, hasOwnProperty = 8, valueOf = 9 };

@@ -6,9 +6,8 @@ import { expect } from 'vitest'
 import { checkNodeConfig } from '../../../src/node/config.ts'
 import { Node } from '../../../src/node/node.ts'
 import { RpcClient, sysAuth } from '../../../src/rpc/index.ts'
-import { MountV3Client } from '../../../src/service/nfs/protocol/mount3-client.ts'
-import { NfsV3Client } from '../../../src/service/nfs/protocol/nfs3-client.ts'
-import type { NfsFh3, Sattr3 } from '../../../src/service/nfs/protocol/nfs3-types.ts'
+import { MountV3Client } from '../../../src/service/nfs/protocol/mount3-types.ts'
+import { type NfsFh3, NfsV3Client, type Sattr3 } from '../../../src/service/nfs/protocol/nfs3-types.ts'
 import { Arena } from '../../../src/streams/mblk/arena.ts'
 
 export const NOTHING_SET: Sattr3 = {

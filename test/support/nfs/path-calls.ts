@@ -1,6 +1,5 @@
 /** The calls of `local-user.mjs`, made as the kernel's client makes them: names are looked up one by one. */
 import { XdrOpaque } from '../../../src/rpc/xdr/index.ts'
-import type { NfsV3Client } from '../../../src/service/nfs/protocol/nfs3-client.ts'
 import {
   ACCESS3_MODIFY,
   ACCESS3_READ,
@@ -9,6 +8,7 @@ import {
   Ftype3,
   type NfsFh3,
   Nfsstat3,
+  type NfsV3Client,
   type Sattr3,
   TimeHow,
 } from '../../../src/service/nfs/protocol/nfs3-types.ts'

@@ -1,5 +1,5 @@
 /**
- * By hand, what `rpcgen` makes of an interface with every kind of type. The lines of the `.x` file stand in front of
+ * By hand, the codecs of an interface with every kind of type, as `rpcgen` wrote them before it wrote tables. The lines of the `.x` file stand in front of
  * what they become. A type `color` is the TypeScript type `Color` and the codec `colorXdr`.
  */
 import {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Served } from '../../../../test/support/nfs/served.ts'
 import type { Files } from '../../nfs-client/index.ts'
-import { CacheV1Client } from './cache-client.ts'
+import { CacheV1Client } from './cache-types.ts'
 
 /** Nobody waits for that in a test. */
 const LONG_MS = 3_600_000

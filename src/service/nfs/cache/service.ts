@@ -15,11 +15,9 @@ import type { RpcContext, RpcService } from '../../../rpc/stub-types.ts'
 import { LEASES_FILE } from '../export-key.ts'
 import type { Exported } from '../exported.ts'
 import { exportIdIn } from '../handle.ts'
-import type { NfsV3Service } from '../protocol/nfs3-server.ts'
-import { Createmode3, type NfsFh3, Nfsstat3 } from '../protocol/nfs3-types.ts'
+import { Createmode3, type NfsFh3, Nfsstat3, type NfsV3Service } from '../protocol/nfs3-types.ts'
 import type { NfsSite } from '../site.ts'
-import { type CacheV1Service, cacheV1Service } from './cache-server.ts'
-import type { Begun, Called, Handle } from './cache-types.ts'
+import { type Begun, type CacheV1Service, type Called, cacheV1Service, type Handle } from './cache-types.ts'
 import { CacheLeaseTable } from './leases.ts'
 
 /** Term of a lease in ms: the longest that a change waits for a client that has gone. */
