@@ -9,7 +9,7 @@ import type { Holder, Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'
 import { isHighPriority, M_DATA, M_PCPROTO, M_PROTO, QPCTL } from './mblk/types.ts'
 import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './module.ts'
-import type { Scheduler } from './scheduler.ts'
+import type { RunLevel, Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
 
 /** Highest band number; the manual allows 255, and a band costs a record only when it is used. */
@@ -56,6 +56,8 @@ export class Queue<S = unknown> implements Holder, Band {
   lowat: number
   full = false
   wantsWriter = false
+  /** The level of the run queue at which its service procedure runs. */
+  level: RunLevel
   /** On the run queue. */
   enabled = false
   runNext: AnyQueue | null = null
@@ -76,6 +78,7 @@ export class Queue<S = unknown> implements Holder, Band {
   constructor(stream: Stream, info: AnyModule, isRead: boolean, state: S) {
     this.stream = stream
     this.scheduler = stream.runtime.scheduler
+    this.level = this.scheduler.modules
     this.info = info
     this.isRead = isRead
     const side = isRead ? info.read : info.write

@@ -1,6 +1,7 @@
 /**
- * The run queue: queues whose service procedure is to run, in the order in which they were enabled. It has no
- * timers and no thread: the host's loop, or a simulation, calls {@link Scheduler.run}.
+ * The run queue: queues whose service procedure is to run. It has three levels: modules and programs, then flushes,
+ * then devices. Within a level, queues run in the order in which they were enabled. It has no timers and no thread: the
+ * host's loop, or a simulation, calls {@link Scheduler.run}. See docs/turn.md.
  */
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -12,18 +13,53 @@ export const RUN_BUDGET = 4_096
 /** The same, from the moment on when a program waits for an event of the host's event loop: a segment's way up and its answer's down. */
 const HURRIED_BUDGET = 16
 
+/** Procedures that may overtake a waiting flush or device. Then both join the first level, so that no level starves. */
+const OVERTAKES_MAX = 8
+
 /** Events in a row after which their answers leave: one exchange with the device serves them all, and no peer waits long. */
 const EVENTS_TOGETHER = 8
 
 /** An event that the host's event loop delivers to a program. */
 export interface ProgramEvent {
-  /** Tells it. */
+  /** Delivers it. */
   step(): void
 }
 
-export class Scheduler {
-  private first: AnyQueue | null = null
+/** One level of the run queue: a list of enabled queues, linked by `runNext`. */
+export class RunLevel {
+  first: AnyQueue | null = null
   private last: AnyQueue | null = null
+
+  push(q: AnyQueue): void {
+    if (this.last === null) this.first = q
+    else this.last.runNext = q
+    this.last = q
+  }
+
+  shift(): AnyQueue | null {
+    const q = this.first
+    if (q === null) return null
+    this.first = q.runNext
+    if (this.first === null) this.last = null
+    q.runNext = null
+    return q
+  }
+
+  /** Appends all queues to another level, in order. */
+  moveTo(level: RunLevel): void {
+    for (let q = this.shift(); q !== null; q = this.shift()) level.push(q)
+  }
+}
+
+export class Scheduler {
+  /** The first level, and the default of `Queue.level`: modules and programs. */
+  readonly modules = new RunLevel()
+  /** The second level: transports, which send what the first level left them. */
+  readonly flushes = new RunLevel()
+  /** The last level: devices, which write all output at once and read the next input. */
+  readonly devices = new RunLevel()
+  /** Procedures that have overtaken the later levels; see {@link OVERTAKES_MAX}. */
+  private overtakes = 0
   private running = false
   /** Called when work appears while the run queue is not running, so that the host can come back. */
   private readonly wake: () => void
@@ -34,12 +70,9 @@ export class Scheduler {
    * the run queue and its driver yield to the event loop soon.
    */
   programEvents = 0
-  /**
-   * A driver that runs the run queue from a callback of the event loop may deliver one such event itself, as the last
-   * action of that callback: then the event needs no turn of its own. While this is true, an event that finds
-   * {@link event} empty may be left there.
-   */
+  /** The loop will call {@link deliverEvent}: a first pending event may be left in {@link event} instead of an immediate. */
   takesEvent = false
+  /** The event that the loop is about to deliver directly, or is delivering. */
   event: ProgramEvent | null = null
 
   private reporting = false
@@ -75,8 +108,18 @@ export class Scheduler {
     this.wake()
   }
 
+  /** Delivers {@link event}, if there is one. */
+  deliverEvent(): void {
+    this.takesEvent = false
+    try {
+      this.event?.step()
+    } finally {
+      this.event = null
+    }
+  }
+
   get idle(): boolean {
-    return this.first === null
+    return this.modules.first === null && this.flushes.first === null && this.devices.first === null
   }
 
   /** Whether {@link run} is on the call stack. */
@@ -88,10 +131,7 @@ export class Scheduler {
   enable(q: AnyQueue): void {
     if (q.enabled) return
     q.enabled = true
-    q.runNext = null
-    if (this.last === null) this.first = q
-    else this.last.runNext = q
-    this.last = q
+    q.level.push(q)
     if (!this.running) this.wake()
   }
 
@@ -116,10 +156,9 @@ export class Scheduler {
     let count = 0
     let end = budget
     try {
-      for (let q = this.first; q !== null && count < end; q = this.first) {
-        this.first = q.runNext
-        if (this.first === null) this.last = null
-        q.runNext = null
+      while (count < end) {
+        const q = this.next()
+        if (q === null) break
         q.enabled = false
         count++
         this.runOne(q)
@@ -130,6 +169,19 @@ export class Scheduler {
     }
     this.runs += count
     return count
+  }
+
+  /** Takes the first queue of the first level that has one. */
+  private next(): AnyQueue | null {
+    const { modules, flushes, devices } = this
+    const q = modules.shift() ?? flushes.shift()
+    if (q === null || (flushes.first === null && devices.first === null)) this.overtakes = 0
+    else if (++this.overtakes === OVERTAKES_MAX) {
+      this.overtakes = 0
+      flushes.moveTo(modules)
+      devices.moveTo(modules)
+    }
+    return q ?? devices.shift()
   }
 
   private runOne(q: AnyQueue): void {

@@ -116,13 +116,6 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return bytes
   }
 
-  /** @param mp - consumed */
-  private up(mp: Mblk): void {
-    const { q } = this
-    if (!q.next!.forward.enabled) this.transport.programFollows()
-    putnext(q, mp)
-  }
-
   /** Hands up what is in order. */
   pull(): void {
     const { tcb, q, transport } = this
@@ -138,7 +131,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
       if (mp === null) return this.reportEnd(tcb)
       // The sender may wait for what the program is about to read.
       if (2 * ((tcb.rcvAdv - tcb.rcvNxt) | 0) <= tcb.rcvBuf) q.next!.forward.wantsWriter = true
-      this.up(mp)
+      putnext(q, mp)
     }
   }
 
@@ -163,7 +156,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   private sendUp(mp: Mblk | null): boolean {
     if (mp === null) this.transport.retryLater(this.q)
-    else this.up(mp)
+    else putnext(this.q, mp)
     return mp !== null
   }
 
@@ -177,7 +170,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const mp = makePrimitive(this.arena, CONN_CON)
     // The program would wait for ever for the confirmation.
     if (mp === null) abort(this.transport.tcp, this.tcb!)
-    else this.up(mp)
+    else putnext(this.q, mp)
   }
 
   /** MUST-32: the program is notified at once, even with data still unread. */

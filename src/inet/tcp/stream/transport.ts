@@ -75,9 +75,6 @@ export class TcpTransport implements TcpHost {
   private timerIsLate = false
   /** A segment is in the core's hands: no other may come in. */
   receiving = false
-  private flushWanted = false
-  /** A program was called for after the flush: it goes first. */
-  private programIsBehind = false
   private readonly shared = new Map<string, ConnectionSettings>()
   /** Streams that found no block for a primitive. */
   private readonly starved = new Set<AnyQueue>()
@@ -104,6 +101,8 @@ export class TcpTransport implements TcpHost {
   /** @param q - read queue of the control stream */
   start(q: AnyQueue): void {
     this.flusher = q.other
+    // After the programs, so that an answer carries the acknowledgment; before the devices, so that it leaves at once.
+    this.flusher.level = q.scheduler.flushes
     this.timer = this.runtime.timer(q, () => this.onTimer())
     this.starvedTimer = this.runtime.timer(q, () => this.feed())
   }
@@ -116,11 +115,7 @@ export class TcpTransport implements TcpHost {
     this.flusher = this.timer = this.starvedTimer = null
   }
 
-  /**
-   * A segment from IP. The flush gets in line behind the program that the segment was for, so that its answer carries the
-   * acknowledgment, and in front of the device, so that it leaves with the next exchange.
-   * @param mp - consumed: an UNITDATA_IND
-   */
+  /** A segment from IP. @param mp - consumed: an UNITDATA_IND */
   receive(mp: Mblk): void {
     this.touch()
     this.receiving = true
@@ -129,23 +124,10 @@ export class TcpTransport implements TcpHost {
     } finally {
       this.receiving = false
     }
-    if (!this.flushWanted) return
-    this.flushWanted = false
-    this.wantsFlush()
-  }
-
-  /** A program is about to be called for. */
-  programFollows(): void {
-    if (this.flusher?.enabled === true) this.programIsBehind = true
   }
 
   /** The control stream's service procedure. */
   serveFlush(): void {
-    if (this.programIsBehind) {
-      this.programIsBehind = false
-      qenable(this.flusher!)
-      return
-    }
     this.touch()
     flush(this.tcp)
     if (this.timerIsLate) this.setTimer()
@@ -213,8 +195,7 @@ export class TcpTransport implements TcpHost {
   }
 
   wantsFlush(): void {
-    if (this.receiving) this.flushWanted = true
-    else if (this.flusher !== null) qenable(this.flusher)
+    if (this.flusher !== null) qenable(this.flusher)
   }
 
   timerMoved(): void {
