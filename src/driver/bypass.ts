@@ -1,13 +1,17 @@
 /**
  * The module "bypass", right above a device that carries Ethernet frames to another process of this host. Large frames pass in memory that both map, and
  * the device carries a note of where they are. So they stay in order with all others, a cable that is cut stops them, and a frame is copied once:
- * nodes on its way that route or switch pass the same memory on.
+ * nodes on its way that route or switch pass the same memory on. While a tool such as tcpdump captures either end of
+ * the link, all frames take the device.
  */
 
 import { i32le, putI32le } from '../base/bytes.ts'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { after, milliseconds } from '../base/time.ts'
+import type { Timer } from '../base/timers.ts'
 import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
+import type { CaptureWatch } from '../host/capture-watch.ts'
 import type { SharedFiles } from '../host/shared-memory.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
@@ -19,11 +23,14 @@ import { isHighPriority, M_DATA, M_FLUSH } from '../streams/mblk/types.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable } from '../streams/queue.ts'
+import type { Stream } from '../streams/stream.ts'
 import { FILES_MAX, SLOT_BYTES, SLOTS, SLOTS_BYTES, Slots, slotAt } from './slots.ts'
 import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
 /** Below this the kernel's copies cost less than the note. */
 const LARGE_BYTES = 4_096
+/** Time between two checks for a capture. Each wakes an idle node. */
+const CAPTURE_CHECK = milliseconds(500)
 
 const TYPE = 12
 /** IEEE 802, local experimental. No kernel looks into it. */
@@ -44,6 +51,7 @@ const COUNTERS = [
   'frames-out',
   'frames-passed-on',
   'frames-in',
+  'frames-captured',
   'no-slot',
   'no-buffers',
   'note-unknown',
@@ -97,15 +105,31 @@ class Bypass {
   /** File number of `outgoing`. */
   readonly out: number
   readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  /** Null if the device cannot be captured. */
+  readonly watch: CaptureWatch | null
+  readonly checkTimer: Timer
 
-  constructor(memories: Memories, options: BypassOptions) {
+  constructor(q: Queue<Bypass>, memories: Memories, options: BypassOptions, watchOf: WatchOf) {
     this.memories = memories
     this.out = options.out
     this.outgoing = memories.open(options.out)
     this.incoming = memories.open(options.in)
+    this.watch = watchOf(q.stream)
+    this.checkTimer = q.stream.runtime.timer(q, () => this.checkCapture(q))
+    this.checkCapture(q)
     this.incoming.open()
   }
+
+  /** Each end checks its own device, and leaves the result where the other end reads it. */
+  private checkCapture(q: Queue<Bypass>): void {
+    const { clock, timers } = q.stream.runtime
+    this.incoming.isCaptured = this.watch?.isCaptured() ?? false
+    if (this.watch !== null) timers.arm(this.checkTimer, after(clock.now(), CAPTURE_CHECK))
+  }
 }
+
+/** Opens the watch for the device of a stream. */
+type WatchOf = (stream: Stream) => CaptureWatch | null
 
 function checkOptions(options: unknown): BypassOptions {
   const { folder, out, in: incoming } = (options ?? {}) as Partial<BypassOptions>
@@ -117,20 +141,26 @@ function checkOptions(options: unknown): BypassOptions {
 }
 
 /** For the streams of one process that share a runtime, so that they can pass frames on. */
-export function bypassModule(files: SharedFiles): ModuleInfo<Bypass> {
+export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null): ModuleInfo<Bypass> {
   const folders = new Map<string, Memories>()
   return {
     name: 'bypass',
     // All that can come by another such link in one go, for a node that passes it on.
     hiwat: 2 * SLOTS * SLOT_BYTES,
     lowat: SLOTS * SLOT_BYTES,
-    open: (_q, given) => {
+    open: (q, given) => {
+      // Taking frames from memory is a device's work: the frames taken before are handled first.
+      q.level = q.scheduler.devices
       const options = checkOptions(given)
       const memories = folders.get(options.folder) ?? new Memories(files, options.folder)
       folders.set(options.folder, memories)
-      return new Bypass(memories, options)
+      return new Bypass(q, memories, options, watchOf)
     },
-    close: q => q.state.incoming.close(),
+    close: ({ state, stream }) => {
+      stream.runtime.timers.cancel(state.checkTimer)
+      state.watch?.close()
+      state.incoming.close()
+    },
     read: { put: readPut, service: readService },
     write: { put: writePut, service: writeService },
     counters: ({ counters }) => counters,
@@ -156,14 +186,17 @@ function isLarge(mp: Mblk): boolean {
 }
 
 function writeService(q: Queue<Bypass>): void {
-  const { outgoing } = q.state
+  const { counters, incoming, outgoing } = q.state
+  const isCaptured = incoming.isCaptured || outgoing.isCaptured
   let note: UniqueMblk | null = null
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (!canputnext(q)) {
       putbq(q, mp)
       break
     }
-    if (isLarge(mp) && outgoing.isRead) {
+    if (isCaptured) {
+      if (isLarge(mp)) counters['frames-captured']++
+    } else if (isLarge(mp) && outgoing.isRead) {
       note ??= noteFor(q, mp)
       if (note !== null && postNote(q, note, mp)) {
         if (note.wptr - note.rptr < NOTE_BYTES_MAX) continue

@@ -13,6 +13,8 @@ export const SLOT_BYTES = 68 * 1024
 /** A cache line for each state, since several processes write them. */
 const WORDS_A_LINE = 16
 const READER = 0
+/** 1 while the reader's end of the link is captured with the kernel's tools. */
+const CAPTURED = 1
 const FIRST_STATE = WORDS_A_LINE
 /** In the line of a state: the number with which the frame was sent. */
 const NUMBER = 1
@@ -63,6 +65,15 @@ export class Slots {
 
   get isRead(): boolean {
     return Atomics.load(this.words, READER) !== 0
+  }
+
+  /** Whether the reader's end of the link is being captured. */
+  get isCaptured(): boolean {
+    return Atomics.load(this.words, CAPTURED) !== 0
+  }
+
+  set isCaptured(on: boolean) {
+    Atomics.store(this.words, CAPTURED, on ? 1 : 0)
   }
 
   /** The first free slot, so that the memory in use is small and stays in caches. @returns -1 if there is none */
