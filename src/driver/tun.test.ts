@@ -14,6 +14,7 @@ import {
   messageBytes,
   readLinkInfo,
   Stream,
+  Timer,
 } from '../streams/index.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { numberedPacket } from '../streams/testing/packets.ts'
@@ -51,8 +52,12 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
   /** The kernel has packets to read. */
   function arrive(...packets: Uint8Array[]): void {
     device.toRead.push(...packets)
-    device.ready(0, POLL_READABLE)
-    test.settle()
+    // The poll is level-triggered: it reports again while packets are left.
+    for (let polls = packets.length + 1; polls > 0; polls--) {
+      device.ready(0, POLL_READABLE)
+      test.settle()
+      if (device.toRead.length === 0) break
+    }
   }
 
   /** An IPv4 packet of so many bytes behind a virtio header that claims nothing. */
@@ -95,6 +100,30 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     arrive(new Uint8Array(bytes), packet(40))
     expect(tun.counters['virtio-short']).toBe(1)
     expect(received()).toEqual([40])
+  })
+
+  it('a lone short packet is read alone; the exchange that sends its answer reads on', () => {
+    device.toRead.push(packet(40), packet(41), packet(42))
+    device.ready(0, POLL_READABLE)
+    test.settle()
+    expect(received()).toEqual([40])
+    send(1)
+    expect(received()).toEqual([41, 42])
+    expect(tun.counters.exchanges).toBe(2)
+  })
+
+  it('a burst that nothing answers takes two exchanges', () => {
+    arrive(...Array.from({ length: 20 }, () => packet(40)))
+    expect(received()).toHaveLength(20)
+    expect(tun.counters.exchanges).toBe(2)
+  })
+
+  it('all input is read before a timer fires', () => {
+    const { clock, timers } = test.runtime
+    let read = 0
+    timers.arm(new Timer(() => void (read = received().length)), clock.now())
+    arrive(packet(40), packet(41))
+    expect(read).toBe(2)
   })
 
   it('a hundred devices read with the memory of one', () => {

@@ -10,6 +10,7 @@ import { isGroupMac, type MacAddress, parseMac } from '../base/mac.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
+import { type CaptureWatch, watchCaptures } from '../host/capture-watch.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
 import { openPacketSocket } from '../host/packet.ts'
 import { POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
@@ -25,6 +26,7 @@ import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
 import type { DriverInfo } from '../streams/module.ts'
 import { putnext, qreply } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable, WR } from '../streams/queue.ts'
+import type { Stream } from '../streams/stream.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { TunBatch } from './tun-batch.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
@@ -87,14 +89,10 @@ export class Tun {
   capabilities: number
   gone = false
   waitingToWrite = false
-  /** Packets moved so far, modulo 2^32: whether it was worth a look. */
-  moved = 0
-  /** Packets read by the last exchange. */
-  lastRead = 0
-  /** That was one, and no part of a long transfer. */
-  gotShort = false
-  /** A program is about to answer a lone packet, in an event of the event loop's. */
-  answering = false
+  /** An exchange has moved a packet since the loop last began to poll: more may follow soon. */
+  active = false
+  /** The last exchange emptied the device and read one packet at most: the next one probably comes alone, too. */
+  sparse = true
 
   constructor(q: Queue<Tun>, host: TunHost, kind: DeviceKind, options: TunOpenOptions) {
     this.host = host
@@ -103,6 +101,7 @@ export class Tun {
     this.options = options
     this.mac = parseMac(options.mac ?? '')
     const up = q.isRead ? q : q.other
+    WR(q).level = q.scheduler.devices
     this.nested = new NestedOffload(mp => passUp(up, mp))
     this.device = this.openDevice()
     this.capabilities = linkCapabilities(this.device, kind)
@@ -207,6 +206,12 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
   }
 }
 
+/** Watches the Ethernet interface below a stream for captures. @returns null for any other driver */
+export function watchDevice({ bottom: { state } }: Stream): CaptureWatch | null {
+  if (!(state instanceof Tun) || state.kind !== 'ethernet') return null
+  return watchCaptures(state.host.shim, state.options.namespace ?? '', state.device.fd)
+}
+
 function writePut(q: Queue<Tun>, mp: Mblk): void {
   switch (mp.type) {
     case M_DATA:
@@ -239,7 +244,7 @@ function sendLinkInfo(q: Queue<Tun>): void {
   if (mp !== null) qreply(q, mp)
 }
 
-/** One exchange with the kernel; enabled again as long as it moves something. */
+/** One exchange with the kernel; enabled again while packets are left to write or to read. */
 function service(q: Queue<Tun>): void {
   const tun = q.state
   if (tun.gone) {
@@ -248,36 +253,31 @@ function service(q: Queue<Tun>): void {
   }
   const { batch, counters } = tun
   gather(q, tun)
-  if (batch.txCount === 0 && tun.gotShort && !tun.answering && q.scheduler.programEvents > 0) {
-    // The sender is waiting for the answer. Leave further reads to the exchange that sends it, or to the next one that
-    // the poll triggers.
-    tun.answering = true
-    return
-  }
   const room = batch.fill()
   if (room === 0) waitForBuffers(q, tun)
-  const rxMax = readsAtMost(tun, room)
-  tun.answering = false
+  const readsOne = expectsOne(q, tun)
+  const rxMax = readsOne ? Math.min(room, 1) : room
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
   const written = settleWrites(q, tun)
   deliver(q, tun, got)
-  tun.lastRead = got
-  tun.gotShort = got === 1 && batch.rxBytes <= SHORT_BYTES
-  tun.moved = (tun.moved + written + got) | 0
+  tun.sparse = readsOne ? got === 0 : got <= 1
+  if (written + got > 0) tun.active = true
   const ended = batch.rxErrno
   if (ended !== 0 && ended !== EAGAIN && ended !== EINTR) return readFailed(q, tun, ended)
-  if ((got > 0 && got === rxMax) || q.first !== null) if (!tun.waitingToWrite) qenable(q)
+  // After a lone short packet, the exchange that sends its answer reads on. Without an answer, the next poll does.
+  const readsOn = got > 0 && got === rxMax && !(readsOne && batch.rxBytes <= SHORT_BYTES)
+  if ((readsOn || q.first !== null) && !tun.waitingToWrite) qenable(q)
 }
 
-/** How many packets an exchange is to read. */
-function readsAtMost({ answering, batch, kind, lastRead }: Tun, room: number): number {
-  // On a socket, the same call also shows that nothing more is waiting.
-  if (kind === 'ethernet') return room
-  // After a lone packet the next one is likely to be alone too: a look whether there are more can wait for the
-  // exchange that sends the answer.
-  return !answering && batch.txCount === 0 && lastRead <= 1 ? Math.min(room, 1) : room
+/**
+ * Whether to stop after one packet, so that its answer does not wait for a read that finds nothing. Never on a socket,
+ * where one call reads all; and never before a timer fires, which must see all input first.
+ */
+function expectsOne(q: Queue<Tun>, { batch, kind, sparse }: Tun): boolean {
+  const { timers, recent } = q.stream.runtime
+  return sparse && batch.txCount === 0 && kind !== 'ethernet' && !timers.isDue(recent[0]!)
 }
 
 /** Moves waiting packets into the batch, each behind its virtio header. */

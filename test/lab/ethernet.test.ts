@@ -1,9 +1,12 @@
 /** Labs whose links join the stacks themselves: switches, routers, segments and kernel hosts. */
+import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { findProgram } from '../../src/host/privilege.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
 import { cidrAddress } from '../../src/lab/addressing.ts'
 import { pingAllPairs } from '../../src/lab/all-pairs.ts'
@@ -49,6 +52,36 @@ async function countersOf(lab: RunningLab, node: string, name: string): Promise<
       module === name ? [counters as Record<string, number>] : [],
     ),
   )
+}
+
+/** Pings `to` from the node a while tcpdump runs beside a: both directions take the device, and memory afterwards. */
+async function captureLargeFrames(lab: RunningLab, to: string): Promise<void> {
+  const asking = new ControlClient(lab.directory.socket('a'))
+  /** Pings once. @returns how many frames a, and r towards a, have sent in memory */
+  const ping = async (): Promise<number[]> => {
+    for await (const _ of asking.ping({ address: to, count: 1, bytes: 8_000 }));
+    const counters = await Promise.all(['a', 'r'].map(node => countersOf(lab, node, 'bypass')))
+    return counters.map(([first]) => first!['frames-out']!)
+  }
+  const args = ['netns', 'exec', 'pxm-a', 'tcpdump', '-nl', '--immediate-mode', '-i', 'eth0', 'icmp']
+  const tcpdump = spawn('ip', args, { stdio: ['ignore', 'pipe', 'ignore'] })
+  const ended = once(tcpdump, 'close')
+  let seen = ''
+  tcpdump.stdout.on('data', text => (seen += text))
+  try {
+    await until(async () => {
+      await ping()
+      return /echo request.* length 8008/.test(seen) && /echo reply.* length 8008/.test(seen)
+    })
+    expect(await ping()).toEqual(await ping())
+    // The link beyond is not captured.
+    expect((await countersOf(lab, 'b', 'bypass'))[0]).toMatchObject({ 'frames-captured': 0 })
+  } finally {
+    tcpdump.kill()
+    await ended
+  }
+  const before = await ping()
+  await until(async () => (await ping()).every((frames, i) => frames > before[i]!))
 }
 
 describe.skipIf(reason !== '')(titled('a lab on Ethernet', reason), () => {
@@ -165,7 +198,9 @@ links: [a -- host]`
     expect([nodes[0]!.addresses, links[0]!.addresses[0]]).toEqual([[], []])
   })
 
-  it('large frames pass in memory, and a stack that routes passes them on where they lie', async () => {
+  it('large frames pass in memory, and a stack that routes passes them on where they lie; tcpdump sees them', async ({
+    skip,
+  }) => {
     const text = `version: 1
 name: pxm
 ethernet: true
@@ -183,6 +218,8 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
       { 'frames-passed-on': 3 },
       { 'frames-passed-on': 3 },
     ])
+    const hasTcpdump = findProgram(['tcpdump']) !== null
+    if (hasTcpdump) await captureLargeFrames(lab, to)
     // They are lost and late as all others.
     await impairLink(lab, 'a--r', { loss: '2%', delay: '1ms' })
     const sent = randomBytes(8_000_000)
@@ -196,6 +233,7 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
     expect(existsSync(memory)).toBe(true)
     await removeLab(lab.directory, shim!)
     expect(existsSync(memory)).toBe(false)
+    skip(!hasTcpdump, 'no tcpdump(8)')
   })
 
   it('impairments hold for all frames, on links to switches and kernel hosts too, and live', async () => {
