@@ -88,6 +88,16 @@ describe('node/yaml-reader: what is refused, with its limit', () => {
     expect(refusal('a: &a [*a]')).toBe('f.yaml:1:8: *a stands within what it refers to')
   })
 
+  it('a key twice, and a key that is a mapping', () => {
+    expect(refusal('1: a\n"1": b')).toBe('f.yaml:2:1: keys must be unique: "1" is here already')
+    expect(refusal('name: {{ name }}')).toBe('f.yaml:1:8: a key must be a word or a number')
+  })
+
+  it('a wrong value behind an alias is reported where it is used', () => {
+    const file = new ConfigFile('f.yaml', 'x-a: &a 1\nb: *a')
+    expect(() => file.check(v.object({ b: v.string() }))).toThrow('f.yaml:2:4: b: must be string')
+  })
+
   it('more words than any honest file has', () => {
     expect(refusal('[a, '.concat('a, '.repeat(340_000)))).toMatch(/too long: at most 500000 words and signs$/)
   })

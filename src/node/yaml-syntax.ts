@@ -47,7 +47,13 @@ class BoundedParser extends Parser {
  */
 export function parseYaml(text: string): YamlSyntax {
   const lines = new LineCounter()
-  const composer = new Composer({ lineCounter: lines, prettyErrors: false, uniqueKeys: false })
+  const composer = new Composer({
+    lineCounter: lines,
+    prettyErrors: false,
+    uniqueKeys: false,
+    merge: true,
+    resolveKnownTags: false,
+  })
   let document: Document | null = null
   const faults: YamlFault[] = []
   try {

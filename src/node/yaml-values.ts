@@ -1,141 +1,99 @@
 /**
- * Plain values of the nodes of YAML. Each node is looked at once, whatever refers to it, so that the time grows with the file; what aliases
- * make of it is counted, since a small file could stand for a huge value.
+ * Plain values of a YAML document. The library makes the values and applies merge keys. Two things are done here first:
+ *
+ * - Aliases are replaced and counted. The library searches all anchors and aliases again for each alias, which is
+ *   quadratic, and its limit counts uses of an anchor, not the size or depth of the result.
+ * - Mistakes are found with their positions. The library's errors about aliases and merge keys have none, and its check
+ *   for duplicate keys compares each key with all others.
  */
-import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Scalar, type YAMLMap } from 'yaml'
+import {
+  type Document,
+  isAlias,
+  isCollection,
+  isMap,
+  isScalar,
+  isSeq,
+  type Node,
+  visit,
+  type YAMLMap,
+} from 'yaml'
 import { UNREADABLE } from '../host/text-file.ts'
 import { DEPTH_MAX, PROBLEMS_MAX, type YamlFault } from './yaml-syntax.ts'
 
-/** Keys that start with this are the reader's own business: comments, anchors. They are left out everywhere. */
+/** Prefix of keys that are left out everywhere: users keep comments and anchors under them. */
 export const EXTENSION_PREFIX = 'x-'
 
-/** Values that the aliases of a file may stand for together: a node's settings, used for each of 256 nodes, are a few thousand. */
+/** Most values that the aliases of a file may stand for together. Settings shared by 256 nodes are a few thousand. */
 const REPEATED_MAX = 250_000
 
-/** The value of a YAML node, with its size and depth. */
-interface Reading {
-  readonly value: unknown
-  /** Values in it, itself included. */
-  readonly size: number
-  /** Levels of lists and mappings in it. */
-  readonly depth: number
-}
+type Report = (at: number, message: string) => void
 
-const NOTHING: Reading = { value: null, size: 1, depth: 0 }
-/** An anchor whose value is not complete yet. */
-const OPEN = Symbol('open')
+const offsetOf = (node: unknown): number => (node as Node | null)?.range?.[0] ?? 0
 
-interface YamlValues {
+export function readValues(parsed: Document): {
   readonly value: unknown
   readonly faults: readonly YamlFault[]
+} {
+  const faults: YamlFault[] = []
+  const report: Report = (offset, message) => {
+    if (faults.length < PROBLEMS_MAX) faults.push({ offset, message })
+  }
+  // The original keeps its aliases, so that later messages point to where a value is used.
+  const document = parsed.clone()
+  for (const node of replaceAliases(document, report))
+    if (isMap(node)) checkKeys(node, report)
+    else if (isScalar(node) && String(node.value).includes(UNREADABLE))
+      report(offsetOf(node), 'a character here is not readable: save the file as UTF-8')
+  if (faults.length > 0) return { value: null, faults }
+  const reviver = (key: unknown, value: unknown) =>
+    String(key).startsWith(EXTENSION_PREFIX) ? undefined : value
+  return { value: document.toJS({ reviver }), faults }
 }
 
-export function readValues(document: Document): YamlValues {
-  const reader = new ValueReader()
-  const { value } = reader.read(document.contents)
-  return { value, faults: reader.faults }
-}
-
-class ValueReader {
-  readonly faults: YamlFault[] = []
-  private readonly anchors = new Map<string, Reading | typeof OPEN>()
-  /** Values that aliases stand for. */
-  private repeated = 0
-
-  read(node: unknown): Reading {
-    if (isAlias(node)) return this.alias(node.source, node)
-    const anchor = (node as { anchor?: string } | null)?.anchor
-    if (anchor !== undefined) this.anchors.set(anchor, OPEN)
-    const reading = this.readPlain(node)
-    if (anchor !== undefined) this.anchors.set(anchor, reading)
-    return reading
+/** Puts in place of each alias the node that it names. @returns each node once */
+function replaceAliases(document: Document, report: Report): Set<Node> {
+  const nodes = new Set<Node>()
+  const anchors = new Map<string, Node>()
+  let repeated = 0
+  let aliasAt = 0
+  const stop = (message: string): symbol => {
+    report(aliasAt, message)
+    return visit.BREAK
   }
-
-  private readPlain(node: unknown): Reading {
-    if (isMap(node)) return this.map(node)
-    if (isScalar(node)) return this.scalar(node)
-    if (!isSeq(node)) return NOTHING
-    const items = node.items.map(item => this.read(item))
-    const values = items.map(({ value }) => value)
-    return this.collection(node, values, items)
-  }
-
-  private scalar(node: Scalar): Reading {
-    const { value } = node
-    if (typeof value === 'string' && value.includes(UNREADABLE))
-      this.say(node, 'a character here is not readable: save the file as UTF-8')
-    return { value, size: 1, depth: 0 }
-  }
-
-  private collection(node: Node, value: unknown, parts: readonly Reading[]): Reading {
-    let size = 1
-    let depth = 0
-    for (const part of parts) {
-      size += part.size
-      depth = Math.max(depth, part.depth)
-    }
-    if (depth >= DEPTH_MAX) return this.refuse(node, `nested too deeply: at most ${DEPTH_MAX} levels`)
-    return { value, size, depth: depth + 1 }
-  }
-
-  private alias(name: string, node: Node): Reading {
-    const reading = this.anchors.get(name)
-    if (reading === OPEN) return this.refuse(node, `*${name} stands within what it refers to`)
-    if (reading === undefined) return this.refuse(node, `there is no anchor &${name} in front of this`)
-    if (this.repeated > REPEATED_MAX) return NOTHING
-    this.repeated += reading.size
-    if (this.repeated <= REPEATED_MAX) return reading
-    return this.refuse(node, `too much is repeated by aliases: at most ${REPEATED_MAX} values`)
-  }
-
-  private map(node: YAMLMap): Reading {
-    const entries = new Map<string, unknown>()
-    const parts: Reading[] = []
-    const keys = new Set<string>()
-    for (const { key, value } of node.items) {
-      const reading = this.read(value)
-      parts.push(reading)
-      if (isMergeKey(key)) {
-        this.merge(reading.value, entries, value as Node | null)
-        continue
+  visit(document, {
+    Node(role, node, path) {
+      if (isAlias(node)) {
+        aliasAt = offsetOf(node)
+        const named = anchors.get(node.source)
+        if (named === undefined) return report(aliasAt, `there is no anchor &${node.source} in front of this`)
+        // The visit continues into the returned node, and so counts and measures it.
+        return path.includes(named)
+          ? report(aliasAt, `*${node.source} stands within what it refers to`)
+          : named
       }
-      const name = this.keyOf(key)
-      if (keys.has(name))
-        this.say(key as Node, `keys must be unique: ${JSON.stringify(name)} is here already`)
-      keys.add(name)
-      if (!name.startsWith(EXTENSION_PREFIX)) entries.set(name, reading.value)
-    }
-    return this.collection(node, Object.fromEntries(entries), parts)
-  }
-
-  /** `<<: *usual`, or a list of such: what is there already stays, and what comes later replaces it. */
-  private merge(value: unknown, into: Map<string, unknown>, node: Node | null): void {
-    for (const source of Array.isArray(value) ? value : [value]) {
-      if (typeof source !== 'object' || source === null || Array.isArray(source)) {
-        if (node !== null) this.say(node, '<< takes a mapping, or a list of them')
-        return
-      }
-      for (const [name, one] of Object.entries(source)) if (!into.has(name)) into.set(name, one)
-    }
-  }
-
-  private keyOf(key: unknown): string {
-    const { value } = this.read(key)
-    return typeof value === 'object' && value !== null ? JSON.stringify(value) : String(value ?? '')
-  }
-
-  private refuse(node: Node, message: string): Reading {
-    this.say(node, message)
-    return NOTHING
-  }
-
-  private say(node: Node, message: string): void {
-    if (this.faults.length < PROBLEMS_MAX) this.faults.push({ offset: node.range?.[0] ?? 0, message })
-  }
+      if (!nodes.has(node)) {
+        nodes.add(node)
+        if (node.anchor !== undefined) anchors.set(node.anchor, node)
+      } else if (role !== 'key' && ++repeated > REPEATED_MAX)
+        return stop(`too much is repeated by aliases: at most ${REPEATED_MAX} values`)
+      const isTooDeep = isCollection(node) && path.filter(isCollection).length >= DEPTH_MAX
+      return isTooDeep ? stop(`nested too deeply: at most ${DEPTH_MAX} levels`) : undefined
+    },
+  })
+  return nodes
 }
 
-/** A word `<<` without quotes; in YAML 1.1 it is a symbol. */
-function isMergeKey(key: unknown): boolean {
-  if (!isScalar(key) || (key.type !== undefined && key.type !== 'PLAIN')) return false
-  return key.value === '<<' || typeof key.value === 'symbol'
+function checkKeys(map: YAMLMap, report: Report): void {
+  const names = new Set<string>()
+  for (const { key, value } of map.items) {
+    const name = isScalar(key) ? String(key.value ?? '') : null
+    if (name === null) report(offsetOf(key), 'a key must be a word or a number')
+    // The library reads the merge key `<<` as a symbol.
+    else if (isScalar(key) && typeof key.value === 'symbol') {
+      if (!(isSeq(value) ? value.items : [value]).every(source => isMap(source) || isAlias(source)))
+        report(Math.max(offsetOf(key), offsetOf(value)), '<< takes a mapping, or a list of them')
+    } else if (names.has(name))
+      report(offsetOf(key), `keys must be unique: ${JSON.stringify(name)} is here already`)
+    else names.add(name)
+  }
 }
