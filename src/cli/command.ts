@@ -68,6 +68,8 @@ export type CommandRun = (invocation: Invocation) => Promise<number | undefined>
 export interface CommandSpec {
   /** One or two words: `ping`, `node run`. */
   readonly name: string
+  /** Sentence about all commands with this first word. One command of each group has it. */
+  readonly groupSummary?: string
   /** One line, no full stop. */
   readonly summary: string
   /** Paragraphs for help and the manual. */

@@ -1,14 +1,14 @@
 /** The table of all commands, in the order of help. Data only: nothing here imports what a command does. */
 
-import { FARM } from './balancer/farm-commands.ts'
+import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
 import { CLUSTER_WORK_COMMANDS } from './cluster/cluster-work-commands.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import { SHELLS, type Shell } from './completion.ts'
-import { DOCTOR, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
-import { ELECTION } from './election/election-commands.ts'
+import { DOCTOR_COMMANDS, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
+import { ELECTION_COMMANDS } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
 import { FS_COMMANDS } from './fs/fs-commands.ts'
 import { JOB_COMMANDS } from './job/job-commands.ts'
@@ -28,25 +28,6 @@ import { SIM_COMMANDS } from './sim/sim-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
-
-export const GROUPS: readonly GroupSpec[] = [
-  { name: 'lab', summary: 'Topologies of nodes in namespaces, or in one process.' },
-  { name: 'node', summary: 'One node.' },
-  { name: 'module', summary: 'Protocol modules of your own.' },
-  { name: 'rpc', summary: 'Remote procedure calls.' },
-  { name: 'fs', summary: 'Files of NFS servers.' },
-  { name: 'tcp', summary: 'The reliable transport by hand.' },
-  { name: 'sim', summary: 'Simulations that a seed repeats.' },
-  { name: 'kv', summary: 'The store of a node.' },
-  { name: 'cluster', summary: 'What several nodes have together.' },
-  { name: 'job', summary: 'Programs that a cluster runs.' },
-  { name: 'service', summary: 'Services that move between nodes.' },
-  { name: 'lease', summary: 'Who may do what, for a limited time.' },
-  { name: 'name', summary: 'Services by name.' },
-  { name: 'txn', summary: 'Transactions over several stores.' },
-  { name: 'journal', summary: 'What stores have written.' },
-  { name: 'bench', summary: 'Measurements.' },
-]
 
 const completion: CommandSpec = {
   name: 'completion',
@@ -97,14 +78,18 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...LEASE_COMMANDS,
   ...NAME_COMMANDS,
   ...TXN_COMMANDS,
-  ELECTION,
-  FARM,
+  ...ELECTION_COMMANDS,
+  ...BALANCER_COMMANDS,
   ...JOURNAL_COMMANDS,
   ...BENCH_COMMANDS,
   ...BENCH_REPORT_COMMANDS,
-  DOCTOR,
+  ...DOCTOR_COMMANDS,
   completion,
 ]
+
+export const GROUPS: readonly GroupSpec[] = COMMANDS.flatMap(({ name, groupSummary: summary }) =>
+  summary === undefined ? [] : { name: name.split(' ')[0]!, summary },
+)
 
 /** Commands that only other commands use: not in help, completion or the manual. */
 export const INTERNAL_COMMANDS: readonly CommandSpec[] = [DOCTOR_PROBE, names, ...MAPREDUCE_INTERNAL]

@@ -319,6 +319,11 @@ describe('cli/commands', () => {
     }
   })
 
+  it('one command of each group has the groupSummary', () => {
+    const firsts = new Set(COMMANDS.flatMap(({ name }) => /^\S+(?= )/.exec(name) ?? []))
+    expect(GROUPS.map(({ name }) => name).sort()).toEqual([...firsts].sort())
+  })
+
   it('every example is a command line that its command takes', () => {
     for (const { name, examples } of COMMANDS)
       for (const { command: line } of examples) {

@@ -18,6 +18,7 @@ function seconds(fallback: string): OptionSpec {
 
 const benchUdp: CommandSpec = {
   name: 'bench udp',
+  groupSummary: 'Measurements.',
   summary: 'UDP, compared with a minimal C program and the kernel',
   description:
     'UDP echo through a TUN device, in a window and in turns, against a C program on the same device and against the kernel, candidates in turn each round. ' +

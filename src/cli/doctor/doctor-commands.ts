@@ -1,7 +1,7 @@
 /** `putnext doctor`, as data; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
-export const DOCTOR: CommandSpec = {
+const doctor: CommandSpec = {
   name: 'doctor',
   summary: 'what this machine allows, and how to get the rest',
   description:
@@ -21,3 +21,5 @@ export const DOCTOR_PROBE: CommandSpec = {
   examples: [{ command: 'doctor-probe --json', text: 'in a namespace of its own' }],
   load: async () => (await import('./doctor.ts')).doctorProbe,
 }
+
+export const DOCTOR_COMMANDS: readonly CommandSpec[] = [doctor]

@@ -1,7 +1,7 @@
 /** `putnext election`, as data; see {@link CommandSpec}. */
 import { type CommandSpec, portOption } from '../command.ts'
 
-export const ELECTION: CommandSpec = {
+const election: CommandSpec = {
   name: 'election',
   summary: 'elect one of several nodes by nomination, and watch each step',
   description:
@@ -43,3 +43,5 @@ export const ELECTION: CommandSpec = {
   ],
   load: async () => (await import('./election.ts')).election,
 }
+
+export const ELECTION_COMMANDS: readonly CommandSpec[] = [election]

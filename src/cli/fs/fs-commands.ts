@@ -33,6 +33,7 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
 
 const list: CommandSpec = {
   name: 'fs ls',
+  groupSummary: 'Files of NFS servers.',
   summary: 'list a directory of an NFS server',
   description:
     'With -l also type and permissions, owner, size and time (UTC). Names in a URL are written as they are, without %20 and the like.',

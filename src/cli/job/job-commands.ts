@@ -6,6 +6,7 @@ const ID: ArgumentSpec = { name: 'JOB', summary: 'its number, or the id of a Map
 
 const submit: CommandSpec = {
   name: 'job submit',
+  groupSummary: 'Programs that a cluster runs.',
   summary: 'run a program on nodes of a cluster that have room for it',
   description:
     'Prints the number of the job. The program starts as soon as there is room, in a directory of its own with the files that came with it. If its node dies, it starts again on another one. It never runs twice at once. With --wait you see all that it prints, Ctrl-C cancels it, and the exit code is its own; 1 if it did not end by itself, cannot be followed to its end, or part of its output is lost.',

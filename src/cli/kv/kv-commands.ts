@@ -13,6 +13,7 @@ const options = STORE_OPTIONS
 
 const get: CommandSpec = {
   name: 'kv get',
+  groupSummary: 'The store of a node.',
   summary: "print a value of a node's store",
   description:
     'Exit code 1 if the key does not exist. With --json, and in lists, a value that is no text is "base64:...".',

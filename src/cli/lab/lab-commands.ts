@@ -22,6 +22,7 @@ const IMPAIR_OPTIONS: Readonly<Record<string, OptionSpec>> = {
 
 const up: CommandSpec = {
   name: 'lab up',
+  groupSummary: 'Topologies of nodes in namespaces, or in one process.',
   summary: 'start a lab, all of it or nothing',
   description:
     'Makes a namespace LAB-NODE for each node, joins them, sets routes, starts the nodes and waits until they are healthy. ' +

@@ -3,6 +3,7 @@ import type { CommandSpec } from '../command.ts'
 
 const moduleNew: CommandSpec = {
   name: 'module new',
+  groupSummary: 'Protocol modules of your own.',
   summary: 'write a protocol module that works, with its test, as a package',
   description: 'Plain JavaScript with types in its comments: no build step, no dependency but putnext.',
   arguments: [

@@ -3,6 +3,7 @@ import { type CommandSpec, NODE } from '../command.ts'
 
 const nodeRun: CommandSpec = {
   name: 'node run',
+  groupSummary: 'One node.',
   summary: 'run one node in the namespace it is started in',
   description:
     'Checks the whole FILE before it opens anything. If it cannot get a link, address or service, it leaves nothing open. Prints "ready" on stderr when its links ' +

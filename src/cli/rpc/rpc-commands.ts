@@ -37,6 +37,7 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
 
 const info: CommandSpec = {
   name: 'rpc info',
+  groupSummary: 'Remote procedure calls.',
   summary: 'list the RPC programs of a host, by its rpcbind',
   description:
     'A line for each entry: program, version, transport, address, name and owner; with -s a line for each program. ' +

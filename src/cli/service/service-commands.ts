@@ -5,6 +5,7 @@ const options = { port: portOption("the store's port", '7379') }
 
 const list: CommandSpec = {
   name: 'service list',
+  groupSummary: 'Services that move between nodes.',
   summary: 'show which node runs which service, and which others could',
   description: 'Of services that are in services.programs of node files.',
   arguments: [NODE],

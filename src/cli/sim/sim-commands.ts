@@ -15,6 +15,7 @@ const FORMAT = 'see docs/reference/histories.md'
 
 const simRun: CommandSpec = {
   name: 'sim run',
+  groupSummary: 'Simulations that a seed repeats.',
   summary: 'run simulations, each from a seed',
   description:
     'SCENARIO is the path of a lab file, or tcp. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +

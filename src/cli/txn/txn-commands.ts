@@ -5,6 +5,7 @@ const options = STORE_OPTIONS
 
 const list: CommandSpec = {
   name: 'txn list',
+  groupSummary: 'Transactions over several stores.',
   summary: "list transactions over several stores that are not over, as a node's store sees them",
   description:
     'For each: its age, who coordinates it, which keys it locks here, and what the coordinator said when this store asked last. A store in doubt has said yes and does not know the decision. It asks every second, and needs nobody while the coordinator comes back.',

@@ -1,7 +1,7 @@
 /** `putnext farm`, as data; see {@link CommandSpec}. */
 import { type CommandSpec, NODE } from '../command.ts'
 
-export const FARM: CommandSpec = {
+const farm: CommandSpec = {
   name: 'farm',
   summary: 'show and change who serves behind a virtual address',
   description:
@@ -39,3 +39,5 @@ export const FARM: CommandSpec = {
   streams: true,
   load: async () => (await import('./farm.ts')).farm,
 }
+
+export const BALANCER_COMMANDS: readonly CommandSpec[] = [farm]
