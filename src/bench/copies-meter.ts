@@ -1,6 +1,8 @@
 /** Resources a process used during a transfer: read from inside, at two moments that several processes agree on. */
+
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
+import { setTimeout as delay } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import type { CopyCounts } from '../streams/mblk/copy.ts'
 
@@ -67,7 +69,7 @@ export class Meter {
     await until(from.at + seconds * 1_000)
     const to = this.look(bytes())
     const heapBytes = heap.end()
-    await new Promise(resolve => setTimeout(resolve, OBSERVER_MS))
+    await delay(OBSERVER_MS)
     const pauses = this.pauses.filter(({ at }) => at >= from.at && at <= to.at)
     const places = Object.keys(to.copied)
     return {
@@ -103,8 +105,7 @@ export class Meter {
 const clockMs = (): number => performance.timeOrigin + performance.now()
 
 async function until(at: number): Promise<void> {
-  for (let left = at - clockMs(); left > 0; left = at - clockMs())
-    await new Promise(resolve => setTimeout(resolve, Math.ceil(left)))
+  for (let left = at - clockMs(); left > 0; left = at - clockMs()) await delay(Math.ceil(left))
 }
 
 /** Adds up what the heap grew by between looks. */

@@ -1,6 +1,8 @@
 /** Measures, from inside the process, how much a piece of a program leaves on the JavaScript heap. */
+
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
+import { setTimeout as delay } from 'node:timers/promises'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
@@ -68,7 +70,7 @@ export class HeapWatch {
 
   /** The observer receives a garbage collection one event loop turn late. */
   private observed(): Promise<void> {
-    return new Promise(resolve => setTimeout(resolve, 20))
+    return delay(20)
   }
 }
 

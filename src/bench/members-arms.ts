@@ -3,6 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../base/counted.ts'
 import { findProgram } from '../host/privilege.ts'
 import { setSysctl } from '../host/sysctl.ts'
@@ -136,7 +137,7 @@ function endingLeaders(
       await caller.ask({ ask: 'settled', ...place }, READY_MS)
       const leader = await caller.ask<number>({ ask: 'leader', ...place }, READY_MS)
       const pause = caller.ask<number>({ ask: 'pause', seconds: TRIAL_SECONDS, ...place }, READY_MS)
-      await new Promise(resolve => setTimeout(resolve, BEFORE_MS))
+      await delay(BEFORE_MS)
       await members[leader]!.stop()
       pauses.push(await pause)
       await members[leader]!.start()

@@ -1,5 +1,6 @@
 /** Clients of three members: each puts one key after the other. */
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { kernelHost } from '../kernel/index.ts'
 import { maintenanceMethods } from '../service/etcd/messages/cluster.ts'
 import { kvMethods, type RequestOp } from '../service/etcd/messages/kv.ts'
@@ -196,7 +197,7 @@ export async function grpcSettled(host: SocketHost, members: readonly MemberAddr
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const applied = await Promise.all(members.map(place => appliedAt(host, place)))
     if (Math.max(...applied) === Math.min(...applied)) return
-    await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+    await delay(RETRY_MS)
   }
   throw new Error('a member does not catch up')
 }
@@ -227,7 +228,7 @@ export async function grpcLeader(
       } catch {
         // It is starting.
       }
-    await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+    await delay(RETRY_MS)
   }
   throw new Error('etcd has no leader')
 }

@@ -1,4 +1,5 @@
 /** The program of a measurement, over whatever gives it connections as `TcpConnection` has them. */
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import type { TcpConnection } from '../socket/tcp-endpoint.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -128,7 +129,7 @@ export class MessageProgram implements MeasuredProgram {
       const pool = MessagePool.fill(this.arena, bytes, this.pattern, this.partBytes, this.messagesMax)
       if (pool !== null) return pool
       if (performance.now() > end) throw new StackError('ERR_NO_BUFFERS', `no blocks for ${bytes} bytes`)
-      await new Promise(resolve => setTimeout(resolve, 1))
+      await delay(1)
     }
   }
 

@@ -2,9 +2,11 @@
  * The arms of `bench names`: a node that has names and answers DNS, and dnsmasq. Both are reached over the same pair of
  * Ethernet devices.
  */
+
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import { runDnsperf } from './dnsperf.ts'
@@ -114,7 +116,7 @@ function queriesArm(site: BenchSite, name: string, title: string, { client }: En
           return
         } catch (error) {
           if (!(error instanceof StackError) || performance.now() > end) throw error
-          await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+          await delay(RETRY_MS)
         }
     },
     run: async ({ seconds, signal, warmupSeconds }: LoadTimes) => {

@@ -3,6 +3,7 @@
  * entry that changes. Started by `processes.ts` with its description as the only argument.
  */
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { Names } from '../service/naming/names.ts'
 import type { Registration } from '../service/naming/registration.ts'
 import { connectStore } from '../store/client/remote.ts'
@@ -68,7 +69,7 @@ answerQuestions(async ({ seconds, changes: least }: NamesQuestion): Promise<Noti
   const end = performance.now() + seconds * 1_000
   const reported: number[] = []
   while (performance.now() < end || reported.length < least) {
-    await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
+    await delay(PAUSE_MS)
     reported.push(await change(made, ++changes))
   }
   return reported

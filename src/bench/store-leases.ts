@@ -1,4 +1,5 @@
 /** Many leases in one store, each with a key that ends with it; and whether each ended when it had to. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Grant } from '../store/protocol/store-types.ts'
 import { type LocalStore, putUnder } from './store-local.ts'
 
@@ -59,11 +60,11 @@ export async function holdLeases({ store }: LocalStore, count: number): Promise<
     grants.push(...made)
     await store.txn(putUnder(made.map(({ lease }, i) => ({ key: `held/${first + i}`, lease }))))
   }
-  await new Promise(resolve => setTimeout(resolve, RENEWED_MS))
+  await delay(RENEWED_MS)
   clearInterval(renewing)
   const held = store.leaseCount
   const bytes = (memory() - before) / count
-  await new Promise(resolve => setTimeout(resolve, TTL_MS + 2 * GRACE_MS))
+  await delay(TTL_MS + 2 * GRACE_MS)
   unwatch()
   let [early, missed, latestMs] = [0, 0, 0]
   for (let i = 0; i < count; i++) {

@@ -1,4 +1,5 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { EndCopies, EndUsed } from './end.ts'
 import type { Arm, LoadTimes } from './harness.ts'
 import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from './peers.ts'
@@ -167,7 +168,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
     parts: [far, near],
     // Its rate is over all its life, so that the start counts a little: no favour to the others.
     run: async ({ seconds, warmupSeconds }) => {
-      await new Promise(resolve => setTimeout(resolve, (seconds + warmupSeconds) * 1_000))
+      await delay((seconds + warmupSeconds) * 1_000)
       return { 'Gbit/s': Number((await near.stop())?.['gbitPerSecond']) }
     },
   }

@@ -1,5 +1,6 @@
 /** Many connections: how fast they come and go, what they weigh while they wait, and what a SYN flood does to them (RFC 4987). */
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { setSysctl } from '../host/sysctl.ts'
 import type { Arm } from './harness.ts'
 import { residentBytes } from './heap.ts'
@@ -72,9 +73,7 @@ export function holdArm(site: BenchSite): Arm {
         }),
       )
       // Opening takes some seconds; in the middle of the echoes is soon enough to look.
-      const looking = new Promise(resolve => setTimeout(resolve, times.seconds * 500 + 15_000)).then(() =>
-        node.heap('collected'),
-      )
+      const looking = delay(times.seconds * 500 + 15_000).then(() => node.heap('collected'))
       const [full, ...told] = await Promise.all([looking, ...loads])
       const sum = (name: string): number => told.reduce((all, each) => all + each[name]!, 0)
       return {
@@ -104,7 +103,7 @@ export function floodArm(site: BenchSite): Arm {
       const before = await look()
       const floodSeconds = seconds + warmupSeconds + 2 * AROUND_SECONDS
       const flooding = flood(floodSeconds)
-      await new Promise(resolve => setTimeout(resolve, AROUND_SECONDS * 1_000))
+      await delay(AROUND_SECONDS * 1_000)
       const churn = ['churn', ...args, `--connections=${HONEST}`]
       const honest = await runPeer(place, 'tcp-load', churn, { seconds, warmupSeconds, signal })
       const sent = await flooding

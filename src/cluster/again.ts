@@ -43,9 +43,6 @@ export class Again {
   }
 }
 
-export const pause = ({ clock, timers }: LeaseTime, ms: number): Promise<void> =>
-  new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
-
 /** Waits for something, but no longer than that. @param work - throws nothing */
 export const within = ({ clock, timers }: LeaseTime, ms: number, work: Promise<unknown>): Promise<void> =>
   new Promise(resolve => {

@@ -1,9 +1,9 @@
 /** A store that may not be there yet: calls wait until it can be reached. */
+import { delay } from '../base/delay.ts'
 import type { SocketHost } from '../rpc/index.ts'
 import { isAway } from '../store/client/away.ts'
 import { type StoreApi, StoreClient } from '../store/client/client.ts'
 import { connectStore, type StoreConnectOptions } from '../store/client/remote.ts'
-import { pause } from './again.ts'
 
 /** Between two attempts to reach the store. */
 const RETRY_MS = 500
@@ -23,7 +23,7 @@ export function lateStore(
         return api
       } catch (error) {
         if (attempt === 1) onFailed(error)
-        await pause(host.runtime, RETRY_MS)
+        await delay(host.runtime, RETRY_MS)
         // No caller is waiting any more.
         if (isClosed) return new Promise(() => {})
       }

@@ -1,10 +1,11 @@
 /** A member of a cluster, as its program has it. It comes back by itself when it dropped out. */
+import { delay } from '../base/delay.ts'
 import { StackError } from '../base/errors.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { checkOptions, need } from '../store/client/arguments.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
-import { anyAborted, pause } from './again.ts'
+import { anyAborted } from './again.ts'
 import { type AssignmentRule, balanced } from './assign.ts'
 import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'
@@ -214,7 +215,7 @@ export class Member {
       const member = name === null ? null : this.view!.members.find(seat => seat.name === name)
       if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is no member`)
       if (await this.place!.decider.delegate(group, member?.incarnation ?? null)) return
-      await pause(this.time, this.heartbeatMs)
+      await delay(this.time, this.heartbeatMs)
     }
     throw new StackError('ERR_CONFLICT', 'the view changes all the time', { hint: 'try again later' })
   }
@@ -317,7 +318,7 @@ export class Member {
   /** Resolves when the cluster has changed, or a heartbeat later. */
   private async changed(): Promise<void> {
     await Promise.race([
-      pause(this.time, this.heartbeatMs),
+      delay(this.time, this.heartbeatMs),
       new Promise<void>(resolve => {
         this.change = resolve
       }),
@@ -329,7 +330,7 @@ export class Member {
     const { place, time, heartbeatMs } = this
     // If the store is away, its seat ends by itself.
     if (place !== null)
-      await Promise.race([this.giveUp(place).catch(() => {}), pause(time, heartbeatMs * LIFE_HEARTBEATS)])
+      await Promise.race([this.giveUp(place).catch(() => {}), delay(time, heartbeatMs * LIFE_HEARTBEATS)])
     place?.seat.life.lose()
     this.mirror.end()
   }

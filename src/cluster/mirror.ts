@@ -1,19 +1,27 @@
 /** Mirrors data from the store: reads it once, then applies each change. */
 
+import { delay } from '../base/delay.ts'
+import type { Instant } from '../base/time.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
-import { keyBytes, prefixEnd } from '../store/protocol/bytes.ts'
+import { prefixEnd } from '../store/protocol/bytes.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
-import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
-import { pause } from './again.ts'
+import type { ChangeOfKey, ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
 
 /** A cluster, or what else lies under one prefix. */
 export interface Mirrored {
   readonly keys: { readonly prefix: string }
-  /** Revision of the last change applied here. */
-  readonly revision: bigint
   load(values: readonly KeyValue[], revision: bigint): void
+  /** Gets each revision whole; one without changes only moves the revision on. */
   apply(changes: ChangesOfRevision): void
+  /** Longest time that the next request waits for a change, in ms; 5 seconds by default. */
+  readonly waitMs?: number
+  /**
+   * Called after each answer of the store; the next request waits for its promise.
+   * @param askedAt - the copy is at least as new as the store was then
+   * @param hasChanged - the answer ended with a whole revision, which the store may still be sending to other clients
+   */
+  onAnswer?(askedAt: Instant, hasChanged: boolean): Promise<void>
 }
 
 /** A question about changes is asked again after this time. */
@@ -27,8 +35,10 @@ export class Mirror {
   private readonly time: LeaseTime
   private readonly listeners = new Set<() => void>()
   private isOver = false
-  /** It was read once. */
-  isKnown = false
+  /** Where the next changes begin; null if everything has to be read first. */
+  private next: { readonly since: bigint; readonly skip: number } | null = null
+  /** Changes so far of a revision that arrives in parts. */
+  private begun: readonly ChangeOfKey[] = []
 
   constructor(store: StoreClient, time: LeaseTime, mirrored: Mirrored) {
     this.store = store
@@ -36,7 +46,12 @@ export class Mirror {
     this.mirrored = mirrored
   }
 
-  /** Calls back after each revision that changed something. @returns ends that */
+  /** Whether everything was read, and no change was missed since. */
+  get isKnown(): boolean {
+    return this.next !== null
+  }
+
+  /** Calls back after each revision that changed something. @returns removes the listener */
   listen(listener: () => void): () => void {
     this.listeners.add(listener)
     return () => void this.listeners.delete(listener)
@@ -46,32 +61,51 @@ export class Mirror {
   async run(): Promise<void> {
     while (!this.isOver)
       try {
-        if (!this.isKnown) await this.read()
-        await this.follow()
+        const askedAt = this.time.clock.now()
+        const hasChanged = this.next === null ? await this.read() : await this.follow(this.next)
+        if (!this.isOver) await this.mirrored.onAnswer?.(askedAt, hasChanged)
       } catch (error) {
         // If the missed changes were compacted, read everything again. Otherwise resume at the last revision, so that
         // none is skipped.
-        if (error instanceof StoreRefusal && error.reason === 'compacted') this.isKnown = false
-        if (!this.isOver) await pause(this.time, RETRY_MS)
+        if (error instanceof StoreRefusal && error.reason === 'compacted') this.next = null
+        if (!this.isOver) await delay(this.time, RETRY_MS)
       }
   }
 
-  private async read(): Promise<void> {
+  private async read(): Promise<false> {
     const { prefix } = this.mirrored.keys
     const { revision, range } = await this.store.look({ key: prefix, end: prefixEnd(prefix) })
     this.mirrored.load(range.values, revision)
-    this.isKnown = true
+    this.reach(revision)
     this.notifyListeners()
+    return false
   }
 
-  private async follow(): Promise<void> {
-    const { keys, revision } = this.mirrored
-    const prefix = keyBytes(keys.prefix)
-    for await (const changes of this.store.watch(prefix, revision + 1n, { progressMs: WAIT_MS })) {
-      if (this.isOver) return
-      this.mirrored.apply(changes)
-      if (changes.changes.length > 0) this.notifyListeners()
+  private async follow(from: { readonly since: bigint; readonly skip: number }): Promise<boolean> {
+    const { keys, waitMs = WAIT_MS } = this.mirrored
+    const key = keys.prefix
+    const reply = await this.store.api.changes({ key, end: prefixEnd(key), ...from, waitMs })
+    if (!reply.isTold) throw new StoreRefusal(reply.refusal)
+    const { revisions, next, skip } = reply.told
+    const parts = revisions.length > 0 ? revisions : [{ revision: next - 1n, changes: [], more: skip > 0 }]
+    for (const part of parts) {
+      if (this.isOver) return false
+      const changes = this.begun.concat(part.changes)
+      if (part.more) {
+        this.begun = changes
+        continue
+      }
+      this.mirrored.apply({ ...part, changes })
+      this.reach(part.revision)
+      if (changes.length > 0) this.notifyListeners()
     }
+    this.next = { since: next, skip }
+    return revisions.length > 0 && skip === 0
+  }
+
+  private reach(revision: bigint): void {
+    this.next = { since: revision + 1n, skip: 0 }
+    this.begun = []
   }
 
   private notifyListeners(): void {

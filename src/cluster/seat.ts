@@ -3,10 +3,11 @@
  * the short one is the pulse, which shows others that it is healthy; the long one is its life. While that lasts, no
  * other member gets what it owns.
  */
+import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
-import { anyAborted, pause } from './again.ts'
+import { anyAborted } from './again.ts'
 import { type Latency, measured, UNKNOWN } from './health.ts'
 import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'
@@ -90,7 +91,7 @@ export class MemberSeat {
           void pulse.release().catch(() => {})
         }
       } catch {
-        await pause(time, heartbeatMs)
+        await delay(time, heartbeatMs)
       }
   }
 

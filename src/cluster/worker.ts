@@ -1,8 +1,9 @@
 /** Does the pieces of work that a member has: begins them, stops them, and gives them to the next one when they have stopped. */
+import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
-import { Again, pause } from './again.ts'
+import { Again } from './again.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
 import { pieceXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
@@ -104,7 +105,7 @@ export class PieceWorker {
       } catch (error) {
         if (piece.signal.aborted) return
         onFailed(piece, error)
-        await pause(time, heartbeatMs * FAILED_HEARTBEATS * 2 ** Math.min(failures, FAILURES_COUNTED))
+        await delay(time, heartbeatMs * FAILED_HEARTBEATS * 2 ** Math.min(failures, FAILURES_COUNTED))
       }
   }
 

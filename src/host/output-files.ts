@@ -3,7 +3,9 @@
  * when there are too many. While a reader is on the oldest, no more output is accepted, and the program waits as it
  * does for a slow pipe.
  */
+
 import { type FileHandle, open, rm } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 
 export interface OutputLimits {
   readonly segmentBytes: number
@@ -99,5 +101,3 @@ export class OutputFiles {
     return [...this.readers.values()].some(({ from, untilMs }) => from < end && untilMs > now)
   }
 }
-
-const delay = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))

@@ -1,4 +1,5 @@
 /** Attaching to a node: `putnext/ipc`. */
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
 import { mapSharedMemory } from '../host/shared-memory.ts'
@@ -96,8 +97,7 @@ class Client implements IpcClient, Leaver {
     this.closeStreams()
     this.loop.run()
     // Data left by streams that were closed in order is sent as the node accepts it.
-    for (const patience = new LeaveDeadline(); patience.waits(this.left); this.loop.run())
-      await new Promise(resolve => setTimeout(resolve, 1))
+    for (const patience = new LeaveDeadline(); patience.waits(this.left); this.loop.run()) await delay(1)
     detached(this)
     shut(this.loop, port, channel)
   }
@@ -204,7 +204,7 @@ async function descriptorOf(shim: Shim, fd: number, timeoutMs: number): Promise<
     const memory = shim.receiveDescriptor(fd)
     if (memory >= 0 || memory === -ERRNO.EBADMSG) return memory
     const late = performance.now() > end
-    if (memory === -ERRNO.EAGAIN && !late) await new Promise(resolve => setTimeout(resolve, 1))
+    if (memory === -ERRNO.EAGAIN && !late) await delay(1)
     else {
       shim.fdClose(fd)
       if (late) throw noAnswer(timeoutMs)

@@ -1,6 +1,8 @@
 /** Whether a node is healthy: its control port answers, and its addresses do. */
+
 import { existsSync } from 'node:fs'
 import { request } from 'node:http'
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import { netnsPath } from '../host/namespace.ts'
 import { cidrAddress } from './addressing.ts'
@@ -57,7 +59,7 @@ export async function untilHealthy(
     const end = started.ended()
     if (end !== null) throw failed(place, node, `has ended (${end})`)
     if (performance.now() > deadline) throw failed(place, node, 'does not answer on its control port')
-    await new Promise(resolve => setTimeout(resolve, POLL_MS))
+    await delay(POLL_MS)
   }
   // On an Ethernet, the kernel of its namespace cannot reach the node.
   if (place.topology.ethernet === true) return

@@ -2,7 +2,9 @@
  * How a lab knows what is its own. A link bears the mark as its alias, a namespace as the alias of its loopback, a
  * process in its environment, unless it is in one of the lab's namespaces anyway; the number of a process counts only together with the time at which it started.
  */
+
 import { readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { namespaceOf } from '../host/namespace.ts'
 import { statFields } from '../host/processes.ts'
 import { GUARD_VARIABLE } from '../host/waiting-guard.ts'
@@ -128,6 +130,6 @@ export async function endProcesses(
         signalProcess(record, 'SIGCONT')
       }
     }
-    await new Promise(resolve => setTimeout(resolve, POLL_MS))
+    await delay(POLL_MS)
   }
 }

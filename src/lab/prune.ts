@@ -1,5 +1,7 @@
 /** Removes what dead and half-made labs have left. */
+
 import { existsSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { netnsPath } from '../host/namespace.ts'
 import type { Shim } from '../host/shim.ts'
 import { type JournalSummary, readJournal, summarize } from './journal.ts'
@@ -52,7 +54,7 @@ export interface PruneOptions {
 /** One lab that cannot be removed does not keep the others from it. */
 export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
   // A process that was just killed may not have ended yet, and would seem alive.
-  await new Promise(resolve => setTimeout(resolve, SETTLE_MS))
+  await delay(SETTLE_MS)
   removeStaleClaims(options.state)
   const pruned: PrunedLab[] = []
   for (const name of knownLabs(options.state)) {

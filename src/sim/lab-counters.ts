@@ -3,13 +3,14 @@
  * majority of them decides. Or each node has a store of its own, and the programs copy the number from the first one that answers to the others.
  */
 
+import { delay } from '../base/delay.ts'
 import type { Node } from '../node/node.ts'
 import { RpcClient } from '../rpc/client.ts'
 import { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { StoreV1Client } from '../store/protocol/store-types.ts'
-import { pause, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
+import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 const KEY = 'count'
 
@@ -118,7 +119,7 @@ export class Counter implements SimProgram {
     const { addresses, isShared, everyMs } = this.place
     const way = isShared ? new OneStore(node, addresses) : new CopiedStores(node, addresses)
     this.way = way
-    for (; !this.isOver; await pause(node, everyMs)) await this.count(way)
+    for (; !this.isOver; await delay(node.runtime, everyMs)) await this.count(way)
   }
 
   private async count(way: Way): Promise<void> {

@@ -1,12 +1,13 @@
 /** Programs on the nodes of a simulated lab that take turns by a lease of another node's store, and say how it goes. */
 
+import { delay } from '../base/delay.ts'
 import type { Node } from '../node/node.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import type { Lease } from '../store/lease/lease.ts'
 import { Leases } from '../store/lease/leases.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
-import { pause, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
+import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 /** Name of the resource that they take turns at. */
 const NAME = 'printer'
@@ -50,7 +51,7 @@ export class LeaseHolder implements SimProgram {
       } catch (error) {
         const what = error instanceof StoreRefusal ? `${from} is refused` : from
         if (!this.isOver) say(`${what}: ${(error as Error).message}`)
-        await pause(node, EVERY_MS)
+        await delay(node.runtime, EVERY_MS)
       }
   }
 
@@ -60,7 +61,7 @@ export class LeaseHolder implements SimProgram {
       say(`${from} has the ${NAME}: number ${lease.number}`)
       for (let i = 0; i < CHANGES && !this.isOver; i++) {
         await lease.store.put(NAME, `${from} ${i}`)
-        await pause(node, EVERY_MS)
+        await delay(node.runtime, EVERY_MS)
       }
     })
   }
@@ -69,7 +70,7 @@ export class LeaseHolder implements SimProgram {
     const { from, say } = this.place
     const serve = async ({ signal }: Lease): Promise<void> => {
       say(`${from} is the master`)
-      while (!this.isOver && !signal.aborted) await pause(node, EVERY_MS)
+      while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
       if (!this.isOver) say(`${from} is no master any more`)
     }
     await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })

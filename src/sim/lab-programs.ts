@@ -1,6 +1,3 @@
-/** Programs on nodes of a simulated lab. Each dies with its node, and begins again with it. */
-import { after, milliseconds } from '../base/time.ts'
-import { Timer } from '../base/timers.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'
@@ -32,11 +29,6 @@ export async function runSimProgram(
     }
     if (!program.isOver) await world.delay(LOOK_MS)
   }
-}
-
-/** By the node's own clock: a machine that stands still does not go on. */
-export function pause({ runtime: { clock, timers } }: Node, ms: number): Promise<void> {
-  return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
 export const runtimeEnd = ({ runtime }: Pick<Node, 'runtime'>): Promise<void> =>

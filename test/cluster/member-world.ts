@@ -1,9 +1,9 @@
 /** Members of a cluster on machines of their own, with a store on another one. Between them are links that a test cuts, each way for itself. */
 
+import { delay } from '../../src/base/delay.ts'
 import { StackError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { after, milliseconds } from '../../src/base/time.ts'
-import { pause } from '../../src/cluster/again.ts'
 import { Cluster } from '../../src/cluster/cluster.ts'
 import { Member, type MemberOptions, type Piece, type View } from '../../src/cluster/index.ts'
 import { Mirror } from '../../src/cluster/mirror.ts'
@@ -122,10 +122,10 @@ export class MemberWorld {
       this.onBegin(name, piece)
       while (!piece.signal.aborted) {
         if (piece.remainingMs > 0) this.act(process, piece)
-        await pause(time, WORK_MS)
+        await delay(time, WORK_MS)
       }
       // It cleans up.
-      await pause(time, this.random.below(this.returnMs + 1))
+      await delay(time, this.random.below(this.returnMs + 1))
       process.runs.delete(piece)
     }
     if (weight > 0) void member.work('w', program, { weight }).catch(() => {})

@@ -1,6 +1,7 @@
 /** Clusters in virtual time: what each fault does, alone. */
+
 import { describe, expect, it } from 'vitest'
-import { pause } from '../../src/cluster/again.ts'
+import { delay } from '../../src/base/delay.ts'
 import type { AssignmentRule, Piece } from '../../src/cluster/index.ts'
 import { timersOf } from '../../src/machine/timers.ts'
 import { running } from './member-faults.ts'
@@ -129,7 +130,7 @@ describe('cluster', () => {
         if (piece.name === 'fails' && failures-- > 0) throw new Error('not yet')
         if (piece.name === 'job') return piece.finish()
         await new Promise(resolve => piece.signal.addEventListener('abort', resolve))
-        await pause(time, 3_000)
+        await delay(time, 3_000)
         said.push(`${name} ends ${piece.name}`)
       }
     await w.run(1_000)

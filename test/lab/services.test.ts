@@ -1,11 +1,12 @@
 /** One service, written once, on every stack that there is: its clients see the same. */
+
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import * as module from '../../docs/examples/programs/counter.mjs'
-import { pause } from '../../src/cluster/again.ts'
+import { delay } from '../../src/base/delay.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
 import { attach } from '../../src/ipc/index.ts'
 import { kernelHost } from '../../src/kernel/host.ts'
@@ -78,7 +79,7 @@ async function otherPlace(host: SocketHost, store: StoreClient): Promise<string>
     const [service] = await listServices(store)
     const other = service?.candidates.find(one => one !== service.node)
     if (other !== undefined) return other
-    await pause(host.runtime, 20)
+    await delay(host.runtime, 20)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Workers of simulated nodes: files in memory, and tasks that take virtual time. */
+import { delay } from '../../src/base/delay.ts'
 import type { Random } from '../../src/base/prng.ts'
-import { pause } from '../../src/cluster/again.ts'
 import { MemorySource, type Sink } from '../../src/service/mapreduce/bytes-source.ts'
 import { type JobSteps, runMap, runReduce } from '../../src/service/mapreduce/task.ts'
 import type { MapMade, MapWork, ReduceWork, Workplace } from '../../src/service/mapreduce/workplace.ts'
@@ -51,13 +51,13 @@ export class MemoryPlace implements Workplace {
 
   private async work(signal: AbortSignal, onProgress: (bytes: number) => void): Promise<void> {
     while (this.hangs) {
-      await pause(this.time, 100)
+      await delay(this.time, 100)
       signal.throwIfAborted()
     }
     const { slowness } = this
     this.slowness = 1
     for (let left = this.taskMs * slowness * (0.5 + this.random.unit()); left > 0; left -= 100) {
-      await pause(this.time, 100)
+      await delay(this.time, 100)
       signal.throwIfAborted()
       onProgress(1)
     }

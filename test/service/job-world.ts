@@ -1,7 +1,7 @@
 /** Jobs of a cluster in virtual time. Programs are processes of their own: they go on while the process of their node stands still, or has died. */
+import { delay } from '../../src/base/delay.ts'
 import { after, milliseconds } from '../../src/base/time.ts'
 import { Timer } from '../../src/base/timers.ts'
-import { pause } from '../../src/cluster/again.ts'
 import { Mirror } from '../../src/cluster/mirror.ts'
 import { timersOf } from '../../src/machine/timers.ts'
 import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
@@ -106,7 +106,7 @@ export class JobWorld {
     time.timers.arm(tell, time.clock.now())
     kill.addEventListener('abort', () => ended({ exitCode: -1, trouble: 'killed' }))
     stop.addEventListener('abort', () => ended({ exitCode: 143, trouble: 'cancelled' }))
-    while (program.end === null) await pause(time, 10)
+    while (program.end === null) await delay(time, 10)
     time.timers.cancel(tell)
     return program.end
   }

@@ -1,4 +1,5 @@
 /** `lab up`, `lab down`, `lab prune`. */
+import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { loadShim, tryShim } from '../../host/shim.ts'
@@ -151,7 +152,7 @@ async function interruptOwner(directory: LabDirectory, out: Output): Promise<voi
   )
   signalProcess(owner, 'SIGINT')
   const deadline = performance.now() + ROLL_BACK_MS
-  while (isAlive(owner) && performance.now() < deadline) await new Promise(resolve => setTimeout(resolve, 20))
+  while (isAlive(owner) && performance.now() < deadline) await delay(20)
   if (isAlive(owner))
     throw new StackError('ERR_BUSY', `process ${owner.pid} is still at work on ${directory.lab}`)
 }

@@ -1,5 +1,6 @@
 /** `putnext name register`: keeps the entry of a service that knows nothing of us, and looks after its health. */
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { addressesOfHost } from '../../base/hosts.ts'
 import { spawnPiped, whenClosed } from '../../host/pipes.ts'
 import { sendSignal } from '../../host/processes.ts'
@@ -98,12 +99,4 @@ async function answers(client: ControlClient, to: string, toPort: number): Promi
 }
 
 const pause = (ms: number, signal: AbortSignal): Promise<void> =>
-  new Promise(resolve => {
-    const done = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', done)
-      resolve()
-    }
-    const timer = setTimeout(done, ms)
-    signal.addEventListener('abort', done)
-  })
+  delay(ms, undefined, { signal }).catch(() => {})

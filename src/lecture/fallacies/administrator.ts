@@ -1,5 +1,5 @@
+import { delay } from '../../base/delay.ts'
 import type { StoreClient } from '../../store/client/client.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import type { Ending, Fallacy, Scene, SceneNode } from './scene.ts'
 
@@ -36,7 +36,7 @@ async function administer(
   const stores = await Promise.all(people.map(node => connectStore(node, { address: addresses[2]! })))
   const addAll = async (node: SceneNode, store: StoreClient): Promise<void> => {
     for (let time = 1; time <= times; time++) {
-      await pause(node.runtime, node.runtime.random.below(PAUSE_MS))
+      await delay(node.runtime, node.runtime.random.below(PAUSE_MS))
       await add(store, `${node.name}-${time}`)
     }
   }

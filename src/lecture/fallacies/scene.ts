@@ -1,9 +1,9 @@
 /** The setting for the programs of a story: nodes of a lab in virtual time, and calls between them. */
 
+import { delay } from '../../base/delay.ts'
 import { type RpcHandler, type RpcProcedure, RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'
 import type { StoreClient } from '../../store/client/client.ts'
-import { pause } from '../../store/client/leader-link.ts'
 
 export const PORT = 7_300
 const PROGRAM = 0x2000_0f00
@@ -75,6 +75,6 @@ export async function serveScene(node: SceneNode, ...handlers: readonly RpcHandl
   return server
 }
 
-export const sleep = (scene: Scene, ms: number): Promise<void> => pause(scene.nodes[0]!.runtime, ms)
+export const sleep = (scene: Scene, ms: number): Promise<void> => delay(scene.nodes[0]!.runtime, ms)
 
 export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`

@@ -4,7 +4,7 @@
  * holder are harmless.
  */
 
-import { pause } from '../../cluster/again.ts'
+import { delay } from '../../base/delay.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
@@ -84,7 +84,7 @@ export class HandOver {
           'farm.no-store',
           `no turn to serve ${addresses.join(', ')}: ${(error as Error).message}`,
         )
-        await pause(this.time, RETRY_MS)
+        await delay(this.time, RETRY_MS)
       }
     }
   }
@@ -153,7 +153,7 @@ export class HandOver {
       try {
         await shared.write(PAGES_AT_ONCE)
         if (shared.changed.size > 0) {
-          await pause(this.time, BATCH_PAUSE_MS)
+          await delay(this.time, BATCH_PAUSE_MS)
           continue
         }
         await placed.write(PLACED_PAGES_AT_ONCE)
@@ -162,7 +162,7 @@ export class HandOver {
       } catch {
         // The lease detects a store that is unavailable for too long; unwritten pages are written later.
       }
-      await pause(this.time, SHARE_MS)
+      await delay(this.time, SHARE_MS)
     }
   }
 

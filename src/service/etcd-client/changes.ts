@@ -1,8 +1,8 @@
 /** Answers questions about changes: at once if there are some, else as soon as there are. */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { ChangesRequest, ChangesTold } from '../../store/protocol/store-types.ts'
 import { kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
@@ -74,7 +74,7 @@ export class EtcdChanges {
       } catch (error) {
         if (error instanceof GrpcError && !isForLater(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error
-        await pause(this.link.host.runtime, RETRY_MS)
+        await delay(this.link.host.runtime, RETRY_MS)
         // Throws if the whole cluster stays away.
         await this.link.revision()
       }

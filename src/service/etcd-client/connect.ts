@@ -1,10 +1,10 @@
 /** A store that is kept in a cluster of etcd: the same client as for a store of our own. */
+import { delay } from '../../base/delay.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { checkOptions } from '../../store/client/arguments.ts'
 import { isAway } from '../../store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../store/client/client.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import { type RefusalReason, refusalOr } from '../../store/protocol/refusal.ts'
 import type {
   Change,
@@ -142,9 +142,9 @@ export class EtcdApi implements StoreApi {
     return STORES
   }
 
-  pause(attempt: number): Promise<void> {
+  delay(attempt: number): Promise<void> {
     const { runtime } = this.link.host
-    return pause(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
+    return delay(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
   }
 
   async close(): Promise<void> {

@@ -2,11 +2,11 @@
  * The connection to whichever member of an etcd cluster answers. If a member does not answer, or reports that it
  * cannot, the next one is tried. A caller that resends a change has to ensure that it takes effect only once.
  */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Duration, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import { kvMethods, type ResponseHeader, rangeRequest, responseHeader } from '../etcd/messages/kv.ts'
 import { GrpcClient } from '../grpc/client.ts'
 import type { ClientProgram, GrpcClientCall } from '../grpc/client-call.ts'
@@ -87,7 +87,7 @@ export class EtcdLink {
         isUnsure ||= client !== null
         if (this.isClosed || runtime.gone !== null || clock.now() >= end) throw this.lost(isUnsure, error)
         if (client !== null) this.leave(client)
-        await pause(this.host.runtime, RETRY_MS)
+        await delay(this.host.runtime, RETRY_MS)
       }
     }
   }
@@ -155,7 +155,7 @@ export class EtcdLink {
     if (this.isLooking) return
     this.isLooking = true
     while (this.watching > 0 && !this.isClosed) {
-      await pause(this.host.runtime, LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
       if (this.watching > 0 && !this.isClosed) await this.revision().catch(() => {})
     }
     this.isLooking = false

@@ -1,8 +1,8 @@
 /** Changes the members of a store that several nodes have, as `putnext cluster` does. */
+import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { Group } from '../../store/client/group.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, urlOf } from './etcd-store.ts'
@@ -54,7 +54,7 @@ export class GroupMembership implements EtcdMembership {
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
-    const back = (): Promise<void> => pause(this.time, LOOK_MS)
+    const back = (): Promise<void> => delay(this.time, LOOK_MS)
     try {
       await this.way.ask(({ ask }) =>
         act(new Group({ call: (_, call) => ask(call), back, close: () => {} }, { signal: late.signal })),

@@ -2,9 +2,9 @@
  * Forwards requests that this member cannot answer itself to the leader. While there is no leader, callers wait for the
  * next one. A change whose leader died is sent to the next one, and takes effect once.
  */
+import { untilAnswered } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { pause } from '../../store/client/leader-link.ts'
 import { type StoreConnectOptions, type WayToStore, wayToStore } from '../../store/client/remote.ts'
 import { isTemporary } from '../../store/client/sent-changes.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -52,14 +52,10 @@ export class LeaderWay {
 
   private async patiently<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
     const { runtime } = this.host
-    for (const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS)); ; )
-      try {
-        return await act(await this.connected())
-      } catch (error) {
-        const isBusy = error instanceof StoreRefusal && BUSY.has(error.reason)
-        if (!isBusy || runtime.clock.now() >= end) throw error
-        await pause(runtime, BUSY_MS)
-      }
+    const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS))
+    const isBusy = (error: unknown): boolean =>
+      error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < end
+    return untilAnswered(runtime, BUSY_MS, async () => act(await this.connected()), isBusy)
   }
 
   private connected(): Promise<WayToStore> {

@@ -3,10 +3,11 @@
  * nodes also assigns the tasks. All of them work on the state in the store, and a change succeeds only if no other node
  * made one first.
  */
+import { delay, untilAnswered } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { Again, pause } from '../../cluster/again.ts'
+import { Again } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { clusterKeys } from '../../cluster/names.ts'
@@ -177,14 +178,11 @@ export class JobNode {
       if (!holds(job, task, number)) return null
       return isReturned ? taskReturned(job, task, this.nowMs) : taskEnded(job, task, end, this.nowMs)
     }
-    for (;;) {
+    const change = (): Promise<void> => {
       act.check()
-      try {
-        return await this.change(act.store, id, step)
-      } catch {
-        await pause(this.options.time, RETRY_MS)
-      }
+      return this.change(act.store, id, step)
     }
+    return untilAnswered(this.options.time, RETRY_MS, change, () => act.remainingMs > 0)
   }
 
   /** @param step - null: nothing changes */
@@ -319,7 +317,7 @@ export class JobNode {
     const withdrawn = member.act('offer', act =>
       act.store.remove(Buffer.from(this.board.offerKey(member.name), 'latin1')),
     )
-    await Promise.race([withdrawn.catch(() => {}), pause(time, CLOSE_MS)])
+    await Promise.race([withdrawn.catch(() => {}), delay(time, CLOSE_MS)])
     for (const { kill } of this.runs.values()) kill.abort()
     this.offering.end()
     this.deciding.end()
@@ -329,7 +327,7 @@ export class JobNode {
         return job !== undefined && holds(job, task, number)
       })
     // Without the store nothing can be reported, and the membership expires.
-    while (member.incarnation !== null && isBusy()) await pause(time, TICK_MS / 10)
+    while (member.incarnation !== null && isBusy()) await delay(time, TICK_MS / 10)
     this.mirror.end()
   }
 }

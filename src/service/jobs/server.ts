@@ -1,6 +1,6 @@
 /** A node that accepts jobs: answers authorized clients, and runs its share of the jobs. */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { pause } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -164,7 +164,7 @@ export class JobServer {
           hint: 'submit it at a node of the cluster, or add the address to services.jobs.submitters there',
         })
       context.stepAside()
-      await this.wait(LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
     }
   }
 
@@ -186,12 +186,8 @@ export class JobServer {
         throw new StackError('ERR_NOT_CONNECTED', `the store of ${this.options.cluster} does not answer`, {
           hint: 'the node goes on trying: see cluster.store in its file',
         })
-      await this.wait(LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
     }
-  }
-
-  private wait(ms: number): Promise<void> {
-    return pause(this.host.runtime, ms)
   }
 
   private async find(id: number): Promise<Job> {
@@ -267,7 +263,7 @@ export class JobServer {
     for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
       const job = await this.find(id)
       if (hasJobEnded(job) || left <= 0) return this.summary(id, job)
-      await this.wait(LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
     }
   }
 
@@ -315,7 +311,7 @@ export class JobServer {
           )
       }
       if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
-      await this.wait(LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
     }
   }
 
@@ -368,7 +364,7 @@ export class JobServer {
         await this.files.clean(new Set(needed), nowMs).catch(() => {})
         await this.outputs.clean(id => board.jobs.has(id)).catch(() => {})
       }
-      await this.wait(CLEAN_MS)
+      await delay(this.host.runtime, CLEAN_MS)
     }
   }
 

@@ -1,7 +1,7 @@
 /**
  * Leads a job from its input to its output. If the master dies, its successor continues from the state in the store.
  */
-import { pause } from '../../cluster/again.ts'
+import { delay } from '../../base/delay.ts'
 import type { Piece } from '../../cluster/piece.ts'
 import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { RpcError } from '../../rpc/outcome.ts'
@@ -180,7 +180,7 @@ class JobMaster {
       if (this.nowMs - this.reportedMs >= REPORT_MS)
         await this.publishPhase(plan.isMapped ? JobPhase.REDUCING : JobPhase.MAPPING)
       if (plan.problem === null && !plan.isDone)
-        await Promise.race([woken, pause(this.given.host.runtime, LOOK_MS)])
+        await Promise.race([woken, delay(this.given.host.runtime, LOOK_MS)])
     }
   }
 

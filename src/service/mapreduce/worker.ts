@@ -1,6 +1,7 @@
 /** Does tasks of jobs for their masters, and hands out what its map tasks made. */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { Again, pause } from '../../cluster/again.ts'
+import { Again } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -138,7 +139,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     attempt.askedMs = this.nowMs
     attempt.number = order.number
     if (attempt.report === null)
-      await Promise.race([attempt.ended, pause(this.given.host.runtime, ANSWER_MS)])
+      await Promise.race([attempt.ended, delay(this.given.host.runtime, ANSWER_MS)])
     const { progress, task, stuck } = attempt
     // A range is no bad record: `--skip` cannot leave it out.
     const where = typeof stuck === 'string' ? { problem: stuck } : { bad: badRecords(task, stuck) }

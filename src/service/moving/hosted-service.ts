@@ -3,8 +3,9 @@
  * into the store, under a lease. Its state goes to the next instance through the store, in the same step that releases
  * the key, so there is always one instance that has all of it.
  */
+import { untilAnswered } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
-import { Again, pause, within } from '../../cluster/again.ts'
+import { Again, within } from '../../cluster/again.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import type { SavedSession } from '../../rpc/saved-sessions.ts'
@@ -288,16 +289,14 @@ export class HostedService {
       remove(keys.running),
     ]
     const store = this.store.under(seat.grant)
-    for (;;)
-      try {
-        seat.check()
-        await doIf(store, [madeAt(keys.running, instance.number)], steps)
-        break
-      } catch (error) {
-        if (error instanceof StoreRefusal && error.reason === 'lease-lost') seat.lose()
-        if (seat.signal.aborted) throw error
-        await pause(this.time, RETRY_MS)
-      }
+    const save = (): Promise<unknown> => {
+      seat.check()
+      return doIf(store, [madeAt(keys.running, instance.number)], steps)
+    }
+    await untilAnswered(this.time, RETRY_MS, save, error => {
+      if (error instanceof StoreRefusal && error.reason === 'lease-lost') seat.lose()
+      return !seat.signal.aborted
+    })
     this.instance = null
     await instance.end()
   }

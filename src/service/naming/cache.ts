@@ -3,13 +3,13 @@
  * the cache is no older than the lease. A client that cannot reach the store knows by its own clock when the lease is
  * over.
  */
+import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { pause } from '../../cluster/again.ts'
+import { Mirror, type Mirrored } from '../../cluster/mirror.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
-import { prefixEnd } from '../../store/protocol/bytes.ts'
-import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import type { Keepalive } from '../../streams/runtime.ts'
 import { Book, PREFIX } from './book.ts'
 
@@ -17,8 +17,6 @@ import { Book, PREFIX } from './book.ts'
 export const CACHE_MS = 10_000
 /** The store is asked for changes again after this time, if there was none. */
 const ASK_MS = 3_000
-/** Between two attempts to reach the store. */
-const RETRY_MS = 200
 /**
  * Delay in ms after a change before the next request: the store notifies the other clients meanwhile, and further
  * changes arrive together.
@@ -32,22 +30,18 @@ export interface NamesTime extends LeaseTime {
 
 type Listener = (changed: ReadonlySet<string>) => void
 
-export class NameCache {
+export class NameCache implements Mirrored {
+  readonly keys = { prefix: PREFIX }
   readonly book = new Book()
   /** Told when it stops being valid, and when it is valid again. */
   onValid: (isValid: boolean) => void = () => {}
   /** Told the keys of instances after each revision that changed some; null: all was read anew. */
   onInstances: (keys: readonly string[] | null) => void = () => {}
-  private readonly store: StoreClient
+  private readonly mirror: Mirror
   private readonly time: NamesTime
   private readonly listeners = new Set<Listener>()
   private readonly lapse = new Timer(() => this.onValid(false))
   private validUntil: Instant | null = null
-  /** From where changes come next; null: all is read first. */
-  private next: { readonly since: bigint; readonly skip: number } | null = null
-  /** Changes so far of a revision that arrives in parts. */
-  private changed = new Set<string>()
-  private changedKeys: string[] = []
   private readonly waiting = new Set<() => void>()
   private isOver = false
   private know: () => void = () => {}
@@ -57,7 +51,7 @@ export class NameCache {
   })
 
   constructor(store: StoreClient, time: NamesTime) {
-    this.store = store
+    this.mirror = new Mirror(store, time, this)
     this.time = time
   }
 
@@ -73,59 +67,35 @@ export class NameCache {
   }
 
   /** Until {@link end}. */
-  async run(): Promise<void> {
-    while (!this.isOver)
-      try {
-        const askedAt = this.time.clock.now()
-        const hasChanged = this.next === null ? await this.read() : await this.ask(this.next)
-        this.extend(askedAt)
-        if (hasChanged && !this.isOver) await this.held(pause(this.time, GATHER_MS))
-      } catch (error) {
-        // The store has discarded the changes since then: read everything again.
-        if (error instanceof StoreRefusal && error.reason === 'compacted') this.next = null
-        if (!this.isOver) await pause(this.time, RETRY_MS)
-      }
+  run(): Promise<void> {
+    return this.mirror.run()
   }
 
-  /** @returns whether the store may be notifying other clients at the same time */
-  private async read(): Promise<boolean> {
-    const { revision, range } = await this.store.look({ key: PREFIX, end: prefixEnd(PREFIX) })
-    this.next = { since: revision + 1n, skip: 0 }
-    const changed = this.book.load(range.values, revision)
-    this.changedKeys = []
+  /** A program that was stopped for long does not wait for a change to learn that there was none. */
+  get waitMs(): number {
+    return this.isValid ? ASK_MS : 0
+  }
+
+  load(values: readonly KeyValue[], revision: bigint): void {
+    const changed = this.book.load(values, revision)
     this.onInstances(null)
     this.notifyWatchers(changed)
     this.know()
-    return false
   }
 
-  private async ask(from: { readonly since: bigint; readonly skip: number }): Promise<boolean> {
-    // A program that was stopped for long does not wait for a change to learn that there was none.
-    const waitMs = this.isValid ? ASK_MS : 0
-    const reply = await this.store.api.changes({ key: PREFIX, end: prefixEnd(PREFIX), ...from, waitMs })
-    if (!reply.isTold) throw new StoreRefusal(reply.refusal)
-    const { revisions, next, skip } = reply.told
-    for (const { changes, more, revision } of revisions) {
-      for (const { now } of changes) {
-        const service = this.book.apply(now)
-        if (service === null) continue
-        this.changed.add(service)
-        this.changedKeys.push(now.key)
-      }
-      if (more) continue
-      this.book.revision = revision
-      const { changed, changedKeys } = this
-      this.changed = new Set()
-      this.changedKeys = []
-      this.onInstances(changedKeys)
-      this.notifyWatchers(changed)
-    }
-    this.next = { since: next, skip }
-    return revisions.length > 0 && skip === 0
+  apply({ changes, revision }: ChangesOfRevision): void {
+    const services = changes.map(({ now }) => this.book.apply(now))
+    this.book.revision = revision
+    this.onInstances(changes.map(({ now }) => now.key))
+    this.notifyWatchers(new Set(services.filter(service => service !== null)))
+  }
+
+  async onAnswer(askedAt: Instant, hasChanged: boolean): Promise<void> {
+    this.extend(askedAt)
+    if (hasChanged) await this.held(delay(this.time, GATHER_MS))
   }
 
   private extend(askedAt: Instant): void {
-    if (this.isOver) return
     const wasValid = this.isValid
     this.validUntil = after(askedAt, milliseconds(CACHE_MS))
     if (!this.isValid) return
@@ -179,6 +149,7 @@ export class NameCache {
 
   end(): void {
     this.isOver = true
+    this.mirror.end()
     this.validUntil = null
     this.listeners.clear()
     this.onInstances = () => {}

@@ -1,6 +1,7 @@
 /** An instance that this program has registered: it is in the store as long as its lease, and again if that was lost. */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { anyAborted, pause } from '../../cluster/again.ts'
+import { anyAborted } from '../../cluster/again.ts'
 import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -147,7 +148,7 @@ export class KeptRegistration implements Registration {
         if (error instanceof StackError && error.code === 'ERR_CONFLICT') {
           this.place.onEvent('warn', 'names.replaced', error.message)
           this.over.abort(error)
-        } else await pause(this.place.time, RETRY_MS)
+        } else await delay(this.place.time, RETRY_MS)
       }
   }
 

@@ -1,6 +1,6 @@
 /** Services by name, for programs on a node: they are known as soon as their store can be reached. */
 
-import { pause } from '../../cluster/again.ts'
+import { delay } from '../../base/delay.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ServiceContext } from '../declaration.ts'
@@ -51,7 +51,7 @@ export class NodeNames {
       } catch (error) {
         if (this.isClosed) return
         runtime.event('warn', 'names.not-announced', `${service}: ${(error as Error).message}`)
-        await pause(runtime, RETRY_MS)
+        await delay(runtime, RETRY_MS)
       }
   }
 

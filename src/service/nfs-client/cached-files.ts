@@ -2,9 +2,9 @@
  * Whole files of a server with a cache, for programs that go on while it is away. A server of ours says by leases that a cached file is still right; with
  * others each read compares attributes (close-to-open consistency).
  */
+import { delay } from '../../base/delay.ts'
 import type { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
 import { RpcError } from '../../rpc/outcome.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { isStatus } from './failure.ts'
@@ -180,7 +180,7 @@ export class CachedFiles {
       try {
         await this.changes.done(path, change, await this.reconcile(path, change))
       } catch (error) {
-        if (isAway(error)) await this.pause()
+        if (isAway(error)) await delay(this.files.runtime, RETRY_MS)
         else {
           await this.changes.done(path, change, change.base)
           this.report({ path, copy: null, bytes: change.bytes, error: error as StackError })
@@ -256,13 +256,6 @@ export class CachedFiles {
   private drop(path: string): void {
     this.bytes -= this.cached.get(path)?.bytes.length ?? 0
     this.cached.delete(path)
-  }
-
-  private pause(): Promise<void> {
-    const { clock, timers } = this.files.runtime
-    return new Promise(resolve =>
-      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(RETRY_MS))),
-    )
   }
 
   /** Changes that are still {@link waiting} stay in the folder, for the next program. */

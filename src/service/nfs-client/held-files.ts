@@ -1,6 +1,6 @@
 /** The client's end of cache leases: the files that cannot be changed before this client is notified. */
+import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type Begun, CacheV1Client } from '../nfs/cache/cache-types.ts'
@@ -76,7 +76,7 @@ export class HeldFiles {
       const options = { stepsAside: true, timeoutMs: session.termMs }
       const called = await this.cache.listen(session.session, number, options).catch(() => null)
       if (called === null) {
-        await this.pause()
+        await delay(this.runtime, PAUSE_MS)
         continue
       }
       if (!called.isKnown) break
@@ -87,20 +87,13 @@ export class HeldFiles {
     // The server is another one by now, or took this client for dead.
     for (const key of [...this.held.keys()]) this.drop(key)
     this.session = null
-    while (!this.isClosed && !(await this.begin())) await this.pause()
+    while (!this.isClosed && !(await this.begin())) await delay(this.runtime, PAUSE_MS)
   }
 
   private drop(key: string): void {
     const held = this.held.get(key)
     if (held !== undefined) held.isCalled = true
     this.held.delete(key)
-  }
-
-  private pause(): Promise<void> {
-    const { clock, timers } = this.runtime
-    return new Promise(resolve =>
-      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(PAUSE_MS))),
-    )
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,6 @@
 /** A file that appears whole or not at all. */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { pause } from '../../cluster/again.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { betweenHoles } from '../nfs/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -107,6 +107,6 @@ async function tidy(
   const answer = await volume.nfs.remove({ object: { dir, name } }, { timeoutMs: TIDY_MS }).catch(() => null)
   if (answer?.status !== Nfsstat3.NFS3ERR_NOENT) return answer?.status === Nfsstat3.NFS3_OK
   if (more === 0) return true
-  await pause(runtime, TIDY_PAUSE_MS)
+  await delay(runtime, TIDY_PAUSE_MS)
   return tidy(volume, dir, name, more - 1, runtime)
 }

@@ -1,7 +1,8 @@
 /** Bytes of files, straight into blocks of the arena and out of those in which they came. */
+
 import { readv, readvSync } from 'node:fs'
+import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
 import { fileCalls, type Identity } from '../../host/file-calls.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -73,12 +74,10 @@ function allocate({ arena }: Runtime, count: number): Mblk | null {
 }
 
 async function allocateLater(runtime: Runtime, count: number): Promise<Mblk> {
-  const { clock, timers } = runtime
+  const { clock } = runtime
   const end = after(clock.now(), milliseconds(WAIT_MS))
   while (clock.now() < end) {
-    await new Promise<void>(resolve =>
-      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(LOOK_MS))),
-    )
+    await delay(runtime, LOOK_MS)
     const head = allocate(runtime, count)
     if (head !== null) return head
   }

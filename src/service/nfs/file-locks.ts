@@ -3,7 +3,7 @@
  * locks a file records in the store from where it will call, and the server refuses all others.
  */
 
-import { pause } from '../../cluster/again.ts'
+import { delay } from '../../base/delay.ts'
 import { Mirror, type Mirrored } from '../../cluster/mirror.ts'
 import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -128,7 +128,7 @@ export class FileLocks implements Mirrored {
   /** From now on others are refused; the lock holds when what they had begun has ended. */
   private async grant(path: string, { lock, revision, lease }: Known): Promise<void> {
     const before = this.changesOf(path, lock)
-    while (before.some(change => this.changing.has(change))) await pause(this.time, LOOK_MS)
+    while (before.some(change => this.changing.has(change))) await delay(this.time, LOOK_MS)
     if (this.locks.get(path)?.revision !== revision) return
     const value = this.xdr.encode(storedLockXdr, { format: 1, lock: { ...lock, isGranted: true } })
     const key = LOCKS + path

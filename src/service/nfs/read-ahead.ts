@@ -2,8 +2,9 @@
  * Reads what comes next while a client is still busy with what it has: most read a file from its beginning to its end, and ask for one piece after the
  * other.
  */
+
 import type { BigIntStats } from 'node:fs'
-import { Timer } from '../../base/timers.ts'
+import { delay } from '../../base/delay.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type ReadBytes, readBlocks } from './file-blocks.ts'
@@ -85,8 +86,7 @@ export class ReadAhead {
 
   /** When the stack has sent what it has now: the client is to have its answer first. */
   private answered(): Promise<void> {
-    const { timers, clock } = this.runtime
-    return new Promise(resolve => timers.arm(new Timer(() => resolve()), clock.now()))
+    return delay(this.runtime, 0)
   }
 }
 

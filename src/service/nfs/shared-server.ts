@@ -2,9 +2,10 @@
  * A file server that several nodes can be. The one with the lease `nfs/NAME` serves; when that ends, the next one does. Handles stay good if both have the
  * same file system, and clients send again what the first had not brought to stable storage.
  */
+import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { anyAborted, pause } from '../../cluster/again.ts'
+import { anyAborted } from '../../cluster/again.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { type Lease, Leases } from '../../store/lease/index.ts'
@@ -66,7 +67,7 @@ export class SharedNfsServer {
       } catch (error) {
         if (signal.aborted) return
         options.onTrouble(error)
-        await pause(host.runtime, RETRY_MS)
+        await delay(host.runtime, RETRY_MS)
       }
   }
 

@@ -1,9 +1,10 @@
 /**
  * State shared by all procedures: the exports, which clients may use them, and the file that a call's handle refers to.
  */
+
 import { type BigIntStats, closeSync, constants } from 'node:fs'
 import { type IpAddress, parseAddress } from '../../base/address.ts'
-import { pause } from '../../cluster/again.ts'
+import { delay } from '../../base/delay.ts'
 import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -292,7 +293,7 @@ export class NfsSite {
 
   /** Waits for abandoned calls to finish: they hold blocks and open files. */
   async idle(): Promise<void> {
-    do await pause(this.runtime, LOOK_MS)
+    do await delay(this.runtime, LOOK_MS)
     while (this.answering > 0)
   }
 }

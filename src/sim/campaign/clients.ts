@@ -1,4 +1,5 @@
 /** Programs on the nodes of a simulated lab, which use its stores until they are asked to finish. */
+import { delay } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { StoreClient } from '../../store/client/client.ts'
@@ -7,16 +8,7 @@ import type { MemberAddress } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Recorder } from '../checkers/recorder.ts'
-import {
-  type CampaignWorker,
-  changeLists,
-  count,
-  pause,
-  readLists,
-  Shared,
-  useLease,
-  useRegister,
-} from './work.ts'
+import { type CampaignWorker, changeLists, count, readLists, Shared, useLease, useRegister } from './work.ts'
 
 export interface CampaignStore {
   /** In the history. */
@@ -81,7 +73,7 @@ export class Clients {
         group.close()
         this.unfounded.delete(store)
       } catch {
-        await pause(node, TIMEOUT_MS)
+        await delay(node.runtime, TIMEOUT_MS)
       }
   }
 
@@ -104,7 +96,7 @@ export class Clients {
         const client = await connectStore(node, options)
         return new StoreClient(client.api, { ...client.place!, name })
       } catch {
-        await pause(node, TIMEOUT_MS)
+        await delay(node.runtime, TIMEOUT_MS)
       }
   }
 
@@ -112,7 +104,7 @@ export class Clients {
     const { random } = this.options
     while (!this.isOver) {
       await work[random.below(work.length)]!(worker).catch(() => {})
-      await pause(worker.node, random.below(2 * PAUSE_MS + 1))
+      await delay(worker.node.runtime, random.below(2 * PAUSE_MS + 1))
     }
   }
 
@@ -140,7 +132,7 @@ export class Clients {
       try {
         return await work(worker)
       } catch {
-        await pause(worker.node, TIMEOUT_MS)
+        await delay(worker.node.runtime, TIMEOUT_MS)
       }
   }
 }

@@ -2,9 +2,8 @@
  * The operations that the clients of a campaign perform on stores. Each goes into the history, in the terms that
  * `judge.ts` knows.
  */
+import { delay } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
-import { after, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -60,11 +59,6 @@ export const text = (value: Uint8Array | null | undefined): string | null =>
   value == null ? null : new TextDecoder().decode(value)
 
 const nameOf = (store: StoreClient): string => store.place!.name
-
-/** Lets time pass on the machine of a node; for ever if the node ends. */
-export function pause({ runtime: { clock, timers } }: SocketHost, ms: number): Promise<void> {
-  return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
-}
 
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 
@@ -188,7 +182,7 @@ export async function useLease(worker: CampaignWorker): Promise<void> {
     for (
       ;
       isHeld && lease.remainingMs > 0;
-      await pause(node, Math.max(0.001, lease.remainingMs - LAST_MOMENT_MS))
+      await delay(node.runtime, Math.max(0.001, lease.remainingMs - LAST_MOMENT_MS))
     )
       await byClock.do(use('by-clock'), async () => null, hasFailed)
   }
@@ -196,7 +190,7 @@ export async function useLease(worker: CampaignWorker): Promise<void> {
   for (let uses = 0; uses < LEASE_USES; uses++) {
     const put = () => store.put('held', `${value}`, { holder: lease.holder }).then(() => null)
     await client.do(use('in-store'), put, hasFailed).catch(() => {})
-    await pause(node, random.below(LEASE_MS_MAX))
+    await delay(node.runtime, random.below(LEASE_MS_MAX))
     const admit = async () => shared.fence(nameOf(store)).admit(lease.number)
     await client.do(use('by-number'), admit, () => true).catch(() => {})
   }

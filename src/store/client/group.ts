@@ -1,4 +1,5 @@
 /** Makes one store of several nodes. */
+import { delay } from '../../base/delay.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -8,7 +9,7 @@ import {
   MemberWish,
   type StoreV1Client,
 } from '../protocol/store-types.ts'
-import { LeaderLink, type MemberAddress, pause } from './leader-link.ts'
+import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 
 export interface GroupOptions {
@@ -40,7 +41,7 @@ export class Group {
     const link = await LeaderLink.connect(host, [place])
     const back = async (): Promise<void> => {
       await link.back()
-      await pause(host.runtime, LOOK_MS)
+      await delay(host.runtime, LOOK_MS)
     }
     return new Group({ call: link.call.bind(link), back, close: () => link.close() }, options)
   }

@@ -2,10 +2,10 @@
  * The link to whichever member of a store answers clients. If that member is silent while a caller waits, the others
  * are asked for the current leader. Calls in progress then fail, and their callers send them again.
  */
+import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
-import type { LeaseTime } from '../lease/lease.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
@@ -38,7 +38,7 @@ interface Known {
 
 export class LeaderLink {
   /** Client of the member that led at the last query. */
-  api: StoreV1Client
+  private api: StoreV1Client
   place: MemberAddress
   /** How often another member took over. */
   moves = 0
@@ -111,31 +111,17 @@ export class LeaderLink {
 
   /** Calls the member that leads. */
   async call<T>(waitsFor: WaitsFor, act: (api: StoreV1Client) => Promise<T>): Promise<T> {
-    this.begin(waitsFor)
-    try {
-      const answer = await act(this.api)
-      this.noteReply()
-      return answer
-    } finally {
-      this.end(waitsFor)
-    }
-  }
-
-  /** Marks the start of a call to {@link api}, which lasts until {@link end}. */
-  begin(waitsFor: WaitsFor): void {
     if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = this.now
     this.waiting[waitsFor]++
     if (this.known.size > 1) this.arm()
-  }
-
-  /** It answered. */
-  noteReply(): void {
-    this.repliedAt = this.now
-    this.slowness = 1
-  }
-
-  end(waitsFor: WaitsFor): void {
-    this.waiting[waitsFor]--
+    try {
+      const answer = await act(this.api)
+      this.repliedAt = this.now
+      this.slowness = 1
+      return answer
+    } finally {
+      this.waiting[waitsFor]--
+    }
   }
 
   private get patienceMs(): number {
@@ -177,7 +163,7 @@ export class LeaderLink {
               resolve(true)
             }
           })
-      void pause(this.host.runtime, ASK_AGAIN_MS).then(() => resolve(false))
+      void delay(this.host.runtime, ASK_AGAIN_MS).then(() => resolve(false))
     })
   }
 
@@ -237,7 +223,7 @@ export class LeaderLink {
     const isAlone = this.known.size === 1
     // The same member is asked again: it needs some time to have another answer.
     if (isAlone || (isFound && this.place === place))
-      await pause(this.host.runtime, isAlone ? RETRY_MS : ASK_AGAIN_MS)
+      await delay(this.host.runtime, isAlone ? RETRY_MS : ASK_AGAIN_MS)
   }
 
   close(): void {
@@ -245,10 +231,6 @@ export class LeaderLink {
     this.host.runtime.timers.cancel(this.timer)
     for (const known of this.known.values()) this.drop(known)
   }
-}
-
-export function pause({ clock, timers }: LeaseTime, ms: number): Promise<void> {
-  return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 }
 
 const keyOf = ({ address, port }: MemberAddress): string => `${address} ${port}`

@@ -1,4 +1,5 @@
 /** A store on another node, or on several. */
+import { delay } from '../../base/delay.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
@@ -16,7 +17,7 @@ import type {
 import { checkOptions, need } from './arguments.ts'
 import { answered, isAway } from './away.ts'
 import { StoreClient } from './client.ts'
-import { LeaderLink, pause } from './leader-link.ts'
+import { LeaderLink } from './leader-link.ts'
 import { SentChanges } from './sent-changes.ts'
 import { storeStatus } from './status.ts'
 import type { AskedFor } from './unanswered.ts'
@@ -82,7 +83,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     among: (among: Among) => changes.untilLed(api => api.among(among, { timeoutMs })),
     pause: (attempt: number) => {
       const { runtime } = host
-      return pause(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
+      return delay(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
     },
     isAway: (error: unknown) => host.runtime.gone === null && isAway(error),
     close: async () => {

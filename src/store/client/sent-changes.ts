@@ -39,7 +39,7 @@ export class SentChanges {
   private lease: bigint | null = null
   private readonly gathered = gathering(
     change => this.send(change),
-    changes => this.sendAll(changes),
+    changes => this.link.call('answer', api => api.changeAll(writeSeveral(changes))),
   )
   private next = 1
   /** Numbers that are not answered yet, in order. */
@@ -72,32 +72,12 @@ export class SentChanges {
     }
   }
 
-  private async sendAll(changes: readonly Change[]): Promise<readonly TxnReply[]> {
-    const { link } = this
-    link.begin('answer')
-    try {
-      const replies = await link.api.changeAll(writeSeveral(changes))
-      link.noteReply()
-      return replies
-    } finally {
-      link.end('answer')
-    }
-  }
-
   private get oldest(): number {
     return this.open.values().next().value!
   }
 
-  private async send(change: Change): Promise<TxnReply> {
-    const { link } = this
-    link.begin('answer')
-    try {
-      const reply = await link.api.txn(change)
-      link.noteReply()
-      return answered(reply)
-    } finally {
-      link.end('answer')
-    }
+  private send(change: Change): Promise<TxnReply> {
+    return this.link.call('answer', api => api.txn(change)).then(answered)
   }
 
   /** Does what may not be done twice: again only if the member that was asked does not lead. */

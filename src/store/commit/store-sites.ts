@@ -3,10 +3,11 @@
  * the store's log before its messages are sent, together with the locks of a yes vote and the changes of a commit. So
  * the protocol resumes when the store is reopened.
  */
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
-import { Timer, type Timers } from '../../base/timers.ts'
+import type { Timers } from '../../base/timers.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Among,
@@ -315,10 +316,7 @@ export class StoreSites {
   }
 
   private pause(ms: number): Promise<false> {
-    const { clock, timers } = this.options
-    return new Promise(resolve =>
-      timers.arm(new Timer(() => resolve(false)), after(clock.now(), milliseconds(ms))),
-    )
+    return delay(this.options, ms).then(() => false)
   }
 }
 

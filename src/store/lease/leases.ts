@@ -2,9 +2,9 @@
  * Leases by name. A client that wants one joins a queue: an entry in the store, which ends with its lease. Each waiter
  * watches only the entry before its own, so a release wakes one waiter.
  */
+import { delay, untilAnswered } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { after, type Instant, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
+import type { Instant } from '../../base/time.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { checkOptions, need } from '../client/arguments.ts'
 import type { StoreClient } from '../client/client.ts'
@@ -91,8 +91,10 @@ export class Leases {
           await entry.kept.release().catch(() => {})
           throw error
         }
-        if (!isOut) await this.pause()
-        else entry = await this.getInLineAgain(name, options, end)
+        const mayRepeat = (failure: unknown): boolean =>
+          !signal?.aborted && this.time.clock.now() < end && this.isAway(failure)
+        if (!isOut) await delay(this.time, RETRY_MS)
+        else entry = await untilAnswered(this.time, RETRY_MS, () => this.getInLine(name, options), mayRepeat)
       }
   }
 
@@ -129,25 +131,8 @@ export class Leases {
     }
   }
 
-  private async getInLineAgain(name: string, options: LeaseOptions, end: Instant): Promise<Entry> {
-    for (;;)
-      try {
-        return await this.getInLine(name, options)
-      } catch (error) {
-        if (options.signal?.aborted || this.time.clock.now() >= end || !this.isAway(error)) throw error
-        await this.pause()
-      }
-  }
-
   private isAway(error: unknown): boolean {
     return this.store.api.isAway?.(error) ?? false
-  }
-
-  private pause(): Promise<void> {
-    const { clock, timers } = this.time
-    return new Promise(resolve =>
-      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(RETRY_MS))),
-    )
   }
 
   /** @returns the key before an entry in line, and since when it has to be watched; null if the entry is the first */

@@ -1,6 +1,7 @@
 /** A leader that is about to end lets another member lead first. Else the others would have to miss it, and elect one. */
+import { delay } from '../../base/delay.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'
-import { Timer, type Timers } from '../../base/timers.ts'
+import type { Timers } from '../../base/timers.ts'
 import type { MemberLog } from './member-log.ts'
 
 const PATIENCE_MS = 500
@@ -26,8 +27,6 @@ export async function handOver(
         log.transferTo(next)
       }
     }
-    await new Promise<void>(resolve =>
-      timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(LOOK_MS))),
-    )
+    await delay({ clock, timers }, LOOK_MS)
   }
 }

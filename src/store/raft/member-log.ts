@@ -3,15 +3,9 @@
  * the rest, apply, answer.
  */
 
+import { delay } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
-import {
-  after,
-  type Clock,
-  type Duration,
-  type Instant,
-  microseconds,
-  milliseconds,
-} from '../../base/time.ts'
+import { after, type Clock, type Instant, microseconds, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
@@ -69,9 +63,8 @@ const NO_CANDIDACY_MS = 5_000
 
 const WARY_PAUSE = milliseconds(10)
 /** Before a snapshot is sent again that did not arrive. */
-const SNAPSHOT_PAUSE = milliseconds(200)
+const SNAPSHOT_PAUSE_MS = 200
 const SOON = microseconds(1)
-const NO_TIME = microseconds(0)
 /** Whatever waits to be read is read in that time. */
 const READ_PAUSE = milliseconds(1)
 const LATE = milliseconds(5)
@@ -314,7 +307,7 @@ export class MemberLog implements CommandLog {
     const { log } = this
     const { term } = log.vote
     log.isDirty = false
-    if (hasSent) await this.pauseFor(NO_TIME)
+    if (hasSent) await delay(this.options, 0)
     try {
       await this.journal.flush()
     } catch (error) {
@@ -383,18 +376,13 @@ export class MemberLog implements CommandLog {
       this.event(now => this.core.gone(member, now))
   }
 
-  private pauseFor(time: Duration): Promise<void> {
-    const { clock, timers } = this.options
-    return new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), time)))
-  }
-
   private async sendSnapshot(member: bigint): Promise<void> {
     // A second one would end the first, which has come further.
     if (this.restoring.has(member)) return
     this.restoring.add(member)
     const index = await this.options.others.sendSnapshot(member, this.core.members, this.core.term)
     // It starts, or opens what it has: that may take seconds.
-    if (index === null) await this.pauseFor(SNAPSHOT_PAUSE)
+    if (index === null) await delay(this.options, SNAPSHOT_PAUSE_MS)
     this.restoring.delete(member)
     this.event(now => {
       if (index === null) this.core.unreachable(member, now)

@@ -82,20 +82,29 @@ export class Replica implements RaftV1Service {
   }
 
   /** @throws StackError as `Journal.open`, but for damage that the other members can mend */
-  static async open(...place: Place): Promise<Replica> {
+  static async open(
+    host: SocketHost,
+    options: StoreOptions,
+    settings: ReplicaSettings,
+    events: ReplicaEvents,
+  ): Promise<Replica> {
     try {
-      return await Replica.read(...place)
+      return await Replica.read(host, options, settings, events)
     } catch (error) {
-      const [{ runtime }, options] = place
       await beginAgain(options, error)
       const what = 'The other members send what is missing, and this one has no vote until then'
       const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
-      runtime.event('warn', 'store.damaged', `${(error as Error).message}. ${what}. ${files}`)
-      return Replica.read(...place)
+      host.runtime.event('warn', 'store.damaged', `${(error as Error).message}. ${what}. ${files}`)
+      return Replica.read(host, options, settings, events)
     }
   }
 
-  private static async read(...[host, options, settings, events]: Place): Promise<Replica> {
+  private static async read(
+    host: SocketHost,
+    options: StoreOptions,
+    settings: ReplicaSettings,
+    events: ReplicaEvents,
+  ): Promise<Replica> {
     const { name, ...rest } = options
     const journal = await Journal.open({ ...rest, owner: name })
     try {
@@ -295,13 +304,6 @@ export class Replica implements RaftV1Service {
     this.links.close()
   }
 }
-
-type Place = readonly [
-  host: SocketHost,
-  options: StoreOptions,
-  settings: ReplicaSettings,
-  events: ReplicaEvents,
-]
 
 const tooOld = (own: number, used: number): StackError =>
   new StackError(

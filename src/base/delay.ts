@@ -1,0 +1,33 @@
+/** Waiting and trying again, by a node's own timers: in a simulation they run in virtual time. */
+import { after, type Clock, milliseconds } from './time.ts'
+import { Timer, type Timers } from './timers.ts'
+
+/** A node's `runtime`, or anything else with a clock and timers. */
+interface TimeSource {
+  readonly clock: Clock
+  readonly timers: Timers
+}
+
+/** @param ms - with 0, it resolves when the timers are next served */
+export const delay = ({ clock, timers }: TimeSource, ms: number): Promise<void> =>
+  new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
+
+/**
+ * Repeats a call until it succeeds, with a pause after each failure.
+ * @param act - must be safe to run twice
+ * @param mayRepeat - bounds the loop: an error for which it returns false is thrown
+ */
+export async function untilAnswered<T>(
+  time: TimeSource,
+  pauseMs: number,
+  act: () => Promise<T>,
+  mayRepeat: (error: unknown) => boolean,
+): Promise<T> {
+  for (;;)
+    try {
+      return await act()
+    } catch (error) {
+      if (!mayRepeat(error)) throw error
+      await delay(time, pauseMs)
+    }
+}
