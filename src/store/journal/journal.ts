@@ -269,6 +269,7 @@ export class Journal {
 
   private write(batch: Batch): Promise<void> {
     if (this.failure !== null) return Promise.reject(this.failure)
+    assert(this.flushing === null && batch === this.batch, 'flushes are written one after the other')
     this.batch = this.spare
     this.spare = batch
     this.batch.follow(batch, this.state())
@@ -276,6 +277,8 @@ export class Journal {
     this.flushing = this.put(batch).then(
       () => {
         this.flushing = null
+        assert(this.nextDurable >= this.durable, 'a flush takes no durable entry back')
+        assert(this.nextDurable <= this.lastIndex, 'only an entry of the log is durable')
         this.durable = this.nextDurable
         this.marker.flushed()
       },

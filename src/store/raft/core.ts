@@ -24,6 +24,8 @@ import { FORGOTTEN, Standing } from './standing.ts'
 const LIVES = 0x7fff_ffff
 
 export class Raft {
+  /** Refused messages of a second leader in one term. Only a faulty member, or two with one id, can cause them. */
+  rivalMessages = 0
   private readonly self: Standing
   private readonly clock: ElectionClock
   private part: Follower | Candidate | Leader
@@ -126,7 +128,8 @@ export class Raft {
 
   /** A message came. One for another member, or of no use any more, does nothing. */
   receive({ from, to, term, body }: RaftMessage, now: Instant): void {
-    if (to !== this.id || from === to) return
+    // No member has the ids that stand for no vote and for a forgotten one.
+    if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
     switch (body.kind) {
       case RaftKind.RAFT_APPEND:
         return this.append(from, term, body.append, now)
@@ -174,7 +177,10 @@ export class Raft {
   private isLedBy(from: bigint, term: number, now: Instant): boolean {
     if (term < this.term) return false
     if (!this.isFromLeader(from, term)) {
-      assert(term > this.term || this.leader === null, 'a term has one leader')
+      if (term === this.term && this.leader !== null) {
+        this.rivalMessages++
+        return false
+      }
       this.follow(term, from, now)
     }
     this.clock.noteLeader(now)
@@ -238,6 +244,7 @@ export class Raft {
     const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
     if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
     if (candidate === 0n) this.self.enter(term, from)
+    assert(this.self.log.vote.candidate === from, 'a member has one vote in a term')
     this.clock.rest(now)
     this.self.sendAfterFlush(from, body)
   }
@@ -272,6 +279,8 @@ export class Raft {
 
   private get mayLead(): boolean {
     const { id, log, membership, commitIndex } = this.self
+    // Only a faulty member can have sent a group without voters, or the last term that can be counted.
+    if (this.members.voters.length === 0 || this.term >= Number.MAX_SAFE_INTEGER) return false
     // Between a snapshot that came and `restored()`, its members are not known.
     return !this.hasLost && log.baseIndex <= commitIndex && membership.mayLead(id, commitIndex)
   }
@@ -304,6 +313,7 @@ export class Raft {
   }
 
   private lead(candidate: Candidate, now: Instant): void {
+    assert(this.self.log.vote.candidate === this.id, 'a leader has voted for itself')
     // An elected member has all committed entries.
     this.self.log.healed?.()
     this.part = new Leader(this.self, now, candidate.there)
@@ -418,7 +428,7 @@ export class Raft {
   restored(snapshot: MembersAt, _now: Instant): void {
     const { self } = this
     self.membership.restart(snapshot, self.log.lastIndex)
-    self.commitIndex = Math.max(self.commitIndex, snapshot.index)
+    self.commitUpTo(snapshot.index)
   }
 
   /** The work that has accumulated since the last call. */

@@ -27,8 +27,9 @@ export class Follower {
     if (!this.fits(append)) return this.refuse(append)
     this.store(previousIndex + 1, entries)
     const last = previousIndex + entries.length
+    assert(last <= this.self.log.lastIndex, 'the log has each entry that was accepted')
     this.matched = Math.max(this.matched, last)
-    this.self.commitIndex = Math.max(this.self.commitIndex, Math.min(commit, last))
+    this.self.commitUpTo(Math.min(commit, last))
     // A message that only updates the commit index needs no answer.
     this.isAnswerDue ||= entries.length > 0 || round > this.answeredRound
   }
@@ -64,6 +65,7 @@ export class Follower {
     for (; at < entries.length; at++) {
       const { term, data } = entries[at]!
       const index = log.append(term, data)
+      assert(index === first + at, 'an entry has the same index on all members')
       const members = readMembers(data)
       if (members !== null) membership.add({ index, members }, log.baseIndex)
     }

@@ -1,4 +1,5 @@
 /** A leader writes the log for all members, and must verify that it still leads. */
+import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../base/time.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
@@ -176,7 +177,11 @@ export class Leader {
     const index = this.replication.reachedIndex
     // Raft §5.4.2: a majority that has an entry of an earlier term proves nothing.
     if (index < this.firstIndex || index <= this.self.commitIndex) return
-    this.self.commitIndex = index
+    assert(
+      this.self.log.termAt(index) === this.self.term,
+      'a leader commits only by an entry of its own term',
+    )
+    this.self.commitUpTo(index)
     this.commitNewsAt ??= after(now, COMMIT_NEWS)
     if (this.isChanging) this.finishChange()
   }

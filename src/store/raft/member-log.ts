@@ -1,8 +1,29 @@
 /**
- * A log that several members have, as one of them runs it. After each turn the core says what there is to do, in this order: send, make durable, send
- * the rest, apply, answer.
+ * One member of a replicated log: it runs the Raft core, which has no clock, disk or network, against real ones.
+ *
+ * Theory of operation
+ *
+ * Every event (a message, a proposal, the timer, the end of a flush) goes into the core at once and asks for a turn.
+ * All events of one run of the microtask queue share that turn, and so one message to each member and one sync.
+ * A turn takes the core's output and does it in this order:
+ *
+ *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does.
+ *   2. Flush the journal: entries, term and vote. The turn does not wait for that.
+ *   3. After the flush, send the messages that promise something: votes, acknowledgements, questions to the quorum
+ *      device. A member that sent them earlier could break its word by crashing. The flush is then an event, too.
+ *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader.
+ *   5. When all are applied, answer the callers that wait for a commit or for a confirmed read.
+ *
+ * The core calls itself leader from its election on. `leads` follows later, when an entry of its own term is applied:
+ * only then does the state have everything that earlier leaders answered. When `leads` ends, all waiting callers get
+ * `LeaderLost`, which leaves the outcome open, since the next leader may still commit their entries.
+ *
+ * Always: applied <= commit index <= last index, terms and the commit index only grow, and a committed entry never
+ * changes. A member whose last flush was cut off may have acknowledged it, so it votes and stands for election late.
+ * After a failed flush or a leader's snapshot this object stops for good, and its owner opens the journal again.
  */
 
+import { assert } from '../../base/assert.ts'
 import { delay } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
 import { after, type Clock, type Instant, microseconds, milliseconds } from '../../base/time.ts'
@@ -46,6 +67,8 @@ export interface MemberLogOptions {
   readonly onLeads: (leads: boolean) => void
   /** Something has rotted on the disk that others need. This member still knows what it says. */
   readonly onDamaged: () => void
+  /** Called once if two members claim to lead in the same term. */
+  readonly onRival?: () => void
   /** The journal ended: what is durable is found when it is opened anew. */
   readonly onEnded: (error: Error) => void
 }
@@ -214,9 +237,11 @@ export class MemberLog implements CommandLog {
   }
 
   receive(messages: readonly RaftMessage[]): void {
+    const hadRival = this.core.rivalMessages > 0
     this.event(now => {
       for (const message of messages) if (!this.isWaryOf(message, now)) this.core.receive(message, now)
     })
+    if (!hadRival && this.core.rivalMessages > 0) this.options.onRival?.()
   }
 
   /** A timer that comes late may be before messages that came in time, and wait to be read: these have their turn first. */
@@ -330,6 +355,7 @@ export class MemberLog implements CommandLog {
     const { core, log, options } = this
     const { commitIndex, term } = core
     const isLeader = core.role === 'leader'
+    assert(commitIndex <= log.lastIndex, 'the log has each committed entry')
     if (this.leads && (!isLeader || term !== this.leadTerm)) this.stopLeading()
     const applied = options.onCommitted()
     log.trim(applied)

@@ -74,9 +74,11 @@ export class RecentLog implements RaftLog {
   }
 
   append(term: number, data: Uint8Array): number {
+    // The journal comes first, since it may refuse the entry.
+    const index = this.journal.append(term, data)
     this.isDirty = true
     this.add({ term, data })
-    return this.journal.append(term, data)
+    return index
   }
 
   private add(entry: Entry): void {

@@ -1,4 +1,5 @@
 /** The state of a member that is independent of its role. */
+import { assert } from '../../base/assert.ts'
 import type { RaftLog, RaftSettings } from './core-types.ts'
 import type { MemberHistory } from './members.ts'
 import { RaftOutbox } from './outbox.ts'
@@ -20,6 +21,7 @@ export class Standing {
   /** Tells this life from those before, as long as it may have forgotten something. */
   readonly life: number
   readonly outbox = new RaftOutbox()
+  /** Changed only by {@link commitUpTo}. */
   commitIndex: number
 
   constructor(known: Pick<Standing, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {
@@ -33,6 +35,13 @@ export class Standing {
 
   get term(): number {
     return this.log.vote.term
+  }
+
+  /** An index that is committed already changes nothing. */
+  commitUpTo(index: number): void {
+    if (index <= this.commitIndex) return
+    assert(index <= this.log.lastIndex, 'the log has each committed entry')
+    this.commitIndex = index
   }
 
   get hasForgotten(): boolean {
@@ -71,6 +80,8 @@ export class Standing {
 
   /** Enters a later term. A member that may have forgotten its votes keeps that mark. */
   enter(term: number, candidate = 0n): void {
+    assert(term >= this.term, 'terms only grow')
+    assert(term > this.term || this.log.vote.candidate === 0n, 'a vote is never taken back')
     this.log.keepVote({ term, candidate: this.hasForgotten ? FORGOTTEN : candidate })
   }
 

@@ -1,4 +1,5 @@
 /** The path of a store's commands: into the log, once committed into its state, then to the waiting caller. */
+import { assert } from '../../base/assert.ts'
 import type { StackError } from '../../base/errors.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
@@ -122,6 +123,7 @@ export class Commands {
     refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
     refuseIf(!isKnownAt(this.options.log.level, command, data.length), 'upgrade-needed')
     const index = this.place(data)
+    assert(index > this.applied, 'a new command comes after all that are applied')
     this.bytes += data.length
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
@@ -143,12 +145,17 @@ export class Commands {
    */
   apply(): number {
     const { committedIndex } = this.options.log
-    if (this.applied >= committedIndex) return this.applied
+    assert(this.applied <= committedIndex, 'only committed commands are applied')
+    if (this.applied === committedIndex) return this.applied
     const enough = this.bytes + OTHERS_BYTES_AT_ONCE
     let own = 0
     while (this.applied < committedIndex && this.bytes < enough) {
       const index = ++this.applied
       const pending = this.pending[own]
+      assert(
+        pending === undefined || pending.index >= index,
+        'each caller gets its answer in the order of the log',
+      )
       if (pending?.index === index) {
         own++
         this.applyOwn(pending)

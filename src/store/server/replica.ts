@@ -45,6 +45,8 @@ const SIGNS = 25
 const LOYALTIES = 10
 const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
 const TERM = 1
+const TWO_LEADERS =
+  'two members claim to lead in one term, and the second is ignored: stop any node that runs on a copy of the directory of another'
 
 export interface ReplicaEvents {
   /** The journal ended, or a snapshot of another member took its place: to be opened anew. */
@@ -150,6 +152,7 @@ export class Replica implements RaftV1Service {
       onLeads: leads => replica.leads(leads),
       onDamaged: () => replica.saveAnew(),
       onEnded: error => events.onOver(error),
+      onRival: () => host.runtime.event('error', 'store.two-leaders', TWO_LEADERS),
     })
     const { level = LEVEL } = settings
     if (log.core.members.level > level) throw tooOld(level, log.core.members.level)

@@ -1,6 +1,26 @@
 /**
- * A store on one node: its state machine behind its journal. A command is made durable, then applied, then answered, so
- * reads see only durable data.
+ * A store on one node: a state machine behind a log of commands.
+ *
+ * Theory of operation
+ *
+ * The state (keys with their history, leases, prepared transactions) is in memory, and changes only by commands of the
+ * log. Applying one reads no clock and no random number, so a restart and every member reach the same state. Ids and
+ * cookies are therefore drawn here, and travel inside the command. The log is `OwnLog`, where durable means committed,
+ * or `MemberLog`, where a majority decides; apart from leadership, this class does not distinguish them.
+ *
+ * A change is appended, committed, applied, and only then answered (`commands.ts`), so no reader sees data that a crash
+ * could take back. Its conditions are checked as it is applied: a refused command is in the log too, and changes
+ * nothing. Each change of keys gets the next revision. A client numbers its changes within a session, and the state
+ * keeps the answers, so a change that is sent twice takes effect once.
+ *
+ * A read does not enter the log. It waits until the log confirms that no other member can have taken over.
+ *
+ * Time is not part of the state. Only the leader times leases (`lease-clock.ts`): a renewal moves a timer, and an expiry
+ * is proposed as a command. A new leader does not know the last renewals, so it gives each lease its full time again.
+ *
+ * Keys of a prepared transaction over several stores are locked, and changes to them wait (`lock-waits.ts`).
+ * `upkeep.ts` compacts the history and writes snapshots. Opening reads the last snapshot and applies the log after it.
+ * If the journal fails, pending changes have an unknown outcome: the store ends, and its owner opens it again.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'

@@ -1,5 +1,6 @@
 /** All values that keys had since the last compaction, by revision. */
 import { assert } from '../../base/assert.ts'
+import { StackError } from '../../base/errors.ts'
 import { atOnce, Budget, type Steps } from '../../base/steps.ts'
 import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
 import { RevisionLog } from './revision-log.ts'
@@ -223,6 +224,7 @@ export class History {
   commit(): boolean {
     const { changes } = this
     if (changes.length === 0) return false
+    assert(this.versions.modified(changes[0]!) === this.last + 1, 'a change has the next revision')
     if (changes.length === 1) this.log.push(changes.pop()!)
     else {
       this.log.push(changes)
@@ -385,6 +387,8 @@ export class History {
 
   /** An empty history begins with what {@link load} is given then: the values of another one, in order. */
   begin(revision: bigint, compacted: bigint): void {
+    if (compacted > revision)
+      throw new StackError('ERR_DAMAGED', 'a snapshot is compacted beyond its last revision')
     this.revision = revision
     this.last = Number(revision)
     this.compacted = this.forgotten = compacted

@@ -2,8 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { type Duration, type Instant, milliseconds } from '../../../src/base/time.ts'
-import { type Members, Raft, type RaftMessage } from '../../../src/store/raft/index.ts'
+import { type Members, Raft, type RaftMessage, writeMembers } from '../../../src/store/raft/index.ts'
 import { type Appended, type RaftBody, RaftKind } from '../../../src/store/raft/raft-types.ts'
+import { FORGOTTEN } from '../../../src/store/raft/standing.ts'
 import { DiskLog } from './disk-log.ts'
 
 const TIMEOUT_MS = 20
@@ -56,6 +57,71 @@ function leader(terms?: readonly number[]): ReturnType<typeof member> {
 }
 
 describe('raft', () => {
+  it('a second leader of the same term is refused and counted', () => {
+    const { raft, log } = member([1])
+    const append = {
+      previousIndex: 1,
+      previousTerm: 1,
+      commit: 2,
+      round: 0,
+      entries: [{ term: 1, data: command() }],
+    }
+    raft.receive(says(2n, 1, { kind: RaftKind.RAFT_APPEND, append: { ...append, entries: [] } }), at(1))
+    raft.receive(says(3n, 1, { kind: RaftKind.RAFT_APPEND, append }), at(2))
+    expect(raft).toMatchObject({ leader: 2n, rivalMessages: 1, commitIndex: 1 })
+    expect(log.lastIndex).toBe(1)
+  })
+
+  it('no message of a faulty member trips an assertion', () => {
+    const roles = new Set<string>()
+    for (let seed = 1; seed <= 300; seed++) {
+      const random = new Prng(seed)
+      const oneOf = <T>(...all: T[]): T => all[random.below(all.length)]!
+      const { raft, log } = member([1, 1])
+      const near = (value: number): number =>
+        random.below(200) === 0
+          ? Number.MAX_SAFE_INTEGER
+          : Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, value + oneOf(-2, -1, 0, 0, 0, 1)))
+      for (let step = 0; step < 100; step++) {
+        const [index, term, yes] = [near(log.lastIndex), near(raft.term), random.below(4) > 0]
+        const group = writeMembers({ ...members, voters: oneOf([], [1n], [2n, 3n], voters) })
+        const entries = Array.from({ length: random.below(3) }, () => ({
+          term,
+          data: oneOf(command(), command(), group),
+        }))
+        const vote = { lastIndex: index, lastTerm: term, isTransfer: yes }
+        const body = oneOf<RaftBody>(
+          {
+            kind: RaftKind.RAFT_APPEND,
+            append: {
+              previousIndex: index,
+              previousTerm: near(log.termAt(index) ?? 0),
+              commit: near(index),
+              round: step,
+              entries,
+            },
+          },
+          {
+            kind: RaftKind.RAFT_APPENDED,
+            appended: { isAccepted: yes, index, term, round: step, forgot: oneOf(0, 0, 7) },
+          },
+          { kind: RaftKind.RAFT_PRE_VOTE, preVote: vote },
+          { kind: RaftKind.RAFT_PRE_VOTED, preVoted: yes },
+          { kind: RaftKind.RAFT_VOTE, vote },
+          { kind: RaftKind.RAFT_VOTED, voted: yes },
+          { kind: RaftKind.RAFT_TIMEOUT_NOW },
+        )
+        raft.receive(says(oneOf(2n, 2n, 3n, 3n, 9n, 0n, FORGOTTEN), near(raft.term), body), at(10 * step))
+        if (raft.pollAt <= at(10 * step)) raft.tick(at(10 * step))
+        raft.take()
+        log.flush()()
+        raft.flushed(at(10 * step))
+        roles.add(raft.role)
+      }
+    }
+    expect(roles.size).toBe(3)
+  })
+
   it('a candidate asks for votes only when its own vote and its log are durable', () => {
     const { raft } = member()
     raft.tick(raft.pollAt)

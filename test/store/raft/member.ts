@@ -193,7 +193,10 @@ export class Member {
     const { members, network } = this.world
     network.carry(this.id, message.to, () => {
       const to = members.get(message.to)
-      to?.hears(raft => raft.receive(message, to.now))
+      to?.hears(raft => {
+        raft.receive(message, to.now)
+        assert(raft.rivalMessages === 0, 'a term has one leader')
+      })
     })
     return this.survives()
   }

@@ -8,13 +8,16 @@ import { MISTAKES } from './mistakes.ts'
 const SEEDS_MAX = 10_000
 
 describe('a campaign of raft finds that', () => {
-  it.each(MISTAKES)('$name', async ({ faults, ...mistake }) => {
+  it.each(MISTAKES)('$name', async ({ faults, stoppedBy = '', ...mistake }) => {
     const file = `store/raft/${mistake.file}`
     const { runCampaign } = await withMistake<typeof Campaign>(
       { ...mistake, file },
       'test/store/raft/campaign.ts',
     )
-    for (let seed = 1; seed <= SEEDS_MAX; seed++) if (runCampaign(seed, { faults }).problem !== null) return
+    for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+      const { problem } = runCampaign(seed, { faults })
+      if (problem !== null) return expect(problem).toContain(stoppedBy)
+    }
     expect.fail(`${SEEDS_MAX} seeds do not find it`)
   })
 })

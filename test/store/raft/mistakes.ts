@@ -6,6 +6,8 @@ import type { FaultName } from './faults.ts'
 interface Found extends Omit<Mistake, 'file'> {
   /** In `src/store/raft`. */
   readonly file: string
+  /** The assertion in the core that stops it first. */
+  readonly stoppedBy?: string
   readonly faults?: readonly FaultName[]
 }
 
@@ -22,12 +24,14 @@ export const MISTAKES: readonly Found[] = [
     file: 'core.ts',
     right: '(candidate === 0n || candidate === from)',
     wrong: 'true',
+    stoppedBy: 'a member has one vote in a term',
   },
   {
     name: 'a candidate forgets that it voted for itself',
     file: 'core.ts',
     right: 'this.self.enter(this.term + 1, this.id)',
     wrong: 'this.self.enter(this.term + 1)',
+    stoppedBy: 'a leader has voted for itself',
   },
   {
     name: 'a longer log wins, although its last entry is older',
@@ -40,6 +44,7 @@ export const MISTAKES: readonly Found[] = [
     file: 'leader.ts',
     right: 'index < this.firstIndex || index <= this.self.commitIndex',
     wrong: 'index <= this.self.commitIndex',
+    stoppedBy: 'a leader commits only by an entry of its own term',
     faults: ['isolateLeader', 'heal', 'shortReigns'],
   },
   {
