@@ -64,8 +64,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'after a pause of its watch a member reads all anew, and misses views',
     file: 'cluster/mirror.ts',
-    right: "if (error instanceof StoreRefusal && error.reason === 'compacted') this.isKnown = false",
-    wrong: 'this.isKnown = false',
+    right: "if (error instanceof StoreRefusal && error.reason === 'compacted') this.next = null",
+    wrong: 'this.next = null',
   },
   {
     name: 'a member that was lost while it came waits for ever',

@@ -127,7 +127,7 @@ describe('raft with a quorum device', () => {
     {
       name: 'half of the voters commit before the device knows the holders',
       file: 'store/raft/witness.ts',
-      right: 'isHeld && replication.holders !== holders ? { ...told, holders, isWhole: false } : null',
+      right: 'isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null',
       wrong: '((replication.holders = holders), null)',
     },
     {
