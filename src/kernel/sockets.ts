@@ -1,5 +1,4 @@
 /** State shared by all sockets of one kernel host: its loop, and the waiters for memory. */
-import { setTimeout as delay } from 'node:timers/promises'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
@@ -79,7 +78,8 @@ export class KernelSockets {
 
   private async allClosed(): Promise<void> {
     const until = performance.now() + CLOSE_MS
-    while (this.openCount > 0 && performance.now() < until) await delay(1)
+    while (this.openCount > 0 && performance.now() < until)
+      await new Promise(resolve => setTimeout(resolve, 1))
   }
 
   // ---- memory

@@ -1,6 +1,5 @@
 /** Threads that do tasks, and stay for the next ones: a job does not wait for them to start. */
 
-import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { CurrentRecord } from './current-record.ts'
@@ -116,7 +115,8 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
   if (programs.size > 0) {
     worker.postMessage({ kind: 'end' } satisfies ThreadTask)
     const isOver = (): boolean => programs.size === 0
-    for (let left = END_MS; !isOver() && left > 0; left -= LOOK_MS) await delay(LOOK_MS)
+    for (let left = END_MS; !isOver() && left > 0; left -= LOOK_MS)
+      await new Promise(resolve => setTimeout(resolve, LOOK_MS))
   }
   await worker.terminate()
   for (const group of programs) endGroup(group)
