@@ -171,5 +171,9 @@ describe('naming/dns: the server', () => {
     const alias = record('a.x', TYPE.CNAME, wireName('b.x'))
     expect(shortestTtl(message('a.x', RCODE.NXDOMAIN, [[], [soa], []]))).toBe(7)
     expect(shortestTtl(message('a.x', RCODE.NXDOMAIN, [[alias], [], []]))).toBe(0)
+    // Too short for its numbers: its last four bytes would be part of its header.
+    expect(shortestTtl(message('a.x', RCODE.NXDOMAIN, [[], [record('x', TYPE.SOA, [0, 0, 0, 7])], []]))).toBe(
+      0,
+    )
   })
 })

@@ -5,6 +5,8 @@ import { RCODE, TYPE } from './constants.ts'
 import { recordsOf } from './records.ts'
 
 const TTL_SECONDS_MAX = 3_600
+/** Bytes from the TTL of the shortest SOA record to its end: TTL, length, two root names and five numbers (RFC 1035 §3.3.13). */
+const SOA_BYTES_MIN = 4 + 2 + 2 + 20
 
 /** @param answer - without an OPT record @returns seconds; 0 if it must not be cached */
 export function shortestTtl(answer: Uint8Array): number {
@@ -12,7 +14,9 @@ export function shortestTtl(answer: Uint8Array): number {
   if (rcode !== RCODE.NOERROR && rcode !== RCODE.NXDOMAIN) return 0
   const records = recordsOf(answer) ?? []
   const answers = u16(answer, 6)
-  const soa = records.slice(answers).find(({ type }) => type === TYPE.SOA)
+  const soa = records
+    .slice(answers)
+    .find(({ type, ttlAt, end }) => type === TYPE.SOA && end - ttlAt >= SOA_BYTES_MIN)
   // RFC 2308 §5: a negative answer is cached only with an SOA record, and for no longer than its last field says.
   if (soa === undefined && (answers === 0 || rcode === RCODE.NXDOMAIN)) return 0
   const negative = soa === undefined ? TTL_SECONDS_MAX : secondsAt(answer, soa.end - 4)
