@@ -84,6 +84,10 @@ for (const words of [
   'kv get x y',
   'job list x',
   'ping x 1',
+  'lab exec x/x -- true',
+  'lab fault x kill x',
+  'lab status x',
+  'lab down x',
   'mapreduce x -m cat -i / -o /x',
 ])
   spawnSync(process.execPath, [`${root}scripts/project/compile-bundle.mjs`, ...words.split(' ')], {

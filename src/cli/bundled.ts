@@ -12,7 +12,7 @@ const PLACE = new URL('../bundle/commands/', import.meta.url)
 const SETTINGS = new URL('../../tsconfig.json', import.meta.url)
 const FIRST = './run-process.cjs'
 /** They load modules of their users, which share this package's code with them. */
-const SHARING = new Set(['bench', 'lab', 'module', 'run', 'sim', 'node run'])
+const SHARING = new Set(['bench', 'module', 'run', 'sim', 'lab up', 'node run'])
 
 interface Part {
   readonly exports: Record<string, unknown>
