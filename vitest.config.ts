@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vitest-workers.mjs'
 
 /** Long campaigns: a process that has seen nothing else optimizes best for them, and some measure its heap. */
 const CAMPAIGNS = [
@@ -28,7 +29,7 @@ const LABS = [
   'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
 ]
 
-// One file after the other, since two would keep devices and programs from their work.
+const APART = { ...apartWorkers, ...LIMITS }
 const ONE_BY_ONE = { fileParallelism: false, ...LIMITS }
 
 export default defineConfig({
@@ -36,10 +37,11 @@ export default defineConfig({
     pool: 'forks',
     // CI and every developer's machine have two cores.
     maxWorkers: 2,
+    sequence: { sequencer: LongestFirst },
     setupFiles: ['scripts/project/native-imports.mjs'],
     server: {
       deps: {
-        external: [/native-imports\.mjs$/, /(?<!\.test)\.ts$/],
+        external: [/\.m?js$/, /(?<!\.test)\.ts$/],
         // Their tests load them again, or replace what they import. Only vitest can do that.
         inline: [/\/(net-memory|host-port)\.ts$/],
       },
@@ -51,7 +53,7 @@ export default defineConfig({
           name: 'unit',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
           exclude: [...CAMPAIGNS, ...MISTAKES, 'test/interop/**', 'test/lab/**'],
-          // A process for each file would load the same modules three hundred times.
+          pool: youngWorkers,
           isolate: false,
           ...LIMITS,
         },
@@ -70,12 +72,12 @@ export default defineConfig({
           name: 'interop',
           include: ['test/interop/**/*.test.ts'],
           exclude: [...LABS, ...CAPTURES, ...INSTALL],
-          ...ONE_BY_ONE,
+          ...APART,
         },
       },
       {
         extends: true,
-        test: { name: 'labs', include: LABS, ...ONE_BY_ONE },
+        test: { name: 'labs', include: LABS, ...APART },
       },
       {
         extends: true,

@@ -2,25 +2,39 @@
 // import into a call of a getter, which takes half of the time of a simulation.
 // This file is a set-up file of vitest, and the module of hooks that it registers.
 
-import { readFileSync } from 'node:fs'
-import { findSourceMap, register } from 'node:module'
+import { hash } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { register, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
 
 const OPTIONS = { target: 'es2023', typescript: { onlyRemoveTypeImports: true } }
+/** Compiled modules and their source maps, named by the hash of their source. */
+const CACHE = fileURLToPath(new URL('../../build/test/compiled/', import.meta.url))
+
+/** @type {Map<string, SourceMap | null>} Read on demand: most tests never format a stack trace. */
+const maps = new Map()
 
 if (isMainThread) {
-  process.setSourceMapsEnabled(true)
   register(import.meta.url)
-  // Vitest formats stack traces itself, and knows the source maps of the test files only.
+  // Vitest formats stack traces itself, and has the source maps of the test files only.
   const format = Error.prepareStackTrace
   Error.prepareStackTrace = (error, frames) =>
     format(error, frames).replace(/(file:\S+\.ts):(\d+):(\d+)/g, inSource)
 }
 
+/** @param {string} url @returns {string} path of the module's files in the cache, without their endings */
+function cached(url) {
+  return CACHE + hash('sha1', url + readFileSync(new URL(url), 'utf8'))
+}
+
 /** @param {string} position @param {string} url @param {string} line @param {string} column */
 function inSource(position, url, line, column) {
-  const entry = findSourceMap(url)?.findEntry(Number(line) - 1, Number(column) - 1)
+  if (!maps.has(url)) {
+    const path = existsSync(new URL(url)) && `${cached(url)}.map`
+    maps.set(url, path && existsSync(path) ? new SourceMap(JSON.parse(readFileSync(path, 'utf8'))) : null)
+  }
+  const entry = maps.get(url)?.findEntry(Number(line) - 1, Number(column) - 1)
   return entry && 'originalLine' in entry
     ? `${url}:${entry.originalLine + 1}:${entry.originalColumn + 1}`
     : position
@@ -29,9 +43,20 @@ function inSource(position, url, line, column) {
 /** @type {import('node:module').LoadHook} */
 export async function load(url, context, next) {
   if (!new URL(url).pathname.endsWith('.ts')) return next(url, context)
-  const { code, map } = await compile(fileURLToPath(url))
-  const source = `${code}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(map)).toString('base64')}`
-  return { format: 'module', source, shortCircuit: true }
+  const path = cached(url)
+  if (!existsSync(`${path}.js`)) {
+    const { code, map } = await compile(fileURLToPath(url))
+    mkdirSync(CACHE, { recursive: true })
+    writeWhole(`${path}.map`, JSON.stringify(map))
+    writeWhole(`${path}.js`, code)
+  }
+  return { format: 'module', source: readFileSync(`${path}.js`), shortCircuit: true }
+}
+
+/** Other processes read the cache meanwhile. @param {string} path @param {string} text */
+function writeWhole(path, text) {
+  writeFileSync(`${path}.${process.pid}`, text)
+  renameSync(`${path}.${process.pid}`, path)
 }
 
 /** @param {string} path @returns {Promise<{ code: string, map?: unknown }>} */

@@ -13,6 +13,7 @@
  */
 
 const node = process.execPath
+const IS_NIGHTLY = process.argv.includes('--nightly')
 
 /** @param {string} program @param {readonly string[]} args */
 const npx = (program, ...args) => ['npx', '--no-install', program, ...args]
@@ -80,8 +81,9 @@ export const STAGES = [
   },
   {
     name: 'fuzz',
-    title: 'fuzz, 1 s for each parser, 4 s with --nightly',
-    command: ['scripts/fuzz', '--seconds', process.argv.includes('--nightly') ? '4' : '1'],
+    title: 'fuzz: the kept inputs and one fixed seed; with --nightly a new seed, 10 s for each parser',
+    // A new seed may find an old fault, which is no reason to refuse this commit.
+    command: ['scripts/fuzz', ...(IS_NIGHTLY ? ['--seconds=10'] : ['--seed=1', '--seconds=0.2'])],
     // Others take longer, and wait for the same.
     after: ['peers'],
     slow: true,

@@ -18,6 +18,9 @@ const AT_ONCE = availableParallelism() + 1
 /** Files that the summary names: where time can be won. */
 const SLOWEST = 15
 
+/** Lines of a failed stage's output that the summary repeats. */
+const REASON_LINES = 8
+
 /** Files of a stage that are tried again: more have a common cause. */
 const REPEATED_MAX = 5
 
@@ -189,6 +192,14 @@ function sumUp(outcomes, seconds) {
   const failures = outcomes.flatMap(({ counts }) => counts.failures)
   for (const { name, reason } of skipped) console.log(`skipped: ${name} (${reason})`)
   for (const name of outcomes.flatMap(({ disturbed = [] }) => disturbed)) console.log(`disturbed: ${name}`)
+  // Short logs of CI keep only the end: a stage without tests has no other place to say why it failed.
+  for (const { stage } of outcomes.slice(1).filter(({ stage, ok }) => !ok && !stage.counts)) {
+    const log = resolve(FOLDER, `${stage.name}.log`)
+    const lines = existsSync(log) ? readFileSync(log, 'utf8').split('\n') : []
+    const from = lines.findIndex(line => /fail|error/i.test(line))
+    for (const line of lines.slice(Math.max(0, from)).slice(0, REASON_LINES))
+      console.log(`${stage.name}: ${line}`)
+  }
   for (const { name, again } of failures) console.log(`FAILED: ${name}\n  again: ${again}`)
   const passed = outcomes.reduce((sum, { counts }) => sum + counts.passed, 0)
   console.log(`${passed} passed, ${failures.length} failed, ${skipped.length} skipped`)

@@ -2,9 +2,10 @@
 import { expect, it } from 'vitest'
 import { readEvent } from '../../src/lab/events.ts'
 import { runCampaign } from '../../src/sim/campaign/run.ts'
+import { seedsOf } from '../support/nightly.ts'
 import { LAB } from './stores.ts'
 
-it.each([1, 2, 3])(
+it.each(seedsOf(3))(
   'seed %i: who is refused at last may have had an effect before, and is told so',
   async seed => {
     const faults = ['s1', 's2', 's3'].map(store =>

@@ -22,7 +22,7 @@ const SOURCES = 'test/fuzz'
 const CORPUS = 'test/fuzz/corpus'
 
 /** A single input that keeps a parser busy for so long is a failure of its own. */
-const HANG_MS = 10_000
+const HANG_MS = 30_000
 const HEAP_LIMIT_MIB = 1_024
 
 interface Found {

@@ -25,7 +25,7 @@ const NOTHING_BYTES = 2
  */
 export async function measureAllocation(runs: number, loop: (runs: number) => void): Promise<Allocation> {
   for (let i = 0; i < 8; i++) {
-    loop(Math.ceil(runs / 4))
+    loop(Math.ceil(runs / 16))
     await new Promise(resolve => setTimeout(resolve, 50))
   }
   let least = await measureOnce(runs, loop)

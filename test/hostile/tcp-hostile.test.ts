@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { repeats } from '../support/nightly.ts'
 import { HostileTcpNode } from './tcp-node.ts'
 
 const MIB = 1024 * 1024
@@ -40,7 +41,7 @@ describe('hostile segments', () => {
 
   it('the same seed gives the same counters', async () => {
     const run = async (seed: number) => {
-      const { node, tookMs } = await attack(seed, 4_000)
+      const { node, tookMs } = await attack(seed, repeats(4_000))
       const counters = node.counters()
       node.close()
       return { counters, tookMs }

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { nightly } from '../support/nightly.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const INSTALL_LIMIT_MS = 600_000
@@ -47,13 +48,14 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
     },
   }
 
-  it.each(Object.entries(sources))(
+  // npm packs a tarball from git, too, after minutes of installing and compiling.
+  it.each(['tarball', ...nightly('git')] as const)(
     'from %s: the command, a node that the kernel pings, and a program work',
-    (way, source) => {
+    way => {
       const project = join(directory, way)
       mkdirSync(project)
       writeFileSync(join(project, 'package.json'), '{ "private": true, "type": "module" }')
-      run(project, 'npm', 'install', ...NPM_OPTIONS, source())
+      run(project, 'npm', 'install', ...NPM_OPTIONS, sources[way]())
       const own = join(project, 'node_modules/putnext')
       expect(existsSync(join(own, 'build')), 'the binary that a clone has built').toBe(false)
 

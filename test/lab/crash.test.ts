@@ -13,6 +13,7 @@ import { isAlive } from '../../src/lab/marks.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
 import { isHealthy, labStatus } from '../../src/lab/status.ts'
+import { repeats } from '../support/nightly.ts'
 import { hostState, temporaryState } from './host-state.ts'
 
 const CHILD = fileURLToPath(new URL('crash-child.mjs', import.meta.url))
@@ -22,8 +23,10 @@ const stackReason = reason || missing('tun')
 
 /** More entries than any lab of this test writes. */
 const ENTRIES_MAX = 100
+/** A nightly run kills the command behind every entry, any other run behind every fourth. */
+const STRIDE = 4 / repeats(4)
 const SEED = 20_261
-const RANDOM_KILLS = 12
+const RANDOM_KILLS = repeats(12)
 
 function text(lab: string, kind: string): string {
   const link = kind === 'linux' ? '{segment: lan, members: [a, b, c]}' : 'b -- c'
@@ -66,15 +69,15 @@ async function withLab(
   }
 }
 
-/** Kills the command behind each entry of its journal. @returns how many there are */
+/** Kills the command behind entries of its journal. @returns the first count of entries that it never reached */
 async function crashEverywhere(
   file: string,
   state: string,
   leavesNothing: () => Promise<void>,
 ): Promise<number> {
-  for (let entries = 1; entries < ENTRIES_MAX; entries++) {
+  for (let entries = 1; entries < ENTRIES_MAX; entries += STRIDE) {
     const signal = await crash(file, state, entries)
-    if (signal === null) return entries - 1
+    if (signal === null) return entries
     expect(signal).toBe('SIGKILL')
     const [condition] = await pruneLabs({ shim: shim!, state })
     // Behind the last entry the lab is up, which is no reason to take it down.

@@ -25,6 +25,7 @@ import type { Topology } from '../../src/lab/topology.ts'
 import { bringUp } from '../../src/lab/up.ts'
 import { connectInside } from '../support/connect-inside.ts'
 import { freePort } from '../support/free-port.ts'
+import { repeats } from '../support/nightly.ts'
 import { until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -335,12 +336,12 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
 
 const stackReason = missing('shim', 'namespaces', 'tun', 'ip')
 
-describe.skipIf(stackReason !== '')(titled('a lab of 45 nodes in namespaces', stackReason), () => {
+describe.skipIf(stackReason !== '')(titled('a long chain of nodes in namespaces', stackReason), () => {
   it('comes up whatever the machine has to do, and its ends reach each other', {
     timeout: 600_000,
   }, async () => {
     const state = temporaryState()
-    const names = Array.from({ length: 45 }, (_, i) => `n${i}`)
+    const names = Array.from({ length: repeats(45) }, (_, i) => `n${i}`)
     const links = names.slice(1).map((name, i) => `${names[i]} -- ${name}`)
     const text = `version: 1\nname: pnchain\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]`
     const before = hostState(shim!, 'pnchain', state.path)
@@ -348,10 +349,10 @@ describe.skipIf(stackReason !== '')(titled('a lab of 45 nodes in namespaces', st
     try {
       const options = { shim: shim!, state: state.path, say: (line: string) => said.push(line) }
       expect(await bringUp(parseLab('chain.yaml', text), options)).toBe('up')
-      expect(said).toContain('45 of 45 nodes answer')
+      expect(said).toContain(`${names.length} of ${names.length} nodes answer`)
       const lab = new RunningLab('pnchain', shim!, state.path)
       expect((await labStatus(lab)).nodes.filter(node => !node.healthy)).toEqual([])
-      const far = ['10.77.45.2', 'fd77:2d::2']
+      const far = [`10.77.${names.length}.2`, `fd77:${names.length.toString(16)}::2`]
       expect(await findUnreachable(shim!, lab.namespacePath('n0'), far, 60_000)).toEqual([])
     } finally {
       await pruneLabs({ shim: shim!, state: state.path, all: true })

@@ -31,7 +31,7 @@ describe('lecture/election: every run', () => {
   it.each([
     [2, { rounds: 3, crashes: allOf(3) }],
     [3, { rounds: 1, crashes: allOf(3) }],
-    [3, { rounds: 2, crashes: 0 }],
+    ...nightly<[number, { rounds: number; crashes: number }]>([3, { rounds: 2, crashes: 0 }]),
     [3, ALONE],
     [3, { rounds: 4, crashes: 0, isAlone: true }],
   ])('%i members never have two winners, and every connected majority can elect one: %j', (count, limits) => {

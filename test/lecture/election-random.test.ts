@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { restartMember } from '../../src/lecture/election/election.ts'
 import type { RuleName } from '../../src/lecture/election/rules.ts'
+import { repeats } from '../support/nightly.ts'
 import type { Mistake } from './election-model.ts'
 import { ElectionNetwork, type RunResult } from './election-network.ts'
 
@@ -10,12 +11,12 @@ const run = (seed: number, count: number, rule: RuleName = 'largest', mistake: M
 
 describe('lecture/election: random runs', () => {
   it.each([
-    ['largest', 2, 500],
-    ['largest', 3, 1_000],
-    ['largest', 5, 1_000],
-    ['turn', 5, 500],
-    ['turn', 9, 250],
-    ['largest', 9, 250],
+    ['largest', 2, repeats(500)],
+    ['largest', 3, repeats(1_000)],
+    ['largest', 5, repeats(1_000)],
+    ['turn', 5, repeats(500)],
+    ['turn', 9, repeats(400)],
+    ['largest', 9, repeats(400)],
   ] as const)('by the rule "%s" %i members elect one of them, in time: %i seeds', (rule, count, seeds) => {
     const results = Array.from({ length: seeds }, (_, at) => run(at + 1, count, rule))
     const problems = results.flatMap(({ problem }, at) =>

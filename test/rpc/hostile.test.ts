@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { repeats } from '../support/nightly.ts'
 import { heapBytes, MIB } from './heap.ts'
 import { HostileClientRun } from './hostile-client.ts'
 import { HostileServerRun } from './hostile-server.ts'
@@ -21,12 +22,12 @@ async function flood(run: Run, messages: number): Promise<number> {
 }
 
 describe('hostile messages and records', () => {
-  it('600,000 against a server: each in a counter or answered as it has to be, memory flat, honest clients in time', async () => {
+  it('a flood against a server: each in a counter or answered as it has to be, memory flat, honest clients in time', async () => {
     const run = new HostileServerRun(1)
-    const growth = await flood(run, 600_000)
+    const growth = await flood(run, repeats(600_000))
     const result = await run.end()
     expect(result.problems).toEqual([])
-    expect(result.messages).toBeGreaterThanOrEqual(600_000)
+    expect(result.messages).toBeGreaterThanOrEqual(repeats(600_000))
     expect(growth).toBeLessThan(GROWTH_MAX_BYTES)
     // Of the names that peers sent many were `__proto__` and its like.
     expect(Reflect.ownKeys(Object.prototype)).toHaveLength(12)
@@ -58,12 +59,12 @@ describe('hostile messages and records', () => {
       expect([name, result.counters[name]]).toEqual([name, expect.toSatisfy(count => count > 10)])
   }, 400_000)
 
-  it('400,000 replies and records against clients: each in a counter or the end of a call, calls end by their deadline', async () => {
+  it('a flood of replies and records against clients: each in a counter or the end of a call, calls end by their deadline', async () => {
     const run = new HostileClientRun(2)
-    const growth = await flood(run, 400_000)
+    const growth = await flood(run, repeats(400_000))
     const result = await run.end()
     expect(result.problems).toEqual([])
-    expect(result.reached).toBeGreaterThanOrEqual(400_000)
+    expect(result.reached).toBeGreaterThanOrEqual(repeats(400_000))
     expect(growth).toBeLessThan(GROWTH_MAX_BYTES)
     expect(result.mostBlocks).toBeLessThan(1_000)
     expect(result.recordAttacks).toBeGreaterThan(200)

@@ -6,6 +6,7 @@ import type { StoreClient } from '../../src/store/client/client.ts'
 import { Journal } from '../../src/store/journal/journal.ts'
 import { openStore } from '../../src/store/server/open.ts'
 import { Scrubber } from '../../src/store/server/scrubber.ts'
+import { seedsOf } from '../support/nightly.ts'
 import { Site } from './site.ts'
 
 const text = (value: Uint8Array | null | undefined): string | null =>
@@ -216,44 +217,41 @@ it('a snapshot that fails leaves nothing on the disk', async () => {
 })
 
 describe('store: after a loss of power', () => {
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-    'seed %i: what was acknowledged is there, and nothing half done',
-    async seed => {
-      const random = new Prng(seed)
-      const site = new Site(seed)
-      /** The last number that each client was told is stored, and the last that it tried. */
-      const told = Array.from({ length: 8 }, () => 0)
-      const asked = [...told]
-      const numberAt = async (key: string): Promise<number> =>
-        Number(text((await site.client.get(key))?.value) ?? 0)
-      const check = async (): Promise<void> => {
-        for (const [client, least] of told.entries()) {
-          const value = await numberAt(`a${client}`)
-          expect(value).toBe(await numberAt(`b${client}`))
-          expect(value).toBeGreaterThanOrEqual(least)
-          expect(value).toBeLessThanOrEqual(asked[client]!)
-        }
+  it.each(seedsOf(8))('seed %i: what was acknowledged is there, and nothing half done', async seed => {
+    const random = new Prng(seed)
+    const site = new Site(seed)
+    /** The last number that each client was told is stored, and the last that it tried. */
+    const told = Array.from({ length: 8 }, () => 0)
+    const asked = [...told]
+    const numberAt = async (key: string): Promise<number> =>
+      Number(text((await site.client.get(key))?.value) ?? 0)
+    const check = async (): Promise<void> => {
+      for (const [client, least] of told.entries()) {
+        const value = await numberAt(`a${client}`)
+        expect(value).toBe(await numberAt(`b${client}`))
+        expect(value).toBeGreaterThanOrEqual(least)
+        expect(value).toBeLessThanOrEqual(asked[client]!)
       }
-      const write = async (client: number): Promise<never> => {
-        for (; ; await site.world.delay(0.1)) {
-          const value = ++asked[client]!
-          await site.client.transact(txn => {
-            txn.put(`a${client}`, `${value}`)
-            txn.put(`b${client}`, `${value}`)
-          })
-          told[client] = value
-        }
+    }
+    const write = async (client: number): Promise<never> => {
+      for (; ; await site.world.delay(0.1)) {
+        const value = ++asked[client]!
+        await site.client.transact(txn => {
+          txn.put(`a${client}`, `${value}`)
+          txn.put(`b${client}`, `${value}`)
+        })
+        told[client] = value
       }
-      for (let life = 0; life < 12; life++) {
-        await site.open({ snapshotBytes: 2_000, historyRevisions: 50 })
-        await site.world.until(check())
-        for (const client of told.keys()) void write(client)
-        await site.world.run(1 + random.below(20))
-        site.disk.losePower()
-      }
-      expect(Math.min(...told)).toBeGreaterThan(5)
-    },
-  )
+    }
+    for (let life = 0; life < 12; life++) {
+      await site.open({ snapshotBytes: 2_000, historyRevisions: 50 })
+      await site.world.until(check())
+      for (const client of told.keys()) void write(client)
+      await site.world.run(1 + random.below(20))
+      site.disk.losePower()
+    }
+    expect(Math.min(...told)).toBeGreaterThan(5)
+  })
 })
 
 it('store: whichever operation of the disk fails while a store is opened, the same program opens it the next time', async () => {

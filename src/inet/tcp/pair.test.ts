@@ -1,6 +1,7 @@
 /** Two cores and a bad link: whatever it does, all bytes arrive once and in order, and both ends come to their end. */
 import { describe, expect, it } from 'vitest'
 import { type LinkOptions, Pair, Receiver, Sender } from '../../../test/support/inet/tcp/pair.ts'
+import { seedsOf } from '../../../test/support/nightly.ts'
 import { CLOSED } from '../../transport/states.ts'
 import { shutdown } from './close/close.ts'
 
@@ -48,7 +49,7 @@ function exchange(seed: number, link: LinkOptions, down: number, up: number): Pa
 }
 
 describe.each(Object.entries(LINKS))('inet/tcp over %s', (_, link) => {
-  it.each([1, 2, 3, 4, 5, 6])('all bytes arrive, seed %i', seed => {
+  it.each(seedsOf(6))('all bytes arrive, seed %i', seed => {
     exchange(seed, link, 400_000, 100_000).finish()
   })
 })

@@ -19,6 +19,7 @@ export const HEADROOM_BYTES = 128
 
 const DEFAULT_ARENA_BYTES = 64 * 1024 * 1024
 const POISON = 0xdb
+const POISON_WORD = 0xdbdb_dbdb | 0
 /** How the slab is shared out, in sixteenths: headers, frames, super-segments. */
 const SHARE = [2, 5, 9] as const
 
@@ -371,7 +372,9 @@ export class Arena {
 
   private checkPoison(dblk: Dblk): void {
     if (dblk.ref > 0) return
-    for (let i = dblk.base; i < dblk.lim; i++) {
+    let from = dblk.base
+    while (from < dblk.lim && this.words[from >> 2] === POISON_WORD) from += 4
+    for (let i = from; i < dblk.lim; i++) {
       if (dblk.bytes[i] === POISON) continue
       throw new AssertionError(`a freed ${dblk.sizeClass!.name} block was written at byte ${i - dblk.base}`)
     }

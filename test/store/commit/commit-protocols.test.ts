@@ -65,7 +65,7 @@ describe('store/commit: E3PC', () => {
     [YES, { rounds: 4 }],
     [[true, true, false], { rounds: 5 }],
     [[...YES, true], { rounds: 2 }],
-    [[...YES, true, true], { rounds: 1 }],
+    ...nightly<[boolean[], { rounds: number }]>([[...YES, true, true], { rounds: 1 }]),
   ])('all agree, and every connected majority can decide: votes %j, %j', (votes, limits) => {
     expect(runs(votes, limits)).toMatchObject({ isComplete: true, problem: null })
   })

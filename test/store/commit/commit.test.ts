@@ -12,6 +12,7 @@ import {
   type Share,
   transactTogether,
 } from '../../../src/store/commit/together.ts'
+import { seedsOf } from '../../support/nightly.ts'
 import { routerConfig, storeConfig, text } from '../site.ts'
 
 const ACCOUNTS = 4
@@ -96,11 +97,11 @@ async function storm(bank: Bank): Promise<number> {
 }
 
 describe('store/commit: nobody loses money, whoever loses its power', () => {
-  it.each([1, 2, 3])('two-phase commit, seed %i', async seed => {
+  it.each(seedsOf(3))('two-phase commit, seed %i', async seed => {
     expect(await storm(new Bank(seed))).toBeGreaterThan(20)
   })
 
-  it.each([1, 2])('E3PC, seed %i', async seed => {
+  it.each(seedsOf(2))('E3PC, seed %i', async seed => {
     const commit: Commit = (...shares) => commitAmong('e3pc', ...shares)
     expect(await storm(new Bank(seed, 3, commit))).toBeGreaterThan(20)
   })

@@ -4,6 +4,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
 import { type DeviceReading, decide } from '../../../src/store/device/rule.ts'
 import { type DeviceState, type Question, QuestionKind } from '../../../src/store/device/witness-types.ts'
+import { nightly, repeats } from '../../support/nightly.ts'
 import { type Bounds, DeviceRuns, type Mistake } from './device-model.ts'
 import { bit, commonOf, type DeviceWorld, has, memberOf, setName, sizeOf } from './device-world.ts'
 
@@ -47,7 +48,7 @@ describe('store/device: a Raft that has one', () => {
   it.each([
     { members: 2, terms: 3, entries: 2 },
     { members: 2, terms: 2, entries: 3 },
-    { members: 2, terms: 2, entries: 3, losses: 1 },
+    ...nightly({ members: 2, terms: 2, entries: 3, losses: 1 }),
   ])(
     'one leader a term, who has all acknowledged entries; half goes on if it has them: %j',
     { timeout: 120_000 },
@@ -56,15 +57,15 @@ describe('store/device: a Raft that has one', () => {
     },
   )
 
-  it('the same with four members, and longer: a thousand runs', { timeout: 120_000 }, () => {
+  it('the same with four members, and longer: random runs', { timeout: 120_000 }, () => {
     let committed = 0
-    for (let seed = 1; seed <= 1_000; seed++) {
+    for (let seed = 1; seed <= repeats(1_000); seed++) {
       const bounds = { members: seed % 2 === 0 ? 4 : 2, terms: 8, entries: 12, losses: 1 }
       const run = wander(bounds, seed, 60)
       expect({ seed, ...run }).toMatchObject({ problem: null })
       committed += run.committed
     }
-    expect(committed).toBeGreaterThan(2_000)
+    expect(committed).toBeGreaterThan(repeats(2_000))
   })
 
   const two = { members: 2, terms: 3, entries: 3 }

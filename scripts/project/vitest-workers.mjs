@@ -1,0 +1,73 @@
+// The processes in which vitest runs test files, and the order of the files.
+
+import { fork, spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { BaseSequencer, ForksPoolWorker } from 'vitest/node'
+import { keptTimes } from './test-times.mjs'
+
+/** @typedef {import('vitest/node').PoolRunnerInitializer | 'forks'} Pool */
+
+const RESIDENT_MAX_MIB = 400
+const APART = fileURLToPath(new URL('apart', import.meta.url))
+
+/**
+ * Runs one file after the other until it has grown large. A process for each file would load the same modules 500 times.
+ * One process for all files grows to 1.5 GB; each new arena then starts a full collection, and tests slow down severalfold.
+ */
+class YoungWorker extends ForksPoolWorker {
+  /** @override */
+  name = 'young'
+
+  canReuse() {
+    // @ts-expect-error: vitest keeps the process private
+    const status = readFileSync(`/proc/${this._fork?.pid}/status`, 'utf8')
+    return Number(/^VmRSS:\s*(\d+)/m.exec(status)?.[1]) < RESIDENT_MAX_MIB * 1024
+  }
+}
+
+/** Runs one file in a network of its own. */
+class ApartWorker extends ForksPoolWorker {
+  /** @override */
+  name = 'apart'
+
+  /** @override */
+  start() {
+    const through = { execPath: APART, execArgv: [process.execPath, ...this.execArgv] }
+    const child = fork(this.entrypoint, {
+      ...through,
+      env: this.env,
+      stdio: 'pipe',
+      serialization: 'advanced',
+    })
+    // @ts-expect-error: vitest keeps the process private
+    this._fork = child
+    return super.start()
+  }
+}
+
+/** @type {Pool} */
+export const youngWorkers =
+  process.platform === 'linux'
+    ? { name: 'young', createPoolWorker: options => new YoungWorker(options) }
+    : 'forks'
+
+/** @type {{ pool: Pool, fileParallelism: boolean }} Side by side where files can be kept apart, else one by one. */
+export const apartWorkers =
+  spawnSync(APART, ['true']).status === 0
+    ? {
+        pool: { name: 'apart', createPoolWorker: options => new ApartWorker(options) },
+        fileParallelism: true,
+      }
+    : { pool: 'forks', fileParallelism: false }
+
+/** Starts the longest files of each project first, so that no worker ends long after the others. */
+export class LongestFirst extends BaseSequencer {
+  /** @override @param {import('vitest/node').TestSpecification[]} files */
+  async sort(files) {
+    const times = keptTimes()
+    const seconds = (/** @type {{ moduleId: string }} */ file) => times[relative('', file.moduleId)] ?? 0
+    return files.toSorted((a, b) => b.project.name.localeCompare(a.project.name) || seconds(b) - seconds(a))
+  }
+}
