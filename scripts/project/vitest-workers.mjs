@@ -41,8 +41,8 @@ class ApartWorker extends ForksPoolWorker {
       stdio: 'pipe',
       serialization: 'advanced',
     })
-    // @ts-expect-error: vitest keeps the process private
-    this._fork = child
+    // Vitest keeps the process private, and starts none if one is there.
+    Object.assign(this, { _fork: child })
     return super.start()
   }
 }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import * as core from '../../src/lecture/election/election.ts'
 import { type Exploration, explore } from '../../src/sim/checkers/explore.ts'
 import { allOf, type SiteSet, setOf, siteCount, sitesOf } from '../../src/store/commit/sites.ts'
+import { nightly } from '../support/nightly.ts'
 import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './election-model.ts'
 
 /** Looks at every state, and from each lets every majority go on alone. */

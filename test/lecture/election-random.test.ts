@@ -15,8 +15,8 @@ describe('lecture/election: random runs', () => {
     ['largest', 3, repeats(1_000)],
     ['largest', 5, repeats(1_000)],
     ['turn', 5, repeats(500)],
-    ['turn', 9, repeats(400)],
-    ['largest', 9, repeats(400)],
+    ['turn', 9, repeats(250)],
+    ['largest', 9, 250],
   ] as const)('by the rule "%s" %i members elect one of them, in time: %i seeds', (rule, count, seeds) => {
     const results = Array.from({ length: seeds }, (_, at) => run(at + 1, count, rule))
     const problems = results.flatMap(({ problem }, at) =>

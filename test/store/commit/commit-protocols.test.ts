@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
 import { allOf, type SiteSet, siteCount, sitesOf } from '../../../src/store/commit/sites.ts'
+import { nightly } from '../../support/nightly.ts'
 import { type E3pcLimits, E3pcRuns, type Mistake, undecided } from './e3pc-model.ts'
 import { type Faults, isStuck, threePhaseModel } from './three-phase-model.ts'
 
