@@ -1,83 +1,12 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
+import { ACTIONS } from './actions.ts'
 import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
-/** Options of a machine that is not well, each with what its value looks like. */
-const CLOCK = { speed: /^(?=.*[1-9])\d+(?:\.\d+)?$/, wall: /^[+-]?\d+(?:\.\d+)?(?:ms|s|min)$/ }
-const DISK = { error: /^\d+(?:\.\d+)?%$/, stall: /^\d+(?:\.\d+)?(?:ms|s|min)$/, full: /^yes$/ }
-const COUNT = { majority: /^no$/ }
-const WORK = { pieces: /^[1-9]\d{0,2}$/ }
-const BELIEVE = { times: /^[1-9]\d{0,4}$/ }
-
-/** For each action: its kind of target, the number of targets, and its options (null for those of `impair`). */
-const ACTIONS = {
-  cut: ['link', 1, ['from']],
-  join: ['link', 1, []],
-  impair: ['link', 1, null],
-  clear: ['link', 1, []],
-  partition: ['groups', 1, []],
-  heal: ['groups', 0, []],
-  kill: ['node', 1, []],
-  stop: ['node', 1, []],
-  start: ['node', 1, []],
-  restart: ['node', 1, []],
-  'power-off': ['node', 1, []],
-  rot: ['node', 1, []],
-  backup: ['node', 1, []],
-  restore: ['node', 1, []],
-  pause: ['node', 1, []],
-  continue: ['node', 1, []],
-  clock: ['node', 1, Object.keys(CLOCK)],
-  disk: ['node', 1, Object.keys(DISK)],
-  ping: ['node', 2, ['every']],
-  call: ['node', 2, ['every']],
-  iperf: ['node', 2, []],
-  hold: ['node', 2, ['as']],
-  commit: ['nodes', 2, ['by']],
-  elect: ['node', 1, []],
-  found: ['nodes', 1, ['device']],
-  count: ['nodes', 2, ['every', ...Object.keys(COUNT)]],
-  work: ['nodes', 1, ['pieces']],
-  believe: ['nodes', 2, ['that', 'times']],
-} as const satisfies Record<
-  LabAction,
-  readonly ['link' | 'node' | 'nodes' | 'groups', number, readonly string[] | null]
->
-
 /** Protocols of `commit`; the first one by default. */
 export const COMMIT_PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const
-
-/** Actions performed by programs on nodes. */
-const OF_PROGRAMS: readonly LabAction[] = [
-  'ping',
-  'call',
-  'iperf',
-  'hold',
-  'commit',
-  'elect',
-  'found',
-  'count',
-  'work',
-  'believe',
-]
-
-/** Actions that can have a duration, `for=`, after which they are undone or over. */
-const PASSING: readonly LabAction[] = [
-  'cut',
-  'impair',
-  'partition',
-  'kill',
-  'stop',
-  'power-off',
-  'rot',
-  'restore',
-  'pause',
-  'clock',
-  'disk',
-  'iperf',
-]
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 }
 
@@ -117,7 +46,8 @@ export function readEvent(when: string, what: string, topology: Topology): LabEv
 }
 
 function readDuration(action: LabAction, text: string): number {
-  if (!PASSING.includes(action)) throw new RangeError(`${action} takes no "for"`)
+  if (ACTIONS[action].undo === undefined && action !== 'iperf')
+    throw new RangeError(`${action} takes no "for"`)
   const forMs = readTimeMs(text)
   if (forMs === null) throw new RangeError(`"${text}" is no time: write "for=2s"`)
   return forMs
@@ -131,7 +61,7 @@ export function eventText({ atMs, action, targets, options, forMs }: LabEvent): 
 }
 
 function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
-  const [kind, count] = ACTIONS[action]
+  const [kind, count] = ACTIONS[action].targets
   const isOpen = kind === 'groups' || kind === 'nodes'
   const enough = isOpen ? targets.length >= count : targets.length === count
   if (!enough) throw new RangeError(`${action} takes ${count} ${isOpen ? 'or more ' : ''}${kind}`)
@@ -141,16 +71,16 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
       throw new RangeError(
         `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
       )
-  const idle = targets.find(name => OF_PROGRAMS.includes(action) && nodeOf(topology, name).kind === 'switch')
+  const idle = targets.find(name => ACTIONS[action].isProgram && nodeOf(topology, name).kind === 'switch')
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
   if (action === 'iperf' && !nodeOf(topology, targets[1]!).services['iperf'])
     throw new RangeError(`iperf: ${targets[1]} has no server for it; write "services: [iperf]" there`)
 }
 
 function checkOptions({ action, targets, options }: LabEvent, topology: Topology): void {
-  const known: readonly string[] | null = ACTIONS[action][2]
-  if (known === null) return void parseImpairOptions(options)
-  const unknown = Object.keys(options).find(key => !known.includes(key))
+  if (action === 'impair') return void parseImpairOptions(options)
+  const forms = ACTIONS[action].options ?? {}
+  const unknown = Object.keys(options).find(key => !Object.hasOwn(forms, key))
   if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
   if (options['every'] !== undefined && !(readTimeMs(options['every'])! > 0))
     throw new RangeError(`"${options['every']}" is no time: write "every=200ms"`)
@@ -168,14 +98,7 @@ function checkOptions({ action, targets, options }: LabEvent, topology: Topology
     if (!ends.includes(from))
       throw new RangeError(`"${from}" is no end of ${link.name}${suggestion(from, ends)}`)
   }
-  const forms: Partial<Record<LabAction, Readonly<Record<string, RegExp>>>> = {
-    clock: CLOCK,
-    disk: DISK,
-    count: COUNT,
-    work: WORK,
-    believe: BELIEVE,
-  }
-  for (const [key, form] of Object.entries(forms[action] ?? {}))
+  for (const [key, form] of Object.entries(forms))
     if (options[key] !== undefined && !form.test(options[key]))
       throw new RangeError(`${action}: "${options[key]}" is no value for "${key}"`)
 }

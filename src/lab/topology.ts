@@ -1,5 +1,7 @@
 /** A lab as plain values with everything filled in: what the file said, and what it left to us. */
+
 import type { NodeConfigInput } from '../node/config-schema.ts'
+import type { LabAction } from './actions.ts'
 import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'
 
@@ -85,35 +87,7 @@ export interface LabLink {
   readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
 }
 
-export type LabAction =
-  | 'cut'
-  | 'join'
-  | 'impair'
-  | 'clear'
-  | 'partition'
-  | 'heal'
-  | 'kill'
-  | 'stop'
-  | 'start'
-  | 'restart'
-  | 'power-off'
-  | 'rot'
-  | 'backup'
-  | 'restore'
-  | 'pause'
-  | 'continue'
-  | 'clock'
-  | 'disk'
-  | 'ping'
-  | 'call'
-  | 'hold'
-  | 'commit'
-  | 'elect'
-  | 'found'
-  | 'count'
-  | 'work'
-  | 'believe'
-  | 'iperf'
+export type { LabAction }
 
 /** An event in the file, as `at 5s: cut n1--n2`. */
 export interface LabEvent {

@@ -6,6 +6,7 @@
 import { StackError } from '../base/errors.ts'
 import { Prng, type Random } from '../base/prng.ts'
 import { after, milliseconds } from '../base/time.ts'
+import { ACTIONS, type LabAction } from '../lab/actions.ts'
 import { COMMIT_PROTOCOLS, readEvent, readTimeMs } from '../lab/events.ts'
 import type { LabSite } from '../lab/inproc-foreground.ts'
 import { InprocLab, type NodePlace } from '../lab/inproc-lab.ts'
@@ -22,7 +23,8 @@ import { type CountReport, LabGroups, loggingWorld } from './lab-groups.ts'
 import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
 import { LabMembers, WORK_PIECES } from './lab-members.ts'
 import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
-import { faultEnd, isOfMachine, playOnMachine } from './machine-faults.ts'
+import type { VirtualMachine } from './machine.ts'
+import { faultEnd, skewClock, spoilDisk } from './machine-faults.ts'
 import type { Platter } from './platter.ts'
 import { rotLog } from './rot.ts'
 import type { World } from './world.ts'
@@ -172,7 +174,8 @@ export class Simulation implements LiveLab {
     const lab = await InprocLab.start({ ...topology, nodes }, where)
     const simulation = new Simulation(world, lab, say, elections, mayPlay)
     started = simulation
-    if (!isSilent && !simulation.events.some(isTraffic)) simulation.traffic.betweenNeighbours()
+    if (!isSilent && !simulation.events.some(({ action }) => ACTIONS[action].isProgram))
+      simulation.traffic.betweenNeighbours()
     return simulation
   }
 
@@ -264,38 +267,51 @@ export class Simulation implements LiveLab {
     // A clock or disk without options is as it should be.
     const end = (action === 'clock' || action === 'disk') && values.length === 0 ? ['is well again'] : values
     this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${[action, ...targets, ...end].join(' ')}`)
-    if (event.action === 'hold')
-      this.traffic.hold(targets[0]!, targets[1]!, options['as'] === 'master', this.say)
-    else if (event.action === 'commit')
-      this.commits.begin(targets, (options['by'] ?? COMMIT_PROTOCOLS[0]) as CommitProtocol)
-    else if (event.action === 'elect') this.elections.begin(this.lab.node(targets[0]!))
-    else if (event.action === 'work') this.members.begin(targets, Number(options['pieces'] ?? WORK_PIECES))
-    else if (event.action === 'believe') this.fallacies.begin(targets, options)
-    else if (event.action === 'found') this.groups.found(targets, options['device'])
-    else if (event.action === 'count') {
-      const [from, ...stores] = targets
-      this.groups.count(from!, stores, readTimeMs(options['every'] ?? '1s')!, options['majority'] !== 'no')
-    } else if (event.action === 'iperf') return this.iperf.begin(targets[0]!, targets[1]!, event.forMs)
-    else if (isTraffic(event)) this.traffic.begin(event.action, targets[0]!, targets[1]!, options['every'])
-    else if (isOfMachine(event)) {
-      // Only what runs can stand still.
-      if (action === 'pause') this.lab.node(targets[0]!)
-      playOnMachine(this.world.machine(targets[0]!), event, this.random)
-    } else if (action === 'power-off') {
-      await this.lab.killNode(targets[0]!)
-      this.world.machine(targets[0]!).disk.losePower()
-    } else if (action === 'backup') {
-      this.backups.set(targets[0]!, this.world.machine(targets[0]!).disk.platter.copy())
-    } else if (action === 'restore') {
-      const backup = this.backups.get(targets[0]!)
-      if (backup === undefined) throw new StackError('ERR_NOT_FOUND', `there is no backup of ${targets[0]}`)
-      await this.lab.killNode(targets[0]!)
-      this.world.machine(targets[0]!).disk.platter.restore(backup)
-    } else if (action === 'rot') {
-      await this.lab.killNode(targets[0]!)
-      rotLog(this.world.machine(targets[0]!).disk.platter, this.random)
-    } else await this.lab.play(event)
-    if (event.forMs !== undefined) this.plan(faultEnd(event, this.topology))
+    const player = this.players[action]
+    await (player === undefined ? this.lab.play(event) : player(targets[0]!, event))
+    if (event.forMs !== undefined && ACTIONS[action].undo !== undefined)
+      this.plan(faultEnd(event, this.topology))
+  }
+
+  /** Actions that only a simulation has, or that do more there. The lab plays the others. */
+  private readonly players: Partial<Record<LabAction, (first: string, event: LabEvent) => unknown>> = {
+    ping: (from, { targets, options }) => this.traffic.begin('ping', from, targets[1]!, options['every']),
+    call: (from, { targets, options }) => this.traffic.begin('call', from, targets[1]!, options['every']),
+    hold: (from, { targets, options }) =>
+      this.traffic.hold(from, targets[1]!, options['as'] === 'master', this.say),
+    iperf: (from, { targets, forMs }) => this.iperf.begin(from, targets[1]!, forMs),
+    commit: (_, { targets, options }) =>
+      this.commits.begin(targets, (options['by'] ?? COMMIT_PROTOCOLS[0]) as CommitProtocol),
+    elect: name => this.elections.begin(this.lab.node(name)),
+    work: (_, { targets, options }) => this.members.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
+    believe: (_, { targets, options }) => this.fallacies.begin(targets, options),
+    found: (_, { targets, options }) => this.groups.found(targets, options['device']),
+    count: (from, { targets, options: { every = '1s', majority } }) =>
+      this.groups.count(from, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
+    pause: name => {
+      // Throws unless the node runs.
+      this.lab.node(name)
+      this.world.machine(name).isPaused = true
+    },
+    continue: name => {
+      this.world.machine(name).isPaused = false
+    },
+    clock: (name, { options }) => skewClock(this.world.machine(name), options),
+    disk: (name, { options }) => spoilDisk(this.world.machine(name), options, this.random),
+    'power-off': async name => (await this.diskOfKilled(name)).losePower(),
+    rot: async name => rotLog((await this.diskOfKilled(name)).platter, this.random),
+    backup: name => this.backups.set(name, this.world.machine(name).disk.platter.copy()),
+    restore: async name => {
+      const backup = this.backups.get(name)
+      if (backup === undefined) throw new StackError('ERR_NOT_FOUND', `there is no backup of ${name}`)
+      const { platter } = await this.diskOfKilled(name)
+      platter.restore(backup)
+    },
+  }
+
+  private async diskOfKilled(name: string): Promise<VirtualMachine['disk']> {
+    await this.lab.killNode(name)
+    return this.world.machine(name).disk
   }
 
   private plan(event: LabEvent): void {
@@ -347,21 +363,4 @@ export class Simulation implements LiveLab {
       commands,
     }
   }
-}
-
-const TRAFFIC = [
-  'ping',
-  'call',
-  'iperf',
-  'hold',
-  'commit',
-  'elect',
-  'found',
-  'count',
-  'work',
-  'believe',
-] as const
-
-function isTraffic(event: LabEvent): event is LabEvent & { action: (typeof TRAFFIC)[number] } {
-  return (TRAFFIC as readonly string[]).includes(event.action)
 }

@@ -1,26 +1,14 @@
-/** The machine faults of a lab file: power loss, pauses, bad clocks and bad disks. */
+/** The machine faults of a lab file: bad clocks and bad disks; and the end of any fault. */
 import type { Random } from '../base/prng.ts'
+import { ACTIONS } from '../lab/actions.ts'
 import { readTimeMs } from '../lab/events.ts'
-import { findLink, type LabAction, type LabEvent, type Topology } from '../lab/topology.ts'
+import { findLink, type LabEvent, type Topology } from '../lab/topology.ts'
 import type { VirtualMachine } from './machine.ts'
 
-const ACTIONS = ['pause', 'continue', 'clock', 'disk'] as const
-type MachineAction = (typeof ACTIONS)[number]
-
-export const isOfMachine = (event: LabEvent): event is LabEvent & { action: MachineAction } =>
-  (ACTIONS as readonly LabAction[]).includes(event.action)
-
-/** @param random - decides which operations of a disk fail */
-export function playOnMachine(
-  machine: VirtualMachine,
-  { action, options }: LabEvent & { action: MachineAction },
-  random: Random,
-): void {
-  if (action === 'clock') {
-    machine.clockSpeed = Number(options['speed'] ?? 1)
-    machine.wallErrorMs = signedMs(options['wall'] ?? '0s')
-  } else if (action === 'disk') spoilDisk(machine, options, random)
-  else machine.isPaused = action === 'pause'
+/** Without options the clock is right again. */
+export function skewClock(machine: VirtualMachine, options: LabEvent['options']): void {
+  machine.clockSpeed = Number(options['speed'] ?? 1)
+  machine.wallErrorMs = signedMs(options['wall'] ?? '0s')
 }
 
 function signedMs(text: string): number {
@@ -28,8 +16,8 @@ function signedMs(text: string): number {
   return text.startsWith('-') ? -ms : ms
 }
 
-/** Without options the disk is healthy again. */
-function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options'], random: Random): void {
+/** Without options the disk is healthy again. @param random - decides which operations fail */
+export function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options'], random: Random): void {
   const { settings, platter } = disk
   const share = Number.parseFloat(options['error'] ?? '0') / 100
   const stallMs = readTimeMs(options['stall'] ?? '0s')!
@@ -43,26 +31,12 @@ function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options'], rando
         }
 }
 
-const OPPOSITES: Partial<Record<LabAction, LabAction>> = {
-  cut: 'join',
-  partition: 'heal',
-  kill: 'start',
-  stop: 'start',
-  'power-off': 'start',
-  rot: 'start',
-  restore: 'start',
-  pause: 'continue',
-  clock: 'clock',
-  disk: 'disk',
-}
-
 /** The event that undoes an event with a duration. Links return to the settings in the file. */
 export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
   const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
-  if (action !== 'impair') return { ...end, action: OPPOSITES[action]! }
-  const impair = findLink(topology, targets[0]!)!.impair
+  const impair = action === 'impair' ? findLink(topology, targets[0]!)!.impair : null
   // The module reads what a file says, texts or numbers.
   return impair === null
-    ? { ...end, action: 'clear' }
+    ? { ...end, action: ACTIONS[action].undo! }
     : { ...end, action: 'impair', options: impair as LabEvent['options'] }
 }
