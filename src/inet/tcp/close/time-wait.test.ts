@@ -132,8 +132,7 @@ describe('tcp/time-wait', () => {
     expect(4 * TW_WORDS).toBe(68)
     const table = new TimeWaitTable(65_536, 3)
     for (let number = 0; number < 65_536; number++) table.add(connection(number), 0, number)
-    const { index } = table as unknown as { index: object }
-    const arrays = [...Object.values(table), ...Object.values(index)]
+    const arrays = Object.values(table)
     const bytes = arrays.reduce<number>(
       (sum, each) => sum + (each instanceof Int32Array ? each.byteLength : 0),
       0,

@@ -6,7 +6,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { ipMarks } from '../../../transport/settings.ts'
-import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleIndex } from '../tables/tuple-index.ts'
+import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleTable } from '../tables/tuple-table.ts'
 import type { Tcb } from '../tcb.ts'
 
 /** Word offsets in a record: `words[index + TW_RCV_NXT]`. Four words each, as in a control block: */
@@ -34,54 +34,21 @@ export const TW_WORDS = 17
 /** Bit of {@link TW_FLAGS}: both sides send timestamps. */
 export const TW_TIMESTAMPS = 1
 
-const RECORDS_MIN = 64
-
-export class TimeWaitTable {
+export class TimeWaitTable extends TupleTable {
   /** Records that may be in use. */
   limit: number
-  /** All records. Read it anew after {@link add}: growing replaces it. */
-  words = new Int32Array(RECORDS_MIN * TW_WORDS)
-  private readonly index: TupleIndex
   private oldest = 0
   private newest = 0
-  /** Records that were never used begin here. */
-  private fresh = 0
-  /** A record that is free, plus one; in its first word the next. */
-  private free = 0
 
   /** @param seed - random and secret */
   constructor(limit: number, seed: number) {
+    super(TW_WORDS, seed)
     this.limit = limit
-    this.index = new TupleIndex(TW_WORDS, seed)
-  }
-
-  get size(): number {
-    return this.index.size
   }
 
   /** The next {@link add} takes the place of the oldest. */
   get full(): boolean {
     return this.size >= this.limit
-  }
-
-  /** @returns the index of the record's first word, -1 if there is none. @param at - of a control block */
-  find(words: Int32Array, at: number, ports: number): number {
-    return this.index.find(this.words, words, at, ports)
-  }
-
-  /** As {@link find}: remote words, local words, ports. */
-  findTuple(
-    r0: number,
-    r1: number,
-    r2: number,
-    r3: number,
-    l0: number,
-    l1: number,
-    l2: number,
-    l3: number,
-    ports: number,
-  ): number {
-    return this.index.findTuple(this.words, r0, r1, r2, r3, l0, l1, l2, l3, ports)
   }
 
   /**
@@ -108,7 +75,7 @@ export class TimeWaitTable {
     own[at + TW_TS_RECENT] = tcb.tsRecent
     own[at + TW_FLAGS] = flags
     own[at + TW_MARKS] = ipMarks(tcb.settings)
-    this.index.add(own, at / TW_WORDS)
+    this.enter(at)
     this.append(at, deadlineMs)
     return at
   }
@@ -121,11 +88,9 @@ export class TimeWaitTable {
 
   remove(index: number): void {
     assert(this.isUsed(index), 'a TIME-WAIT record is removed twice')
-    this.index.remove(this.words, index / TW_WORDS)
+    this.release(index)
     this.takeOut(index)
     this.words[index + NEWER] = -1
-    this.words[index] = this.free
-    this.free = index + 1
   }
 
   /** Removes every record whose deadline has come. @returns how many */
@@ -141,11 +106,6 @@ export class TimeWaitTable {
   /** When to call {@link expire} next; null if nothing waits. */
   pollAt(): number | null {
     return this.oldest === 0 ? null : this.words[this.oldest - 1 + TW_DEADLINE]!
-  }
-
-  /** Every record, in no order; `fn` may remove the one that it is given, and must not add. */
-  each(fn: (index: number) => void): void {
-    this.index.each(fn)
   }
 
   private isUsed(index: number): boolean {
@@ -170,21 +130,5 @@ export class TimeWaitTable {
     else own[older - 1 + NEWER] = newer
     if (newer === 0) this.newest = older
     else own[newer - 1 + OLDER] = older
-  }
-
-  private allocate(): number {
-    if (this.free !== 0) {
-      const at = this.free - 1
-      this.free = this.words[at]!
-      return at
-    }
-    if (this.fresh === this.words.length) {
-      const larger = new Int32Array(2 * this.words.length)
-      larger.set(this.words)
-      this.words = larger
-    }
-    const at = this.fresh
-    this.fresh += TW_WORDS
-    return at
   }
 }

@@ -130,8 +130,8 @@ describe('tcp/half-open', () => {
     const table = new HalfOpenTable(65_536, 1)
     for (let number = 0; number < 65_536; number++)
       table.schedule(table.add(peer(number), 2, PORTS, 0), 1_000 + number, 0)
-    const { index, wheel } = table as unknown as Record<string, Record<string, unknown>>
-    const arrays = [table, index!, wheel!].flatMap(part => Object.values(part))
+    const { wheel } = table as unknown as Record<string, Record<string, unknown>>
+    const arrays = [table, wheel!].flatMap(part => Object.values(part))
     const bytes = arrays.reduce<number>(
       (sum, each) => sum + (each instanceof Int32Array ? each.byteLength : 0),
       0,
@@ -149,7 +149,7 @@ describe('tcp/half-open', () => {
     expect(table.findTuple(...words, PORTS)).toBe(index)
     table.remove(index)
     // With all in one bucket, so to speak, every word is compared, not only hashed.
-    const { index: inner } = table as unknown as { index: { hash: { of(): number } } }
+    const inner = table as unknown as { hash: { of(): number } }
     inner.hash.of = () => 0
     const again = table.add(peer(1), 2, PORTS, 5)
     expect(table.findTuple(...words, PORTS)).toBe(again)

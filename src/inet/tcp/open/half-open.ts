@@ -6,7 +6,7 @@
 import { assert } from '../../../base/assert.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { DeadlineWheel } from '../tables/timer-wheel.ts'
-import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleIndex } from '../tables/tuple-index.ts'
+import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleTable } from '../tables/tuple-table.ts'
 
 /** Word offsets in a record: `words[index + HO_ISS]`. Four words each, as in a control block: */
 export const HO_REMOTE = REC_REMOTE
@@ -42,49 +42,16 @@ export const HO_CHALLENGE = REC_OWN + 12
 export const HO_FAMILY = REC_OWN + 13
 export const HO_WORDS = 23
 
-const RECORDS_MIN = 64
-
-export class HalfOpenTable {
+export class HalfOpenTable extends TupleTable {
   /** Records that may be in use; lowering it drops none. */
   limit: number
-  /** All records. Read it anew after {@link add}: growing replaces it. */
-  words = new Int32Array(RECORDS_MIN * HO_WORDS)
-  private readonly index: TupleIndex
   /** The entry of a record is its number plus one. */
   private readonly wheel = new DeadlineWheel()
-  /** Records that were never used begin here. */
-  private fresh = 0
-  /** A record that is free, plus one; in its first word the next. */
-  private free = 0
 
   /** @param seed - random and secret */
   constructor(limit: number, seed: number) {
+    super(HO_WORDS, seed)
     this.limit = limit
-    this.index = new TupleIndex(HO_WORDS, seed)
-  }
-
-  get size(): number {
-    return this.index.size
-  }
-
-  /** @returns the index of the record's first word, -1 if there is none. @param at - of a control block */
-  find(words: Int32Array, at: number, ports: number): number {
-    return this.index.find(this.words, words, at, ports)
-  }
-
-  /** As {@link find}: remote words, local words, ports. */
-  findTuple(
-    r0: number,
-    r1: number,
-    r2: number,
-    r3: number,
-    l0: number,
-    l1: number,
-    l2: number,
-    l3: number,
-    ports: number,
-  ): number {
-    return this.index.findTuple(this.words, r0, r1, r2, r3, l0, l1, l2, l3, ports)
   }
 
   /**
@@ -103,7 +70,7 @@ export class HalfOpenTable {
     own[rec + HO_PORTS] = ports
     for (let i = REC_OWN; i < HO_WORDS; i++) own[rec + i] = 0
     own[rec + HO_BEGAN_AT] = nowMs
-    this.index.add(own, rec / HO_WORDS)
+    this.enter(rec)
     return rec
   }
 
@@ -114,11 +81,9 @@ export class HalfOpenTable {
 
   remove(index: number): void {
     assert(this.words[index + HO_FAMILY]! >= 0, 'a half-open record is removed twice')
-    this.index.remove(this.words, index / HO_WORDS)
+    this.release(index)
     this.wheel.clear(index / HO_WORDS + 1)
     this.words[index + HO_FAMILY] = -1
-    this.words[index] = this.free
-    this.free = index + 1
   }
 
   /** Calls `fn` with every record whose deadline has come: it schedules the record anew or removes it. */
@@ -130,26 +95,5 @@ export class HalfOpenTable {
   /** When to call {@link expire} next; null if nothing waits. */
   pollAt(): number | null {
     return this.wheel.pollAt()
-  }
-
-  /** Every record, in no order; `fn` may remove the one that it is given, and must not add. */
-  each(fn: (index: number) => void): void {
-    this.index.each(fn)
-  }
-
-  private allocate(): number {
-    if (this.free !== 0) {
-      const rec = this.free - 1
-      this.free = this.words[rec]!
-      return rec
-    }
-    if (this.fresh === this.words.length) {
-      const larger = new Int32Array(2 * this.words.length)
-      larger.set(this.words)
-      this.words = larger
-    }
-    const rec = this.fresh
-    this.fresh += HO_WORDS
-    return rec
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Finds fixed-stride records by addresses and ports: chains in buckets, all of it int32 words. A record begins with the
- * four words of the remote address, the four of the local one, both as in a control block, and the ports. The rest
- * belongs to the owner, which also holds the records: they may move to a larger array at any time.
+ * Records of a fixed size, found by addresses and ports: chains in buckets, all of it int32 words. A record begins with
+ * the four words of the remote address, the four of the local one, both as in a control block, and the ports. The rest
+ * belongs to the subclass.
  */
 import { assert } from '../../../base/assert.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
@@ -11,7 +11,7 @@ import { TUPLE_HASH_BITS, TupleHash } from './tuple-hash.ts'
 export const REC_REMOTE = 0
 export const REC_LOCAL = 4
 export const REC_PORTS = 8
-/** First word that is the owner's. */
+/** First word that is the subclass's. */
 export const REC_OWN = 9
 
 const RECORDS_MIN = 64
@@ -19,28 +19,34 @@ const RECORDS_MIN = 64
 const CHAIN_MAX = 12
 
 /** Records are numbered from 0; number n begins at word `n * stride`. */
-export class TupleIndex {
+export class TupleTable {
   size = 0
+  /** All records. Read it anew after adding one: growing replaces it. */
+  words: Int32Array
+  /** Records that were never used begin here. */
+  private fresh = 0
+  /** A record that is free, plus one; in its first word the next. */
+  private free = 0
   private readonly stride: number
   private readonly hash: TupleHash
   /** First record of each bucket, plus one; 0 if there is none. */
-  private heads = new Int32Array(RECORDS_MIN)
+  private heads: Int32Array = new Int32Array(RECORDS_MIN)
   /** The next of the bucket after each record, plus one. */
-  private links = new Int32Array(RECORDS_MIN)
+  private links: Int32Array = new Int32Array(RECORDS_MIN)
   /** Additions until another hash may be taken, so that it cannot be had taken all the time. */
   private untilRekey = 0
 
   /** @param stride - words of a record; @param seed - random and secret */
   constructor(stride: number, seed: number) {
     this.stride = stride
+    this.words = new Int32Array(RECORDS_MIN * stride)
     this.hash = new TupleHash(seed)
   }
 
   /** @returns where the record begins, -1 if there is none. @param at - of a control block */
-  find(records: Int32Array, words: Int32Array, at: number, ports: number): number {
+  find(words: Int32Array, at: number, ports: number): number {
     if (this.size === 0) return -1
     return this.findTuple(
-      records,
       words[at + REMOTE]!,
       words[at + REMOTE + 1]!,
       words[at + REMOTE + 2]!,
@@ -54,7 +60,6 @@ export class TupleIndex {
   }
 
   findTuple(
-    records: Int32Array,
     r0: number,
     r1: number,
     r2: number,
@@ -66,6 +71,7 @@ export class TupleIndex {
     ports: number,
   ): number {
     if (this.size === 0) return -1
+    const records = this.words
     const bucket = this.hash.of(r0, r1, r2, r3, l0, l1, l2, l3, ports) & (this.heads.length - 1)
     for (let link = this.heads[bucket]!; link !== 0; link = this.links[link - 1]!) {
       const at = (link - 1) * this.stride
@@ -85,16 +91,27 @@ export class TupleIndex {
     return -1
   }
 
-  /** Enters a record whose tuple is set and that no other has. */
-  add(records: Int32Array, number: number): void {
-    if (number >= this.links.length) {
-      const larger = new Int32Array(2 * Math.max(number, this.links.length))
-      larger.set(this.links)
-      this.links = larger
+  /** @returns where an unused record begins. Set its tuple, then {@link enter} it */
+  protected allocate(): number {
+    if (this.free !== 0) {
+      const at = this.free - 1
+      this.free = this.words[at]!
+      return at
     }
+    if (this.fresh === this.words.length) {
+      this.words = doubled(this.words)
+      this.links = doubled(this.links)
+    }
+    this.fresh += this.stride
+    return this.fresh - this.stride
+  }
+
+  /** Enters a record whose tuple is set and that no other has. */
+  protected enter(at: number): void {
+    const number = at / this.stride
     if (this.size >= this.heads.length && this.heads.length < 1 << TUPLE_HASH_BITS)
-      this.rebuild(records, 2 * this.heads.length)
-    const bucket = this.bucketOf(records, number)
+      this.rebuild(2 * this.heads.length)
+    const bucket = this.bucketOf(number)
     let length = 0
     for (let link = this.heads[bucket]!; link !== 0; link = this.links[link - 1]!) length++
     this.links[number] = this.heads[bucket]!
@@ -104,12 +121,13 @@ export class TupleIndex {
     if (length < CHAIN_MAX + 4 * (this.size / this.heads.length) || this.untilRekey > 0) return
     this.untilRekey = this.size
     this.hash.rekey()
-    this.rebuild(records, this.heads.length)
+    this.rebuild(this.heads.length)
   }
 
-  /** Takes a record out that is in, before its tuple changes. */
-  remove(records: Int32Array, number: number): void {
-    const bucket = this.bucketOf(records, number)
+  /** Frees a record that was entered. */
+  protected release(at: number): void {
+    const number = at / this.stride
+    const bucket = this.bucketOf(number)
     const first = this.heads[bucket]!
     if (first === number + 1) this.heads[bucket] = this.links[number]!
     else {
@@ -119,9 +137,11 @@ export class TupleIndex {
       this.links[before] = this.links[number]!
     }
     this.size--
+    this.words[at] = this.free
+    this.free = at + 1
   }
 
-  /** Calls `fn` with where each record begins, in no order; `fn` may remove that record. */
+  /** Calls `fn` with where each record begins, in no order; `fn` may remove that record, and must not add one. */
   each(fn: (at: number) => void): void {
     for (let bucket = 0; bucket < this.heads.length; bucket++) {
       for (let link = this.heads[bucket]!; link !== 0; ) {
@@ -132,7 +152,8 @@ export class TupleIndex {
     }
   }
 
-  private bucketOf(records: Int32Array, number: number): number {
+  private bucketOf(number: number): number {
+    const records = this.words
     const at = number * this.stride
     const hash = this.hash.of(
       records[at]!,
@@ -148,17 +169,23 @@ export class TupleIndex {
     return hash & (this.heads.length - 1)
   }
 
-  private rebuild(records: Int32Array, count: number): void {
+  private rebuild(count: number): void {
     const old = this.heads
     this.heads = new Int32Array(count)
     for (let i = 0; i < old.length; i++) {
       for (let link = old[i]!; link !== 0; ) {
         const number = link - 1
         link = this.links[number]!
-        const bucket = this.bucketOf(records, number)
+        const bucket = this.bucketOf(number)
         this.links[number] = this.heads[bucket]!
         this.heads[bucket] = number + 1
       }
     }
   }
+}
+
+function doubled(words: Int32Array): Int32Array {
+  const larger = new Int32Array(2 * words.length)
+  larger.set(words)
+  return larger
 }
