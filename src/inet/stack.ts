@@ -84,8 +84,10 @@ export class InetStack {
   private readonly tcpControl: Stream
   private readonly udpControl: Stream
   private readonly icmpControl: Stream
-  /** Streams that this stack opened, in the order in which they are closed. */
-  private readonly own: readonly Stream[]
+  /** Control streams of the transports. They close while the links still work, so that peers get their resets. */
+  private readonly above: readonly Stream[]
+  /** Streams of IP and the loopback link. They close in this order, after the links are detached. */
+  private readonly below: readonly Stream[]
   /** Number of each link below IP, by its name. */
   private readonly links = new Map<string, number>()
   private balancer: Balancer | null = null
@@ -129,16 +131,8 @@ export class InetStack {
     this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
     const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)
     this.icmpControl.link(ipForIcmp)
-    this.own = [
-      this.tcpControl,
-      this.udpControl,
-      this.icmpControl,
-      ipForTcp,
-      ipForUdp,
-      ipForIcmp,
-      control,
-      loopback,
-    ]
+    this.above = [this.tcpControl, this.udpControl, this.icmpControl]
+    this.below = [ipForTcp, ipForUdp, ipForIcmp, control, loopback]
   }
 
   /**
@@ -312,10 +306,10 @@ export class InetStack {
     if (this.closed) return
     this.closed = true
     this.balancer?.close()
-    for (const stream of this.own.slice(0, 3)) stream.close()
+    for (const stream of this.above) stream.close()
     for (const id of [...this.ipControl.linked.keys()]) this.ipControl.unlink(id)
     this.links.clear()
-    for (const stream of this.own.slice(3)) stream.close()
+    for (const stream of this.below) stream.close()
     for (const name of REGISTERED) this.runtime.registry.unregister(name)
   }
 }
