@@ -8,11 +8,5 @@ export const seqAdd = (a: number, n: number): number => (a + n) | 0
 /** How far `a` lies behind `b`: `a - b`, negative if it lies before. */
 export const seqDiff = (a: number, b: number): number => (a - b) | 0
 export const seqLt = (a: number, b: number): boolean => ((a - b) | 0) < 0
-export const seqLeq = (a: number, b: number): boolean => ((a - b) | 0) <= 0
 export const seqGt = (a: number, b: number): boolean => ((a - b) | 0) > 0
 export const seqGeq = (a: number, b: number): boolean => ((a - b) | 0) >= 0
-export const seqMax = (a: number, b: number): number => (((a - b) | 0) > 0 ? a : b)
-export const seqMin = (a: number, b: number): number => (((a - b) | 0) < 0 ? a : b)
-/** Whether `low <= a < high`. */
-export const seqIn = (a: number, low: number, high: number): boolean =>
-  ((a - low) | 0) >= 0 && ((a - high) | 0) < 0

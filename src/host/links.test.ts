@@ -142,9 +142,6 @@ describe.skipIf(reason !== '')(titled('host/links as ip(8) sees them', reason), 
     expect(six).toMatchObject({ prefixlen: 64, nodad: true })
     expect(six).not.toHaveProperty('tentative')
     expect(links.addresses('v0')).toEqual(expect.arrayContaining(['10.82.0.1/24', 'fd82::1/64']))
-    links.addAddress('v0', '10.82.9.1/32')
-    links.removeAddress('v0', '10.82.9.1/32')
-    expect(links.addresses('v0')).not.toContain('10.82.9.1/32')
   })
 
   it('routes by gateway, by device, with MTU, metric and source; replaced and removed', () => {
@@ -174,12 +171,10 @@ describe.skipIf(reason !== '')(titled('host/links as ip(8) sees them', reason), 
     expect(ip(names[0], '-6', 'route', 'show', 'default')).toEqual([])
   })
 
-  it('renames, moves to another namespace, removes', () => {
+  it('renames and removes', () => {
     const { fd } = openTun(shim, { name: 'm%d', namespace: links.namespace })
     links.rename('m0', 'moved')
-    links.moveToNamespace('moved', other)
-    expect(links.find('moved')).toBeNull()
-    expect(ip(names[1], 'link', 'show', 'dev', 'moved')).toHaveLength(1)
+    expect(ip(names[0], 'link', 'show', 'dev', 'moved')).toHaveLength(1)
     expect(shim.fdClose(fd)).toBe(0)
     links.createVeth('gone', { name: 'gone2' })
     links.remove('gone')
@@ -213,9 +208,6 @@ describe.skipIf(reason !== '')(titled('host/links as ip(8) sees them', reason), 
       code: 'ERR_BAD_ARGUMENT',
     })
     expect(refused(() => new LinkControl(shim, '/run/netns/nope'))).toMatchObject({ code: 'ERR_NOT_FOUND' })
-    expect(refused(() => links.moveToNamespace('v0', '/run/netns/nope'))).toMatchObject({
-      code: 'ERR_NOT_FOUND',
-    })
     const closed = new LinkControl(shim)
     closed.close()
     closed.close()

@@ -19,7 +19,6 @@ import {
 import {
   type AddressChange,
   encodeAddressAdd,
-  encodeAddressDelete,
   encodeAddressQuery,
   encodeLinkChange,
   encodeLinkCreate,
@@ -209,13 +208,6 @@ export class LinkControl {
     this.#change(`rename ${name} to ${newName}`, name, { name: newName })
   }
 
-  /** Moves a link; it arrives down and without addresses. */
-  moveToNamespace(name: string, namespace: string): void {
-    withNamespaceFd(namespace, namespaceFd =>
-      this.#change(`move ${name} to ${namespace}`, name, namespaceFd === undefined ? {} : { namespaceFd }),
-    )
-  }
-
   /** Makes a veth pair; the other end may begin in another namespace and be up there. */
   createVeth(name: string, peer: VethPeer, settings: LinkSettings = {}): void {
     const { namespace, up, ...end } = peer
@@ -254,11 +246,6 @@ export class LinkControl {
   addAddress(name: string, prefix: string): void {
     const change = this.#address(name, prefix)
     this.#talk(`add ${prefix} to ${name}`, sequence => encodeAddressAdd(sequence, change))
-  }
-
-  removeAddress(name: string, prefix: string): void {
-    const change = this.#address(name, prefix)
-    this.#talk(`remove ${prefix} from ${name}`, sequence => encodeAddressDelete(sequence, change))
   }
 
   /** Addresses of a link, as `10.0.0.1/24`. */

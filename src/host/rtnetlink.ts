@@ -24,7 +24,6 @@ export const RTM_NEWLINK = 16
 export const RTM_DELLINK = 17
 export const RTM_GETLINK = 18
 export const RTM_NEWADDR = 20
-export const RTM_DELADDR = 21
 export const RTM_GETADDR = 22
 export const RTM_NEWROUTE = 24
 export const RTM_DELROUTE = 25
@@ -222,10 +221,6 @@ function encodeAddress(type: number, flags: number, sequence: number, change: Ad
 
 export function encodeAddressAdd(sequence: number, change: AddressChange): Uint8Array {
   return encodeAddress(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sequence, change)
-}
-
-export function encodeAddressDelete(sequence: number, change: AddressChange): Uint8Array {
-  return encodeAddress(RTM_DELADDR, 0, sequence, change)
 }
 
 export function encodeAddressQuery(sequence: number): Uint8Array {

@@ -20,8 +20,6 @@ import { type KeyPath as ConfigPath, findMisplaced, knownKeys } from './schema-k
 import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
 import { readValues } from './yaml-values.ts'
 
-export { EXTENSION_PREFIX } from './yaml-values.ts'
-
 export interface ConfigProblem {
   /** Counted from 1. */
   readonly line: number

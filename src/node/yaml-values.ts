@@ -21,7 +21,7 @@ import { UNREADABLE } from '../host/text-file.ts'
 import { DEPTH_MAX, PROBLEMS_MAX, type YamlFault } from './yaml-syntax.ts'
 
 /** Prefix of keys that are left out everywhere: users keep comments and anchors under them. */
-export const EXTENSION_PREFIX = 'x-'
+const EXTENSION_PREFIX = 'x-'
 
 /** Most values that the aliases of a file may stand for together. Settings shared by 256 nodes are a few thousand. */
 const REPEATED_MAX = 250_000

@@ -26,8 +26,6 @@ export type StateName = (typeof NAMES)[number] | 'LISTEN' | 'TIME-WAIT'
 
 export const stateName = (state: number): StateName => NAMES[state]!
 
-/** The user may still send: RFC 9293 §3.10.2. */
-export const maySend = (state: number): boolean => state === ESTABLISHED || state === CLOSE_WAIT
 /** The peer may still send: RFC 9293 §3.10.3. */
 export const mayReceive = (state: number): boolean =>
   state === ESTABLISHED || state === FIN_WAIT_1 || state === FIN_WAIT_2

@@ -29,8 +29,6 @@ export class Segment {
   gsoSize = 0
   /** The two ECN bits of the IP header (RFC 3168 §5). */
   ecn = 0
-  /** Came to a broadcast or multicast address. */
-  notUnicast = false
 
   // ---- options; see options.ts
   /** 0: absent. */

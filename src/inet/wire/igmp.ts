@@ -1,6 +1,6 @@
 /** Messages of IGMP: RFC 1112 appendix I, RFC 2236 §2, RFC 3376 §4. `at` is the index of the message's first byte. */
 import type { AddressWords } from '../../base/address.ts'
-import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
+import { i32, putI32, putU16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { type GroupQuery, type GroupRecord, recordType } from './group-records.ts'
 
@@ -66,6 +66,5 @@ export function emitIgmp3Report(
   return to - at
 }
 
-export const igmpChecksum = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + 2)
 export const setIgmpChecksum = (bytes: Uint8Array, at: number, checksum: number): void =>
   putU16(bytes, at + 2, checksum)

@@ -33,7 +33,6 @@ export function checkIpv6(
 }
 
 export const ipv6TrafficClass = (bytes: ReadonlyBytes, at: number): number => (u16(bytes, at) >> 4) & 0xff
-export const ipv6FlowLabel = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at) & 0xfffff
 export const ipv6PayloadLength = (bytes: ReadonlyBytes, at: number): number =>
   u16(bytes, at + IPV6_PAYLOAD_LENGTH)
 export const ipv6NextHeader = (bytes: ReadonlyBytes, at: number): number => bytes[at + IPV6_NEXT_HEADER]!

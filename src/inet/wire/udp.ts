@@ -8,10 +8,7 @@ import { IPPROTO_UDP, UDP_CSUM_OFFSET, UDP_HEADER_SIZE, UDP_LENGTH } from '../..
 import { zoneSum } from '../../base/zone.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 
-export const SOURCE_PORT = 0
 export const DESTINATION_PORT = 2
-/** Largest value of the length field. */
-export const UDP_LENGTH_MAX = 65_535
 
 /** Why {@link checkUdp} refuses a datagram. */
 export type UdpHeaderDrop = 'header-truncated' | 'length-short' | 'length-beyond'

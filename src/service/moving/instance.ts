@@ -28,13 +28,6 @@ export interface InstancePlace {
   readonly onEvent: (level: 'info' | 'warn' | 'error', event: string, text: string) => void
 }
 
-/** The state that one instance hands over to the next. */
-export interface Left {
-  /** Null if the service has none. */
-  readonly state: State | null
-  readonly sessions: readonly SavedSession[]
-}
-
 /** For calls that run when the service is to move. */
 const GRACE_MS = 5_000
 

@@ -106,7 +106,6 @@ function readHeader(
   seg.window = u16(bytes, rptr + WINDOW)
   seg.urgent = u16(bytes, rptr + URGENT)
   seg.ecn = words[at + TRAFFIC_CLASS]! & 3
-  seg.notUnicast = false
   readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }
 

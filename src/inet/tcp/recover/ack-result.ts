@@ -27,8 +27,6 @@ export class AckResult {
   originalDelivered = false
   /** A duplicate was reported (RFC 2883). */
   dsack = false
-  /** ECE (RFC 3168 §6.1.2). */
-  ece = false
   /** Highest sequence number that had been delivered before. */
   fackBefore = 0
   /** A duplicate ACK by RFC 5681 §2, of a peer without SACK. */
@@ -47,7 +45,6 @@ export class AckResult {
     this.ambiguous = false
     this.originalDelivered = false
     this.dsack = false
-    this.ece = false
     this.fackBefore = fack
     this.duplicate = false
     this.hasTimestamps = seg.hasTimestamps

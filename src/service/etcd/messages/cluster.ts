@@ -4,7 +4,6 @@ import {
   bytes,
   enumeration,
   int64,
-  type MessageOf,
   message,
   messageType,
   repeated,
@@ -24,7 +23,6 @@ export const member = messageType('etcdserverpb.Member', {
   clientUrls: repeated(string(4, 'clientURLs')),
   isLearner: bool(5, 'isLearner'),
 })
-export type MemberMessage = MessageOf<typeof member>
 const members = (number: number) => repeated(message(number, () => member))
 
 export const memberAddRequest = messageType('etcdserverpb.MemberAddRequest', {
@@ -78,7 +76,6 @@ export const statusResponse = messageType('etcdserverpb.StatusResponse', {
   dbSizeInUse: int64(9, 'dbSizeInUse'),
   isLearner: bool(10, 'isLearner'),
 })
-export type StatusResponse = MessageOf<typeof statusResponse>
 
 export const defragmentRequest = messageType('etcdserverpb.DefragmentRequest', {})
 export const defragmentResponse = plainResponse('DefragmentResponse')

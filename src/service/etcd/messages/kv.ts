@@ -25,7 +25,6 @@ export const header = message(1, () => responseHeader)
 
 /** An answer without more than its header. */
 export const plainResponse = (name: string) => messageType(`etcdserverpb.${name}`, { header })
-export type PlainResponse = MessageOf<ReturnType<typeof plainResponse>>
 
 export const keyValue = messageType('mvccpb.KeyValue', {
   key: latin1(1),

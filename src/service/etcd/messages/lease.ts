@@ -1,14 +1,5 @@
 /** Leases: times are in seconds. */
-import {
-  bool,
-  int64,
-  latin1,
-  type MessageOf,
-  message,
-  messageType,
-  repeated,
-  string,
-} from '../../protobuf/fields.ts'
+import { bool, int64, latin1, message, messageType, repeated, string } from '../../protobuf/fields.ts'
 import { header, plainResponse } from './kv.ts'
 import { method } from './method.ts'
 
@@ -19,7 +10,6 @@ export const leaseGrantRequest = messageType('etcdserverpb.LeaseGrantRequest', {
   ttl: int64(1, TTL),
   id: int64(2, ID),
 })
-export type LeaseGrantRequest = MessageOf<typeof leaseGrantRequest>
 
 export const leaseGrantResponse = messageType('etcdserverpb.LeaseGrantResponse', {
   header,
