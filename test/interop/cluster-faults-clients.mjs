@@ -3,7 +3,7 @@
 import { Prng } from '../../dist/base/prng.js'
 import { kernelHost } from '../../dist/kernel/index.js'
 import { Clients } from '../../dist/sim/campaign/clients.js'
-import { judge } from '../../dist/sim/campaign/judge.js'
+import { judgeHistory } from '../../dist/sim/campaign/judge.js'
 import { Recorder } from '../../dist/sim/checkers/index.js'
 
 const [seed, ...addresses] = process.argv.slice(2)
@@ -21,7 +21,7 @@ process.on('message', async what => {
   if (what === 'stop') {
     clients.stop()
     await clients.finish(hosts)
-    process.send?.({ answered: answered(), problems: judge(recorder.events) })
+    process.send?.({ answered: answered(), problems: judgeHistory(recorder.events) })
   } else process.send?.({ answered: answered(), problems: [] })
 })
 process.on('disconnect', () => process.exit(0))
