@@ -1,4 +1,25 @@
-/** A server of remote procedures: services, where they are reached, and how it stops. */
+/**
+ * A server of remote procedures (RFC 5531). This file connects its parts, and starts and stops them.
+ *
+ * Theory of operation. A call passes four stages; if nothing is ahead of it, all in one turn and without a promise:
+ *
+ *   ServerChannel ---> CallIntake ---> ServiceQueue ---> CallRunner ---> ServerChannel
+ *   reads a message    header, auth,   waits only if     decodes, runs   sends the reply, or keeps
+ *                      duplicates      it may not run    and encodes     it until there is room
+ *
+ * At most once. A retransmission must not run a procedure again, unless that is idempotent. So the intake records each
+ * call before it runs, in the client's session (SessionTable) or, for datagrams without one, in the DuplicateCache. A
+ * duplicate gets the kept reply. A session's record outlives the connection: if the client returns on a new one, the
+ * call's `channel` (where the reply goes) changes, while its `home` (where it is counted) may stay.
+ *
+ * Overload. Every queue has a bound, and kept replies share one budget. A call that finds its queue full, or waits past
+ * its deadline, gets SYSTEM_ERR and has not run. A channel whose peer does not read its replies is not read either, so
+ * TCP slows that peer alone. Connections with waiting calls take turns.
+ *
+ * Ownership. A ServerCall comes from a pool and owns its message, its envelope (a datagram's return address) and the
+ * views in its arguments. It ends exactly once: in `CallRunner.complete`, or in `forget` if its channel ends while it
+ * waits. A running handler cannot be stopped, only signalled, so its call stays out of the pool until it settles.
+ */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'

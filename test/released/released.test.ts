@@ -1,9 +1,9 @@
 /** Programs, files and results of every release, unchanged, on today's build. surface.mjs says how a release is added. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -131,6 +131,29 @@ describe.skipIf(reason !== '').each(RELEASES)(titled('release %s', reason), rele
       } finally {
         await ended(server)
       }
+    },
+    LIMIT_MS,
+  )
+
+  it(
+    'programs compile against what rpcgen writes today, which has every name that it wrote then',
+    async () => {
+      const copy = join(built, 'generated-again')
+      cpSync(at('examples/rpc'), copy, { recursive: true })
+      const all = readdirSync(copy, { recursive: true, encoding: 'utf8' })
+      for (const file of all.filter(path => path.endsWith('-types.ts'))) {
+        const folder = join(copy, dirname(file))
+        const reexports = readdirSync(folder).map(name => {
+          const text = readFileSync(join(folder, name), 'utf8')
+          const names = new Set(text.match(/(?<=^export \w+ )\w+/gm))
+          return `export type { ${[...names].join(', ')} } from './${name}'\n`
+        })
+        rmSync(folder, { recursive: true })
+        await run(MAIN, 'rpcgen', join(folder, '..', `${basename(file, '-types.ts')}.x`), '-o', folder)
+        writeFileSync(join(folder, 'released-names.ts'), reexports.join(''))
+      }
+      expect(existsSync(join(copy, 'calculator/generated/released-names.ts'))).toBe(true)
+      await run(join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', copy, '--noEmit')
     },
     LIMIT_MS,
   )

@@ -10,7 +10,7 @@ export interface Specifiers {
 }
 
 /** The files that export a part of the names again. */
-export type ExportPart = 'codecs' | 'procedures' | 'client' | 'server'
+type ExportPart = 'codecs' | 'procedures' | 'client' | 'server'
 
 export class FileScope {
   readonly names: TypeScriptNames
