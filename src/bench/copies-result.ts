@@ -1,7 +1,8 @@
 /** The result of `putnext bench copies`: one JSON document that the report is drawn from, and that two runs are compared by. */
 import type { FIGURES } from './figures.ts'
 import type { MachineInfo } from './machine.ts'
-import type { Limit, Ratio, Summary, Verdict } from './statistics.ts'
+import type { BenchRequirement } from './requirements.ts'
+import type { Ratio, Summary } from './statistics.ts'
 
 /** Format version of this document; a reader refuses other versions. */
 export const COPIES_VERSION = 1
@@ -101,13 +102,7 @@ export interface CopiesComparison {
   readonly user: Ratio | null
 }
 
-export interface CopiesRequirement {
-  readonly name: string
-  readonly limit: Limit
-  readonly unit: string
-  readonly measured: number
-  readonly range: readonly [number, number] | null
-  readonly verdict: Verdict
+export interface CopiesRequirement extends BenchRequirement {
   /** Why the requirement is not met, if the measurement shows it; otherwise null. */
   readonly why: string | null
 }

@@ -1,11 +1,8 @@
 /** dnsperf(1), the load of DNS that people compare servers with. */
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
-import type { LoadTimes } from './harness.ts'
+import { type LoadTimes, PATIENCE_MS } from './harness.ts'
 import { outputIn, type PeerSite } from './peers.ts'
-
-/** Extra time allowed beyond the requested duration, in ms: dnsperf waits for lost answers. */
-const PATIENCE_MS = 15_000
 
 /** @throws StackError `ERR_NOT_FOUND` that says how to install it */
 export function requireDnsperf(): void {

@@ -11,6 +11,14 @@ export interface LoadTimes {
   readonly signal: AbortSignal | undefined
 }
 
+/** Time that a process may take beyond the duration of its load, in ms. */
+export const PATIENCE_MS = 15_000
+
+/** Longest wait for the result of a load, in ms. */
+export function limitMsOf({ seconds, warmupSeconds }: Omit<LoadTimes, 'signal'>): number {
+  return (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
+}
+
 /** A process of an arm. */
 export interface ArmProcess {
   start(): Promise<void>

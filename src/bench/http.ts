@@ -3,7 +3,7 @@
  * kernel's sockets. The client is on the kernel's. Needs root and a TUN device.
  */
 import { type CallKind, PORT_CALLS } from './calls.ts'
-import type { Arm, LoadTimes } from './harness.ts'
+import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult } from './loads.ts'
 import { atEnd } from './peers.ts'
 import { EndProcess } from './processes.ts'
@@ -16,7 +16,6 @@ import {
   type TcpReport,
 } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
-import { PATIENCE_MS } from './tcp-arms.ts'
 import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 import { requireWrk, runWrk } from './wrk.ts'
 
@@ -39,7 +38,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
       return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
     const { seconds, warmupSeconds } = times
     const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
-    const limitMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
+    const limitMs = limitMsOf({ seconds, warmupSeconds })
     return (await client.ask<FlightResult>(question, limitMs)).perSecond
   }
   return {

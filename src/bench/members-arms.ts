@@ -7,14 +7,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../base/counted.ts'
 import { findProgram } from '../host/privilege.ts'
 import { setSysctl } from '../host/sysctl.ts'
-import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
+import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult } from './loads.ts'
 import { type PeerSite, spawnIn } from './peers.ts'
-import { StoreProcess } from './processes.ts'
+import { endChild, StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
 import type { MembersPlace, StoreEndOptions } from './store-end.ts'
-import { PATIENCE_MS } from './tcp-arms.ts'
 
 const MEMBERS = 3
 const CLIENTS = [1, 256, 1_000] as const
@@ -61,7 +60,7 @@ async function measured(
   { seconds, warmupSeconds }: LoadTimes,
 ): Promise<Readonly<Record<string, number>>> {
   const perSecond = async (clients: number, times: Omit<LoadTimes, 'signal'>): Promise<number> => {
-    const patience = (times.seconds + times.warmupSeconds) * 1_000 + READY_MS + PATIENCE_MS
+    const patience = limitMsOf(times) + READY_MS
     return (await caller.ask<FlightResult>({ ...kind, clients, ...times }, patience)).perSecond
   }
   // Members run for weeks, and V8 compiles what they do in their first seconds.
@@ -93,7 +92,7 @@ export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndO
 
 export const membersArm = (site: BenchSite): Arm => storesArm(site, 'store', 'Putnext stores', 'members')
 
-export const SLOW_SYNC_MS = 2
+const SLOW_SYNC_MS = 2
 export const slowMembersArm = (site: BenchSite): Arm =>
   storesArm(site, 'slow', `with ${SLOW_SYNC_MS} ms more for each sync`, 'members', { syncMs: SLOW_SYNC_MS })
 
@@ -187,12 +186,7 @@ export class EtcdProcess implements ArmProcess {
   }
 
   async stop(): Promise<void> {
-    const { child } = this
-    this.child = null
-    if (child === null || child.exitCode !== null) return
-    const ended = new Promise(resolve => child.once('exit', resolve))
-    child.kill('SIGKILL')
-    await ended
+    if (this.child !== null) await endChild(this.child, 'SIGKILL')
   }
 }
 

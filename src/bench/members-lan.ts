@@ -1,13 +1,12 @@
 /** Three stores that agree, on Ethernet links as a lab has them and over TUN devices; all next to each other, or one behind a node that routes. */
 import { join } from 'node:path'
-import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
+import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult } from './loads.ts'
 import { commitsBy, memberSite, stackOf, storesOf } from './members-arms.ts'
 import type { PeerSite } from './peers.ts'
 import { NodeProcess, StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
-import { PATIENCE_MS } from './tcp-arms.ts'
 import { cable } from './wire-arms.ts'
 
 const CLIENTS = 256
@@ -30,7 +29,7 @@ async function commits(
   times: LoadTimes,
 ): Promise<number> {
   const { seconds, warmupSeconds } = times
-  const limitMs = (seconds + warmupSeconds) * 1_000 + READY_MS + PATIENCE_MS
+  const limitMs = limitMsOf({ seconds, warmupSeconds }) + READY_MS
   const question = { ask: 'members', addresses, clients: CLIENTS, seconds, warmupSeconds } as const
   return (await caller.ask<FlightResult>(question, limitMs)).perSecond
 }

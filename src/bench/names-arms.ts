@@ -13,7 +13,7 @@ import { runDnsperf } from './dnsperf.ts'
 import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import type { NotifyTimes } from './names-end.ts'
 import { atEnd, type PeerSite, spawnIn } from './peers.ts'
-import { NamesProcess, NodeProcess } from './processes.ts'
+import { endChild, NamesProcess, NodeProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import { median } from './statistics.ts'
 
@@ -90,12 +90,7 @@ class Dnsmasq implements ArmProcess {
   }
 
   async stop(): Promise<void> {
-    const { child } = this
-    this.child = null
-    if (child === null || child.exitCode !== null) return
-    const ended = new Promise(resolve => child.once('exit', resolve))
-    child.kill('SIGKILL')
-    await ended
+    if (this.child !== null) await endChild(this.child, 'SIGKILL')
   }
 }
 

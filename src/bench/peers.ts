@@ -9,7 +9,7 @@ import { insideNamespace } from '../host/namespace.ts'
 import { findProgram } from '../host/privilege.ts'
 import type { Shim } from '../host/shim.ts'
 import { SPIN_US } from '../node/loop.ts'
-import type { LoadTimes } from './harness.ts'
+import { type LoadTimes, limitMsOf } from './harness.ts'
 import { type End, onProcessor } from './placement.ts'
 import type { OnProgress } from './progress.ts'
 
@@ -22,8 +22,6 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const BUILD_SCRIPT = 'scripts/build-peers'
 /** Microseconds that peers in C look for the next packet before they sleep, at least as long as the loop of a node does. */
 export const LINGER_US = 1.5 * SPIN_US
-/** Extra time allowed for a peer beyond the requested duration. */
-const PATIENCE_MS = 15_000
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
 /** `rpc-load` needs libtirpc and `sqlite-load` SQLite, so their callers check that they exist. */
@@ -134,7 +132,7 @@ export async function runPeer(
   { seconds, warmupSeconds, signal }: LoadTimes,
 ): Promise<Record<string, number>> {
   const all = [...args, `--seconds=${seconds}`, `--warmup=${warmupSeconds}`]
-  const timeoutMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
+  const timeoutMs = limitMsOf({ seconds, warmupSeconds })
   const { code, stdout, stderr } = await runIn(place, peerPath(name), all, timeoutMs, signal)
   const last = stdout.trim().split('\n').at(-1) ?? ''
   const reported = last.startsWith('{') ? (JSON.parse(last) as Record<string, number>) : {}

@@ -66,16 +66,17 @@ abstract class Process implements ArmProcess {
 
   /** Asks it to end, and ends it if it does not. Harmless if it has ended, or was never there. */
   stop(): Promise<unknown> {
-    if (this.child !== null) this.ended = endOf(this.child)
+    if (this.child !== null) this.ended = endChild(this.child)
     this.child = null
     return this.ended
   }
 }
 
-async function endOf(child: ChildProcess): Promise<void> {
+/** Ends a child, by force if the signal does not; harmless if it has ended. */
+export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   const ended = once(child, 'exit')
-  child.kill('SIGTERM')
+  child.kill(signal)
   const timer = setTimeout(() => child.kill('SIGKILL'), END_TIMEOUT_MS)
   await ended
   clearTimeout(timer)

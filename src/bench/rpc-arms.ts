@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs'
 import type { CallKind } from './calls.ts'
 import type { EndCopies } from './end.ts'
-import type { Arm, LoadTimes } from './harness.ts'
+import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
 import { atEnd, peerPath, runPeer } from './peers.ts'
 import { EndProcess, PeerProcess } from './processes.ts'
 import { PORT_RPC } from './rpc-program.ts'
 import type { BenchSite } from './site.ts'
-import { HOUR, PATIENCE_MS, pairArm } from './tcp-arms.ts'
+import { HOUR, pairArm } from './tcp-arms.ts'
 import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 
 /** One call at a time; null calls in flight on one connection; replies of 1 MiB. */
@@ -50,7 +50,7 @@ export function callsArm(
   const ask = <T>(inFlight: number, { seconds, warmupSeconds }: LoadTimes): Promise<T> =>
     client.ask<T>(
       { ask: load, address, inFlight, seconds, warmupSeconds },
-      (seconds + warmupSeconds) * 1_000 + PATIENCE_MS,
+      limitMsOf({ seconds, warmupSeconds }),
     )
   /** At both ends together. */
   const copies = async (): Promise<EndCopies> => {

@@ -1,14 +1,13 @@
 /** The arms of the `bench store` scenarios. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
+import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
 import { peerPath, runPeer } from './peers.ts'
 import { StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { OpenCost } from './store-end.ts'
 import type { HoldResult } from './store-leases.ts'
-import { PATIENCE_MS } from './tcp-arms.ts'
 import { LEFT_STACK, pairOf, pairStack, RIGHT_STACK } from './tcp-site.ts'
 
 export const ONE = 'transactions/s, 1 client'
@@ -36,9 +35,6 @@ const LONG_MS = 300_000
 
 type Figures = Readonly<Record<string, number>>
 
-const patience = ({ seconds, warmupSeconds }: LoadTimes): number =>
-  (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
-
 const timesOf = ({ seconds, warmupSeconds }: LoadTimes) => ({ seconds, warmupSeconds })
 
 /** Clients in the process that has the store. */
@@ -46,7 +42,7 @@ export function commitsArm(site: BenchSite): Arm {
   const store = new StoreProcess(null, { folder: join(site.directory, 'commits') })
   const rate = async (clients: number, times: LoadTimes): Promise<number> => {
     const question = { ask: 'commits', clients, ...timesOf(times) } as const
-    return (await store.ask<FlightResult>(question, patience(times))).perSecond
+    return (await store.ask<FlightResult>(question, limitMsOf(times))).perSecond
   }
   const run = async (times: LoadTimes): Promise<Figures> => ({
     [ONE]: await rate(1, times),
@@ -87,7 +83,7 @@ export function renewalsArm(site: BenchSite): Arm {
       inFlight: IN_FLIGHT,
       ...timesOf(times),
     } as const
-    return { [RENEWALS]: (await caller.ask<FlightResult>(question, patience(times))).perSecond }
+    return { [RENEWALS]: (await caller.ask<FlightResult>(question, limitMsOf(times))).perSecond }
   }
   return { name: 'store', title: 'lease renewals', parts, run }
 }
@@ -99,7 +95,7 @@ export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: str
     const times = { ...given, warmupSeconds: TOGETHER_WARMUP_SECONDS }
     const ask = name === 'store' ? 'together' : name
     const question = { ask, address: RIGHT_STACK, own: LEFT_STACK, ...timesOf(times) } as const
-    const { p50Us, p99Us } = await caller.ask<TurnsResult>(question, patience(times))
+    const { p50Us, p99Us } = await caller.ask<TurnsResult>(question, limitMsOf(times))
     return { [P50]: p50Us, [P99]: p99Us }
   }
   return { name, title, parts, run }
@@ -142,7 +138,7 @@ export function sizeArm(site: BenchSite, name: string, title: string, keys: numb
   const run = async (times: LoadTimes): Promise<Figures> => {
     const { ms, bytes } = await store.ask<OpenCost>({ ask: 'open' }, LONG_MS)
     const ask = async (question: 'puts' | 'gets'): Promise<number> =>
-      (await store.ask<TurnsResult>({ ask: question, keys, ...timesOf(times) }, patience(times))).p50Us
+      (await store.ask<TurnsResult>({ ask: question, keys, ...timesOf(times) }, limitMsOf(times))).p50Us
     return { [START]: ms, [MEMORY]: bytes / 1e6, [PUT]: await ask('puts'), [GET]: await ask('gets') }
   }
   return { name, title, parts: [filled, store], run }

@@ -1,24 +1,19 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { EndCopies, EndUsed } from './end.ts'
-import type { Arm, LoadTimes } from './harness.ts'
+import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
 import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from './peers.ts'
 import { EndProcess, NodeProcess, PeerProcess } from './processes.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { LEFT_STACK, pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } from './tcp-site.ts'
 
-/** Extra time allowed for processes beyond their duration. */
-export const PATIENCE_MS = 15_000
 export const HOUR = '--seconds=3600'
 const CHUNK_BYTES = 64 * 1024
 
 /** When to look, and until when to wait for the answer. */
 export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
-  [
-    { startAt: Date.now() + warmupSeconds * 1_000, seconds },
-    (seconds + warmupSeconds) * 1_000 + PATIENCE_MS,
-  ] as const
+  [{ startAt: Date.now() + warmupSeconds * 1_000, seconds }, limitMsOf({ seconds, warmupSeconds })] as const
 
 export const gbitOf = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
 
@@ -205,7 +200,7 @@ export function iperf3Arm(site: BenchSite): Arm {
     parts: [new PeerProcess(right, 'iperf3', ['-s', '--forceflush'])],
     run: async ({ seconds, warmupSeconds, signal }) => {
       const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.ceil(warmupSeconds))]
-      const limitMs = (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
+      const limitMs = limitMsOf({ seconds, warmupSeconds })
       const reported = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
       const { end } = JSON.parse(reported) as { end: { sum_received: { bits_per_second: number } } }
       return { 'Gbit/s': end.sum_received.bits_per_second * 1e-9 }

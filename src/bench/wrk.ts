@@ -1,11 +1,8 @@
 /** wrk(1), the load of HTTP/1.1 that people compare servers with. */
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
-import type { LoadTimes } from './harness.ts'
+import { type LoadTimes, PATIENCE_MS } from './harness.ts'
 import { outputIn, type PeerSite } from './peers.ts'
-
-/** Extra time allowed for wrk beyond the requested duration. */
-const PATIENCE_MS = 15_000
 
 /** @throws StackError `ERR_NOT_FOUND` that says how to install it */
 export function requireWrk(): void {

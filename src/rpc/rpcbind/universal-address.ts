@@ -10,7 +10,7 @@ export interface SocketAddress {
 }
 
 /** The longest: an IPv6 address of 45 characters and a port of eight. */
-export const UNIVERSAL_CHARACTERS_MAX = 53
+const UNIVERSAL_CHARACTERS_MAX = 53
 
 const FORM = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
 
