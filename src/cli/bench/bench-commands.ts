@@ -1,6 +1,7 @@
 /** The measurements, as data; see {@link CommandSpec}. */
-import type { CommandSpec, OptionSpec } from '../command.ts'
+import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 
+const SCENARIOS: ArgumentSpec = { name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }
 const CHECK: OptionSpec = { type: 'flag', summary: 'exit code 3 if a figure misses its limit' }
 const ROUNDS: OptionSpec = {
   type: 'integer',
@@ -66,7 +67,7 @@ const benchTcp: CommandSpec = {
   description:
     'TCP through a TUN device and between two, against a C program on the same devices, the kernel and node:net, candidates in turn each round. ' +
     'Scenarios: bulk, plain (without offload), pair (namespace to namespace), churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (100,000 connections) when it is named. Needs root.',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
@@ -85,7 +86,7 @@ const benchRpc: CommandSpec = {
   description:
     "From namespace to namespace over TCP: ours on its own stack and on the kernel's sockets, libtirpc in C, @grpc/grpc-js (where it is installed), bare frames echoed over node:net and a local function, candidates in turn each round. " +
     'Scenarios: turns (null calls one at a time), flight (32 in flight), blobs (replies of 1 MiB). Needs root.',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,
     seconds: seconds('1.5'),
@@ -105,7 +106,7 @@ const benchHttp: CommandSpec = {
   description:
     "The same server on a node's stack and on the kernel's sockets, in turn each round; the requests come from another namespace over veth. " +
     'Scenarios: http1 (node:http, called by wrk), http2 (node:http2), grpc (@grpc/grpc-js, where it is installed). Needs root.',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
@@ -134,7 +135,7 @@ const benchStore: CommandSpec = {
   description:
     'Durable transactions against SQLite on the same disk (where its headers are installed), candidates in turn each round; lease renewals and two-phase commit from node to node. ' +
     'Scenarios: commits, renewals, together (two nodes), size (ten times the data); when they are named: members (commits on three nodes), failover (their leader is killed) and keys (1,000,000 of them), all against etcd where that is installed; return (a member comes back to 1 GB); hold (1,000,000 leases, three minutes a round). Needs root, and TMPDIR on a disk.',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
@@ -153,7 +154,7 @@ const benchNames: CommandSpec = {
   description:
     'A node that keeps names and answers DNS, over a pair of Ethernet devices. ' +
     'Scenarios: queries (of dnsperf, in turn each round with dnsmasq, where that is installed), watchers (an entry changes, and 100 clients watch it). Needs root.',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: { rounds: ROUNDS, seconds: seconds('2'), check: CHECK },
   examples: [{ command: 'bench names', text: 'about two minutes, as root' }],
   load: async () => (await import('./bench.ts')).benchNames,
@@ -186,7 +187,7 @@ const benchFarm: CommandSpec = {
   description:
     'In one process, without a device. Scenarios: packets (small segments of 4,096 connections to 100 backends, with direct return and with translation, in turn each round with packets that are merely forwarded), ' +
     'capacity (requests that 1 to 100 servers answer in virtual time, where each has its own processor, and what holds them back; once, whatever the rounds).',
-  arguments: [{ name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }],
+  arguments: [SCENARIOS],
   options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
   examples: [
     { command: 'bench farm', text: 'anywhere, in a minute' },
