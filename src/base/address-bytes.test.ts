@@ -18,7 +18,7 @@ describe('base/address-bytes', () => {
   })
 
   it.each(['', '1.2.3', '1.2.3.256', ':::', '1:2', 'fe80::1%eth0', '::1/64', 'host'])(
-    '%s is no address',
+    '%s is not an address',
     text => {
       expect(() => addressBytes(text)).toThrow(expect.objectContaining({ code: 'ERR_BAD_ADDRESS' }))
     },

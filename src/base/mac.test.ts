@@ -17,7 +17,7 @@ describe('base/mac', () => {
     '02-00-5e-10-00-01',
     '2:0:5e:10:0:1',
     '02:00:5e:10:00:0g',
-  ])('%j is no address', text => expect(parseMac(text)).toBeNull())
+  ])('%j is not an address', text => expect(parseMac(text)).toBeNull())
 
   it('tells hosts from groups and from nobody', () => {
     expect(isGroupMac(MAC_BROADCAST.high)).toBe(true)

@@ -22,7 +22,7 @@ export function copiesByPlace(metrics: string): CopiesByPlace {
   const read = (name: string, place: CopyPlace): number => {
     const value = found.get(`${name} ${place}`)
     if (value === undefined)
-      throw new StackError('ERR_PROTOCOL', `the node tells nothing of ${name} at ${place}`)
+      throw new StackError('ERR_PROTOCOL', `the node reports nothing about ${name} at ${place}`)
     return value
   }
   const of = (place: CopyPlace): CopyTotal => ({

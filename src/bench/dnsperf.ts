@@ -8,7 +8,7 @@ import { outputIn, type PeerSite } from './peers.ts'
 export function requireDnsperf(): void {
   if (findProgram(['dnsperf']) !== null) return
   throw new StackError('ERR_NOT_FOUND', 'the queries come from dnsperf(1), which is not installed', {
-    hint: 'apt-get install dnsperf, or "putnext bench names watchers" for what does without it',
+    hint: 'apt-get install dnsperf, or "putnext bench names watchers" for the scenarios that do not need it',
   })
 }
 

@@ -8,7 +8,7 @@ import { outputIn, type PeerSite } from './peers.ts'
 export function requireWrk(): void {
   if (findProgram(['wrk']) !== null) return
   throw new StackError('ERR_NOT_FOUND', 'the requests of HTTP/1.1 come from wrk(1), which is not installed', {
-    hint: 'apt-get install wrk, or "putnext bench http http2 grpc" for what does without it',
+    hint: 'apt-get install wrk, or "putnext bench http http2 grpc" for the scenarios that do not need it',
   })
 }
 

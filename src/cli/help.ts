@@ -68,14 +68,14 @@ export function groupHelp(group: GroupSpec, commands: readonly CommandSpec[]): s
     group.summary,
     `Examples:\n${columns(examples.map(({ command, text }) => [`putnext ${command}`, text] as const))}`,
     `Commands:\n${columns(own.map(({ name, summary }) => [name, summary] as const))}`,
-    `"putnext ${group.name} COMMAND --help" tells more.`,
+    `"putnext ${group.name} COMMAND --help" shows more.`,
   ].join('\n\n')
 }
 
 /** Help of the whole. */
 export function programHelp(commands: readonly CommandSpec[], version: string): string {
   const examples: [string, string][] = [
-    ['putnext doctor', 'what this machine allows, and how to get the rest'],
+    ['putnext doctor', 'check what this machine supports, and how to fix what is missing'],
     ['putnext lab up docs/examples/labs/inetd.yaml', 'a node with its own stack in a namespace'],
     ['putnext plumb inetd/n1', 'the modules of a live node, with their counters'],
   ]
@@ -85,6 +85,6 @@ export function programHelp(commands: readonly CommandSpec[], version: string): 
     `Commands:\n${columns(commands.map(({ name, summary }) => [name, summary] as const))}`,
     `Options:\n${optionRows({ ...GLOBAL_OPTIONS, version: { type: 'flag', summary: 'version' } })}`,
     `Exit codes:\n${columns(EXIT_CODES.map(([code, text]) => [String(code), text] as const))}`,
-    '"putnext COMMAND --help" tells more.',
+    '"putnext COMMAND --help" shows more.',
   ].join('\n\n')
 }

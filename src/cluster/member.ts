@@ -126,8 +126,8 @@ export class Member {
 
   private seat(): MemberSeat {
     if (this.place !== null) return this.place.seat
-    throw new StackError('ERR_NOT_CONNECTED', `${this.name} is no member now`, {
-      hint: 'it joins by itself as soon as the store answers; onView tells when',
+    throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
+      hint: 'it joins by itself as soon as the store answers; onView reports when',
     })
   }
 
@@ -213,7 +213,7 @@ export class Member {
       if (!this.isMaster)
         throw new StackError('ERR_PERMISSION', 'only the master delegates', { hint: 'see isMaster' })
       const member = name === null ? null : this.view!.members.find(seat => seat.name === name)
-      if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is no member`)
+      if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is not a member`)
       if (await this.place!.decider.delegate(group, member?.incarnation ?? null)) return
       await delay(this.time, this.heartbeatMs)
     }

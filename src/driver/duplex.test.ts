@@ -133,7 +133,7 @@ describe('driver/duplex', () => {
     expect(got).toEqual(Array.from({ length: sent }, (_, i) => i))
   })
 
-  it('drops what is no packet of its MTU, each with its counter', async () => {
+  it('drops what is not a packet of its MTU, each with its counter', async () => {
     const link = rig({ mtu: 100 })
     for (const chunk of [packet(link.test, 1, 200), Buffer.of(0x12, 3), Buffer.of()]) link.far.write(chunk)
     link.stream.putmsg(numberedPacket(link.test.arena, 1, 200))

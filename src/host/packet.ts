@@ -91,7 +91,7 @@ function ethernetInterface(shim: Shim, namespace: string, name: string): KernelL
   using control = new LinkControl(shim, namespace)
   const link = control.get(name)
   if (link.type !== ARPHRD_ETHER)
-    throw new StackError('ERR_BAD_ARGUMENT', `${name} is no Ethernet interface`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${name} is not an Ethernet interface`, {
       hint: '"ip link" shows those that are: link/ether',
     })
   if (!link.up)

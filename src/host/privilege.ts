@@ -121,7 +121,7 @@ export function explainTunNode({ state, mode }: TunNode): {
       }
     case 'barred':
       return {
-        detail: 'a device cgroup forbids it, whoever asks',
+        detail: 'a device cgroup forbids it, even for root',
         remedy: 'start the container with the device (--device /dev/net/tun)',
       }
     case 'restricted':

@@ -84,7 +84,7 @@ export async function assertFree(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found === undefined) return
   if (!found.isSocket())
-    throw new StackError('ERR_ADDR_IN_USE', `${path} exists and is no socket`, {
+    throw new StackError('ERR_ADDR_IN_USE', `${path} exists and is not a socket`, {
       hint: 'choose another path, or remove that file',
     })
   if (await isListening(path))

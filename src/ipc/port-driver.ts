@@ -115,7 +115,8 @@ function openStream(port: ClientPort, q: AnyQueue, options: PortOpenOptions | un
 /** @throws StackError `ERR_BAD_ADDRESS` */
 function nameOf(text: string, port: number): SocketName {
   const address = parseAddress(text)
-  if (address === null) throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is no IP address`)
+  if (address === null)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
   return { address: formatAddress(address), family: address.family, port }
 }
 

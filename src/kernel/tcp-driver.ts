@@ -120,7 +120,7 @@ function answerRequest(q: Queue<KernelStream>, mp: Mblk): void {
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => {
     if (command === 'tcp.info')
-      throw new StackError('ERR_NOT_SUPPORTED', "tcp.info: the kernel's is not to be had in Node")
+      throw new StackError('ERR_NOT_SUPPORTED', 'tcp.info: Node cannot read it from the kernel')
     if (state instanceof KernelConnection && command === 'tcp.set') {
       state.change((argument ?? {}) as object)
       return state.settings

@@ -82,7 +82,7 @@ export function readKernelListen(options: unknown): KernelListen {
 export function kernelAddress(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
-    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is no IP address`)
+    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is not an IP address`)
   const [w0, w1, w2, w3] = address.words
   if (w0 === LINK_LOCAL_WORD && w1 !== 0) checkZone(text as string)
   return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address

@@ -185,7 +185,7 @@ describe('what goes wrong', () => {
       connection.onClosed = (reason, error) => resolve([reason, error])
     })
 
-  it('nobody listens: refused', async () => {
+  it('nothing listens: refused', async () => {
     const port = await plain.listen('127.0.0.1', () => {})
     plain.close()
     const connection = TcpConnection.connect(host.runtime, { address: '127.0.0.1', port })

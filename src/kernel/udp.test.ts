@@ -82,7 +82,7 @@ describe.each([
     endpoint.close()
   })
 
-  it('a connected endpoint sends to its peer what names nobody, and is told that nobody listens there', async () => {
+  it('a connected endpoint sends to its peer what names nobody, and is told that nothing listens there', async () => {
     const socket = await plain.datagram(type, address)
     const got = collect(socket)
     const { port } = socket.address()

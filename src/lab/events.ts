@@ -24,7 +24,7 @@ export function readTimeMs(text: string): number | null {
  */
 export function readEvent(when: string, what: string, topology: Topology): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
-  if (atMs === null) throw new RangeError(`"${when}" is no time: write "at 5s"`)
+  if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
   const [action = '', ...words] = what.trim().split(/\s+/)
   if (!Object.hasOwn(ACTIONS, action))
     throw new RangeError(`nothing is called "${action}"; ${didYouMean(action, Object.keys(ACTIONS))}`)
@@ -49,7 +49,7 @@ function readDuration(action: LabAction, text: string): number {
   if (ACTIONS[action].undo === undefined && action !== 'iperf')
     throw new RangeError(`${action} takes no "for"`)
   const forMs = readTimeMs(text)
-  if (forMs === null) throw new RangeError(`"${text}" is no time: write "for=2s"`)
+  if (forMs === null) throw new RangeError(`"${text}" is not a time: write "for=2s"`)
   return forMs
 }
 
@@ -83,24 +83,25 @@ function checkOptions({ action, targets, options }: LabEvent, topology: Topology
   const unknown = Object.keys(options).find(key => !Object.hasOwn(forms, key))
   if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
   if (options['every'] !== undefined && !(readTimeMs(options['every'])! > 0))
-    throw new RangeError(`"${options['every']}" is no time: write "every=200ms"`)
+    throw new RangeError(`"${options['every']}" is not a time: write "every=200ms"`)
   const { from, by, as, device } = options
   if (action === 'believe') checkBelief(targets, options)
   const nodes = topology.nodes.map(({ name }) => name)
   if (device !== undefined && !nodes.includes(device))
     throw new RangeError(`${action}: there is no node "${device}"${suggestion(device, nodes)}`)
-  if (as !== undefined && as !== 'master') throw new RangeError(`nobody holds "as=${as}"; write "as=master"`)
+  if (as !== undefined && as !== 'master')
+    throw new RangeError(`no role is called "as=${as}"; write "as=master"`)
   if (by !== undefined && !(COMMIT_PROTOCOLS as readonly string[]).includes(by))
     throw new RangeError(`nothing commits by "${by}"; ${didYouMean(by, COMMIT_PROTOCOLS)}`)
   if (from !== undefined) {
     const link = findLink(topology, targets[0]!)!
     const ends = link.kind === 'pair' ? link.ends.map(({ node }) => node) : []
     if (!ends.includes(from))
-      throw new RangeError(`"${from}" is no end of ${link.name}${suggestion(from, ends)}`)
+      throw new RangeError(`"${from}" is not an end of ${link.name}${suggestion(from, ends)}`)
   }
   for (const [key, form] of Object.entries(forms))
     if (options[key] !== undefined && !form.test(options[key]))
-      throw new RangeError(`${action}: "${options[key]}" is no value for "${key}"`)
+      throw new RangeError(`${action}: "${options[key]}" is not a value for "${key}"`)
 }
 
 function checkBelief(targets: readonly string[], { that, times = '1' }: LabEvent['options']): void {

@@ -148,7 +148,7 @@ function readEndpoint(
       names.length <= NAMED_MAX
         ? ` (nodes: ${names.join(', ')})${suggestion(node, names)}`
         : `; ${didYouMean(node, names)}`
-    complain(path, `${JSON.stringify(node)} is no node of this lab${help}`)
+    complain(path, `${JSON.stringify(node)} is not a node of this lab${help}`)
     return null
   }
   let name = asked

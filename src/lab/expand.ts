@@ -71,7 +71,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
     link =>
       complain(
         ['links', written.get(link)!],
-        `${link.name} closes a loop of switches, in which frames for everybody would go round`,
+        `${link.name} closes a loop of switches, in which broadcast frames would circulate`,
       ),
   )
   const { name, seed, uplink, ethernet } = input

@@ -49,7 +49,7 @@ export function runInForeground(topology: Topology, options: ForegroundOptions):
       for (const ports of opened) ports.close()
     }
     const whole = await lab.close()
-    say(`the lab ${topology.name} is gone${whole ? '' : '; not all of its memory came home'}`)
+    say(`the lab ${topology.name} is gone${whole ? '' : '; not all of its memory was freed'}`)
     return whole
   })
 }

@@ -266,7 +266,7 @@ describe('lab/lab-file: what is refused, with line and column', () => {
       'nodes: {a: , b: }\nlinks: [a-b]',
       ':4:9: links[0]: a link is written "n1 -- n2"',
     ],
-    ['links to nobody', 'nodes: {a: , b: }\nlinks: [a -- c]', '"c" is no node of this lab (nodes: a, b)'],
+    ['links to nobody', 'nodes: {a: , b: }\nlinks: [a -- c]', '"c" is not a node of this lab (nodes: a, b)'],
     [
       'an interface that cannot be (the node is there)',
       'nodes: {a: , b: }\nlinks: [{endpoints: ["a:ethernet-1/1/1", b]}]',
@@ -375,8 +375,8 @@ describe('lab/lab-file: what is refused, with line and column', () => {
   })
 
   it.each([
-    ['5s: heal', 'no time'],
-    ['at 5: heal', 'no time'],
+    ['5s: heal', 'not a time'],
+    ['at 5: heal', 'not a time'],
     ['at 5s: brake a--b', 'nothing is called "brake"'],
     ['at 5s: cut a--c', 'there is no link "a--c"'],
     ['at 5s: ping a', 'ping takes 2 node'],
@@ -384,8 +384,8 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     ['at 5s: impair a--b loss=many', 'loss: "many" is not a share'],
     ['at 5s: join a--b for=2s', 'join takes no "for"'],
     ['at 5s: kill a for=ever', 'write "for=2s"'],
-    ['at 5s: cut a--b from=c', '"c" is no end of a--b'],
-    ['at 5s: disk a error=10', 'disk: "10" is no value for "error"'],
+    ['at 5s: cut a--b from=c', '"c" is not an end of a--b'],
+    ['at 5s: disk a error=10', 'disk: "10" is not a value for "error"'],
   ])('the event %j, in its place', (event, message) => {
     const text = `${HEAD}nodes: {a: , b: }\nlinks: [a -- b]\nevents:\n  - ${event}\n`
     expect(() => parseLab('f', text)).toThrow(message)

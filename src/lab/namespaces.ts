@@ -73,7 +73,7 @@ function makeNamespace(site: NamespaceSite, journal: Journal, name: string): voi
       'ERR_ALREADY',
       `there is a network namespace ${name} already, and it is not this lab's`,
       {
-        hint: `if nobody needs it: ip netns delete ${name}`,
+        hint: `if it is not needed: ip netns delete ${name}`,
       },
     )
   }

@@ -18,5 +18,5 @@ export function checkPartition(topology: Topology, groups: Partition): void {
   const twice = named.find((name, i) => named.indexOf(name) !== i)
   if (twice !== undefined) throw new StackError('ERR_BAD_ARGUMENT', `${twice} is in two groups`)
   const parts = groups.length + (topology.nodes.some(node => !named.includes(node.name)) ? 1 : 0)
-  if (parts < 2) throw new StackError('ERR_BAD_ARGUMENT', 'one group with all nodes parts nothing')
+  if (parts < 2) throw new StackError('ERR_BAD_ARGUMENT', 'one group with all nodes is not a partition')
 }

@@ -47,7 +47,9 @@ export async function reconfigure(
     await finish(journal, () => changeLab(lab, topology, plan, journal, options))
     return 'changed'
   } catch (error) {
-    say?.(`the lab ${lab.name} is not whole: "lab status" tells, and the same command goes on from here`)
+    say?.(
+      `the lab ${lab.name} is incomplete: "lab status" shows details, and the same command goes on from here`,
+    )
     throw error
   } finally {
     journal.close()
@@ -94,7 +96,7 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
 function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePlan): void {
   const paused = running.find(({ name }) => isPaused(summary.processes.get(name)!))
   if (paused === undefined) return
-  throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot hear what changes`, {
+  throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot receive the changes`, {
     hint: `let it go on with: putnext lab fault continue ${lab}/${paused.name}`,
   })
 }

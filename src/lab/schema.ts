@@ -51,7 +51,7 @@ const impairSchema = v.pipe(
     partition: v.optional(v.boolean()),
   }),
   v.description(
-    'What the link does to packets, or to Ethernet frames of any kind, in each direction: delay 10ms, loss 0.5%, rate 20mbit, limit 100',
+    'Impairment of packets, or of Ethernet frames of any kind, in each direction: delay 10ms, loss 0.5%, rate 20mbit, limit 100',
   ),
 )
 
@@ -153,7 +153,7 @@ const nodeSchema = v.strictObject({
   dns: v.pipe(
     v.optional(dnsSchema),
     v.description(
-      'Whom its sockets, and programs in its namespace, ask for names, as {servers: [10.77.1.2], search: [lan]}',
+      'Name servers for its sockets and for programs in its namespace, as {servers: [10.77.1.2], search: [lan]}',
     ),
   ),
   ipc: v.pipe(
@@ -206,11 +206,11 @@ const segment = v.strictObject({
 const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
 
 export const labSchema = v.strictObject({
-  version: v.pipe(v.literal(1), v.description('Of this format')),
+  version: v.pipe(v.literal(1), v.description('Version of this format')),
   name,
   seed: v.pipe(
     v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 1),
-    v.description('Of losses and jitter on the links'),
+    v.description('Seed of losses and jitter on the links'),
   ),
   mode: v.pipe(
     v.optional(v.picklist(['netns', 'inproc', 'sim']), 'netns'),
@@ -278,7 +278,7 @@ export const labSchema = v.strictObject({
   ),
   events: v.pipe(
     v.optional(v.pipe(v.array(v.record(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
-    v.description('What happens in mode sim, as "at 5s: cut n1--n2"'),
+    v.description('Events for mode sim, as "at 5s: cut n1--n2"'),
   ),
 })
 

@@ -195,7 +195,7 @@ export class BridgedStream extends Duplex {
       this.reset = []
       this.ended = true
       if (this.left === 0) this.fail('')
-    } else this.resetAndDestroy(coded('EPROTO', 'a frame that is none'))
+    } else this.resetAndDestroy(coded('EPROTO', 'a malformed frame'))
   }
 
   private body(bytes: Buffer): void {

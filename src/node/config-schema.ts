@@ -107,7 +107,7 @@ const modulePush = v.pipe(
 )
 
 const linkEntries = {
-  name: v.pipe(linkName, described('How the node calls the link: 1 to 15 letters, digits, dots, dashes')),
+  name: v.pipe(linkName, described('Name of the link in this node: 1 to 15 letters, digits, dots, dashes')),
   addresses: v.pipe(v.optional(v.array(cidr), []), described("The node's own addresses on the link")),
   silent: v.pipe(
     v.optional(v.array(cidr)),
@@ -173,7 +173,7 @@ const tunLink = v.strictObject({
 const mac = v.pipe(
   v.string(),
   v.check(isMac, 'must be the hardware address of one host, as 02:00:5e:10:00:01'),
-  described("The node's hardware address, as 02:00:5e:10:00:01; by default one of nobody's"),
+  described("The node's hardware address, as 02:00:5e:10:00:01; by default a locally administered one"),
 )
 
 /** Options of links whose neighbours may assign them addresses. */
@@ -186,7 +186,7 @@ const ethernetEntries = {
   ),
   eager: v.pipe(
     v.optional(v.boolean(), false),
-    described('Tell the neighbours of the addresses before it is sure that no other host has them'),
+    described('Announce the addresses to neighbours before it is certain that no other host has them'),
   ),
 }
 
@@ -258,7 +258,7 @@ const route = v.strictObject({
     described('The link to leave by; the one that reaches the next hop if left out'),
   ),
   metric: v.optional(
-    integer(0, METRIC_MAX, 'Of several routes to one prefix, the lowest whose next hop answers wins (0)'),
+    integer(0, METRIC_MAX, 'Metric: among routes to one prefix, the lowest whose next hop answers wins (0)'),
   ),
 })
 
@@ -326,7 +326,7 @@ const ipcSchema = v.pipe(
 
 export const nodeSchema = v.pipe(
   v.strictObject({
-    version: v.pipe(v.literal(1, 'must be 1'), described('Of this format: 1')),
+    version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format: 1')),
     name,
     kind: v.pipe(
       v.optional(v.picklist(['host', 'switch'], 'must be host or switch'), 'host'),
@@ -334,7 +334,7 @@ export const nodeSchema = v.pipe(
     ),
     seed: v.pipe(
       v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
-      described('Repeats losses and jitter of the links; who the node is to others is new at each start'),
+      described('Repeats losses and jitter of the links; the identity of the node is new at each start'),
     ),
     arena: v.optional(
       v.strictObject({
@@ -385,7 +385,7 @@ export const nodeSchema = v.pipe(
     dns: v.pipe(
       v.optional(dnsSchema, {}),
       described(
-        'Who knows names, for sockets of this node and programs that use it; by default who DHCP and routers name',
+        'Name servers for sockets of this node and programs that use it; by default those from DHCP and routers',
       ),
     ),
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),

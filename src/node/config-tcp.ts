@@ -50,5 +50,5 @@ export const tcpSchema = v.pipe(
       return NEVER
     }
   }),
-  v.description('Settings of TCP; those not named are as they come'),
+  v.description('Settings of TCP; those left out keep their defaults'),
 )

@@ -331,7 +331,10 @@ describe('node/config', () => {
     ['services: {echo: {tcp: 70000}}', 'services.echo'],
     ['services: {election: {members: {n7: 10.0.0.7}}}', 'services.election.members: n1 is not among them'],
     ['services: {election: {members: {n1: here}}}', 'services.election.members.n1: must be an address'],
-    ['services: {election: {members: {n1: 10.0.0.1}, nominates: n2}}', 'nominates somebody who is no member'],
+    [
+      'services: {election: {members: {n1: 10.0.0.1}, nominates: n2}}',
+      'nominates a name that is not a member',
+    ],
     ['services: [election]', 'election needs members'],
   ])('%s is refused', (text, problem) => {
     expect(problemsOf(`${HEAD}${text}\n`).join('\n')).toContain(problem)

@@ -41,7 +41,7 @@ describe('node/control-client', () => {
     await Promise.all(failures)
   })
 
-  it('a node that has answered a long request and hung up is no node that broke off', async () => {
+  it('a node that has answered a long request and hung up is not a node that broke off', async () => {
     const path = join(folder, 'fast.sock')
     // In a thread of its own: it goes on while this one is busy. A client that hears of a fault connects again, to see whether it is alive.
     const node = new Worker(

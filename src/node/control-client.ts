@@ -287,7 +287,7 @@ export class ControlClient {
       if (!late.aborted) throw error
       throw new StackError('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
         cause: error,
-        hint: 'is it paused? "putnext lab status" tells, "putnext lab fault continue NODE" lets it go on',
+        hint: 'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" lets it go on',
       })
     }
   }
@@ -378,7 +378,7 @@ async function* chunks(
 function gone(path: string, cause: unknown): StackError {
   return new StackError('ERR_HANGUP', `the node at ${path} has gone: it was ended, or it crashed`, {
     cause,
-    hint: 'start it again with "putnext node run", or in a lab with "putnext lab fault start"; its own output tells why it ended',
+    hint: 'start it again with "putnext node run", or in a lab with "putnext lab fault start"; its own output shows why it ended',
   })
 }
 

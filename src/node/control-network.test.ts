@@ -107,7 +107,7 @@ describe('node/control ping', () => {
     await expect(client.reach(['10.0.0.2', 'n2'], 50)).rejects.toMatchObject({ code: 'ERR_BAD_ADDRESS' })
   })
 
-  it('refuses what is no address, or out of bounds', async () => {
+  it('refuses what is not an address, or out of bounds', async () => {
     await expect(ping({ address: 'n2' })).rejects.toMatchObject({ code: 'ERR_BAD_ADDRESS' })
     await expect(ping({ address: '10.0.0.2', count: 0 })).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
     await expect(ping({ address: '10.0.0.2', bytes: 70_000 })).rejects.toMatchObject({
@@ -144,7 +144,7 @@ describe('node/control udp', () => {
     socket.destroy()
   })
 
-  it('a listener answers whoever sent last', async () => {
+  it('a listener answers the last sender', async () => {
     const { socket } = await client.datagrams({ port: 9_000 })
     const far = nodes[1]!.network.openDatagrams({ family: 4 })
     const answer = new Promise<string>(resolve => {
@@ -159,12 +159,12 @@ describe('node/control udp', () => {
     far.close()
   })
 
-  it('a port where nobody listens is an event of the node', async () => {
+  it('a port where nothing listens is an event of the node', async () => {
     const { socket } = await client.datagrams({ to: '10.0.0.2', toPort: 4_000 })
     socket.write(frameDatagram(Buffer.from('anybody?')))
     await new Promise(resolve => setTimeout(resolve, 30))
     expect(nodes[0]!.events.since().find(({ name }) => name === 'udp.error')?.text).toContain(
-      'nobody listens',
+      'nothing listens',
     )
     socket.destroy()
   })
@@ -172,7 +172,7 @@ describe('node/control udp', () => {
   it.each([
     [{ to: '10.0.0.2' }, 'go together'],
     [{ port: 70_000 }, 'port'],
-    [{ to: 'nowhere', toPort: 7 }, 'no IP address'],
+    [{ to: 'nowhere', toPort: 7 }, 'not an IP address'],
     [{ size: 1 }, 'size'],
   ])('%j is refused', async (query, text) => {
     await expect(client.datagrams(query as never)).rejects.toThrow(text)

@@ -70,7 +70,7 @@ export const ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/names',
-    summary: 'names that the node knows, and who knows others',
+    summary: 'names that the node knows, and its name servers',
     run: ({ node }) => ({ hosts: node.hosts, dns: nameServersOf(node.config, node.links.values()) }),
   },
   {
@@ -162,7 +162,7 @@ export const ROUTES: readonly ControlRoute[] = [
   {
     method: 'POST',
     path: '/serve',
-    summary: 'an HTTP server for the files of a directory, as long as the asker listens',
+    summary: 'an HTTP server for the files of a directory, as long as the client stays connected',
     schema: serveRequest,
     run: async context => (await import('./control-serve.ts')).postServe(context),
   },
@@ -200,7 +200,7 @@ export const ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/farm',
-    summary: 'who serves behind the virtual addresses of a balancer, and how much each one has',
+    summary: 'the backends behind the virtual addresses of a balancer, and the load of each',
     run: ({ node }) => balancerOf(node).status(),
   },
   {

@@ -163,7 +163,7 @@ describe('node/control', () => {
     expect(node.links.get('w0')!.stream.modules).toEqual([])
   })
 
-  it('refuses what is no JSON, too long, nowhere, or by another method', async () => {
+  it('refuses what is not JSON, too long, nowhere, or by another method', async () => {
     expect(await raw('POST', '/plumbing', '{"op":')).toMatchObject({ status: 400 })
     const deep = `{"op":"ioctl","stream":"w0","command":"info","argument":${'['.repeat(1e4)}${']'.repeat(1e4)}}`
     const refused = await raw('POST', '/plumbing', deep)
@@ -267,7 +267,7 @@ describe('node/control', () => {
     await second.close()
   })
 
-  it('leaves a file that is no socket alone', async () => {
+  it('leaves a file that is not a socket alone', async () => {
     const file = join(directory, 'precious')
     writeFileSync(file, 'data')
     await expect(ControlPort.open(node, { path: file })).rejects.toMatchObject({ code: 'ERR_ADDR_IN_USE' })

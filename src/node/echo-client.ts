@@ -92,7 +92,7 @@ export class EchoClient {
   private send(request: EchoRequest, sequence: number): void {
     const { arena } = this.stream.runtime
     const given = parseAddress(request.address)
-    if (given === null) throw new StackError('ERR_BAD_ADDRESS', `"${request.address}" is no IP address`)
+    if (given === null) throw new StackError('ERR_BAD_ADDRESS', `"${request.address}" is not an IP address`)
     const address = destinationOf(given, null)
     const payload = Uint8Array.from({ length: request.bytes }, (_, i) => i)
     const mp = allocUnitdata(arena, UNITDATA_REQ)

@@ -111,7 +111,7 @@ describe('node/ethernet', () => {
     [{ links: [{ ...wire('a'), ethernet: false }] }, 'a switch needs links that carry Ethernet frames'],
     [{ links: [wire('a', '10.0.0.1/24')] }, 'a switch has no addresses'],
     [{ forwarding: true }, 'a switch has no routes'],
-    [{ services: { echo: true } }, 'nobody could reach them'],
+    [{ services: { echo: true } }, 'they would be unreachable'],
   ])('a switch has frames alone: %j', (config, text) => {
     expect(() => checkNodeConfig({ version: 1, name: 's', kind: 'switch', ...config })).toThrow(text)
   })

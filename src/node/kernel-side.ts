@@ -18,7 +18,7 @@ export function refuseOtherDevice(
   if (found === null || found.kind === 'tun') return
   throw new StackError(
     'ERR_BAD_ARGUMENT',
-    `there is an interface ${device} already, and it is no ${driver.toUpperCase()} device`,
+    `there is an interface ${device} already, and it is not a ${driver.toUpperCase()} device`,
     {
       hint: 'choose another name for "device": the node makes a device of its own',
     },

@@ -109,7 +109,7 @@ function namespacePath(netns: string | undefined): string {
 
 const noShim = (what: string): StackError =>
   new StackError('ERR_SHIM_MISSING', `${what} needs the native shim, which is not there`, {
-    hint: `${shimHint()}; "putnext doctor" tells what is missing`,
+    hint: `${shimHint()}; "putnext doctor" shows what is missing`,
   })
 
 /** Options for opening the driver of a device. */

@@ -137,7 +137,7 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
   return [
     {
       name: 'putnext_module_events_total',
-      help: 'What the modules and drivers of streams count, by the name of the counter.',
+      help: 'Counters of the modules and drivers of streams, by name.',
       type: 'counter',
       samples: unique(counters),
     },
@@ -164,7 +164,7 @@ function unique(samples: readonly Sample[]): Sample[] {
 function networkFamily(network: PartCounters): MetricFamily {
   return {
     name: 'putnext_network_events_total',
-    help: 'What IP, ICMP, TCP and UDP count, by the name of the counter; drops are named by their reason.',
+    help: 'Counters of IP, ICMP, TCP and UDP, by name; drops are named by their reason.',
     type: 'counter',
     samples: Object.entries(network).flatMap(([part, counters]) =>
       Object.entries(counters).map(([counter, value]) => ({ labels: { part, counter }, value })),

@@ -459,7 +459,7 @@ export class Node {
     this.loop.close()
     if (this.memory !== null) this.loop.shim!.fdClose(this.memory.fd)
     if (this.ownArena && !arenaWhole)
-      this.events.add('error', 'node.leak', `blocks that did not come home: ${JSON.stringify(arena)}`)
+      this.events.add('error', 'node.leak', `blocks that were not freed: ${JSON.stringify(arena)}`)
     if (guardGone !== undefined) await guardGone
     if (this.started) this.events.add('info', 'node.closed', this.name)
     return { arenaWhole, arena }

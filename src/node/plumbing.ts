@@ -265,7 +265,7 @@ function refusal(argument: unknown): StackError {
   const hint = reported?.hint === undefined ? {} : { hint: reported.hint }
   return new StackError(
     reported?.code ?? 'ERR_IOCTL',
-    reported?.message ?? 'nobody on the stream knows the request',
+    reported?.message ?? 'no module on the stream knows the request',
     hint,
   )
 }
@@ -296,7 +296,7 @@ export async function requestOf(
   // If sending the request fails, this promise is never awaited.
   answered.catch(() => {})
   const late = new Timer(() => {
-    const error = new StackError('ERR_TIMED_OUT', `nobody answered the request "${command}"`)
+    const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)
     asker.answer({ error, value: null })
   })
   const info = askerModule(asker, id)

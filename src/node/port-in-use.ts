@@ -17,6 +17,6 @@ export function portInUse(
   const holder = own === undefined ? '' : `the node's own service ${own.service} has it: `
   return new StackError(error.code, `${protocol.toUpperCase()} port ${port} is in use on this node`, {
     cause: error,
-    hint: `${holder}choose another port; "putnext plumb NODE --all" shows who listens`,
+    hint: `${holder}choose another port; "putnext plumb NODE --all" shows the listeners`,
   })
 }

@@ -123,14 +123,14 @@ function withPlace(error: unknown, { address, port, transport, program }: RpcCal
       program === RPCBIND_PROGRAM
         ? 'without an rpcbind a server is reached by its own port: --port'
         : `"putnext rpc info ${address}" shows what an rpcbind there knows`
-    return explained(`nobody listens at ${address} on ${transport} port ${port}`, hint)
+    return explained(`nothing listens at ${address} on ${transport} port ${port}`, hint)
   }
   // The lookup's errors are those of its own calls.
   if (!error.message.startsWith('connect:'))
     return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
   return explained(
-    `nobody listens at ${address} where its rpcbind says that program ${program} is`,
-    'the server is gone, and did not tell its rpcbind: start it',
+    `nothing listens at ${address} where its rpcbind says that program ${program} is`,
+    'the server is gone, and did not unregister from its rpcbind: start it',
   )
 }
 
@@ -172,7 +172,7 @@ function credentialsOf({ uid }: RpcCallsRequest): OpaqueAuth | null {
 function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8Array> {
   const { program, version, procedure, args } = request
   if (Buffer.from(args, 'base64').length % 4 !== 0)
-    throw new StackError('ERR_BAD_ARGUMENT', 'the arguments are no XDR, which comes in words of four bytes')
+    throw new StackError('ERR_BAD_ARGUMENT', 'the arguments are not XDR, which comes in words of four bytes')
   return {
     name: `procedure ${procedure} of program ${program} version ${version}`,
     program,

@@ -12,7 +12,7 @@ const HIGH_WATER_BYTES = 256 * 1024
 
 function checkAddress(address: string | undefined): void {
   if (address !== undefined && isIP(address) === 0)
-    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(address)} is no IP address`)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(address)} is not an IP address`)
 }
 
 /** @throws StackError see `Network.openStream` */
@@ -57,18 +57,18 @@ function socketError(error: Error, address: string, port: number): StackError {
   if (error.cause instanceof StackError && error.cause.hint !== undefined) return error.cause
   const found = asStackError(error, ERROR_CODES)
   if (found.code !== 'ERR_CONN_REFUSED') return found
-  return new StackError('ERR_CONN_REFUSED', `nobody listens on ${address} port ${port}`, { cause: error })
+  return new StackError('ERR_CONN_REFUSED', `nothing listens on ${address} port ${port}`, { cause: error })
 }
 
 function refused(cause: Error, port: number, address: string | undefined): StackError {
   const { code, message } = asStackError(cause, ERROR_CODES)
   if (code === 'ERR_ADDR_IN_USE') {
-    const hint = 'choose another port; "putnext plumb NODE --all" shows who listens'
+    const hint = 'choose another port; "putnext plumb NODE --all" shows the listeners'
     return new StackError(code, `TCP port ${port} is in use on this node`, { cause, hint })
   }
   if (code !== 'ERR_ADDR_NOT_AVAILABLE') return new StackError(code, message, { cause })
   const hint = '"putnext plumb NODE" shows its addresses; without one it listens on all of them'
-  return new StackError(code, `${address} is no address of this node`, { cause, hint })
+  return new StackError(code, `${address} is not an address of this node`, { cause, hint })
 }
 
 /** @throws StackError see `Network.listenStreams` */

@@ -25,7 +25,7 @@ export function teachTypeScript(path: string): void {
   const data = findTranspiler([path, join(import.meta.dirname, 'index.js')])
   if (data === null)
     throw new StackError('ERR_NOT_SUPPORTED', `Node ${process.versions.node} reads no TypeScript: ${path}`, {
-      hint: 'install what takes the types off: npm install --save-dev amaro; or use Node 22.18 or later',
+      hint: 'install a package that strips types: npm install --save-dev amaro; or use Node 22.18 or later',
     })
   // Node's own transpiler preserves line numbers; the others need source maps.
   if (data.name !== 'amaro') process.setSourceMapsEnabled(true)

@@ -121,7 +121,7 @@ describe('node/zones', () => {
     for (const socket of [server, client, reply]) socket.close()
   })
 
-  it('UDP: nobody listens, and the one who asked hears of it by the link that he asked on', async () => {
+  it('UDP: nothing listens, and the one who asked hears of it by the link that he asked on', async () => {
     const client = createSocket(right, 'udp6')
     client.connect(9, 'fe80::2%east')
     await once(client, 'connect')

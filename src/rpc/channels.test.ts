@@ -97,7 +97,7 @@ describe('a channel over TCP', () => {
     listener.close()
   })
 
-  it('nobody listens: ERR_CONN_REFUSED, and it never was open', async () => {
+  it('nothing listens: ERR_CONN_REFUSED, and it never was open', async () => {
     host = makeNetHost()
     const client = StreamChannel.connect(host, { address: '127.0.0.1', port: 9 })
     client.onReadable = () => {}
@@ -159,7 +159,7 @@ describe('a channel over UDP', () => {
       server.close()
     })
 
-  it('nobody listens there: told as trouble, the channel goes on', async () => {
+  it('nothing listens there: told as trouble, the channel goes on', async () => {
     host = makeNetHost()
     const client = new DatagramChannel(host, { connect: { address: '127.0.0.1', port: 9 } })
     client.onReadable = () => {

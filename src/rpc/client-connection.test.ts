@@ -55,7 +55,7 @@ describe('rpc/client over udp: retransmission', () => {
     finish()
   })
 
-  it('nobody listens: a persistent client goes on until the deadline, and says why it was', async () => {
+  it('nothing listens: a persistent client goes on until the deadline, and says why it was', async () => {
     const { client, net, pass, finish } = rig('udp', { timeoutMs: 1_000 })
     net.datagramServer().close()
     const failure = failureOf(client.call(DOUBLE, 5))
@@ -66,7 +66,7 @@ describe('rpc/client over udp: retransmission', () => {
     finish()
   })
 
-  it('nobody listens: another one is refused at once', async () => {
+  it('nothing listens: another one is refused at once', async () => {
     const { client, net, pass, finish } = rig('udp', { persistent: false })
     net.datagramServer().close()
     const failure = failureOf(client.call(DOUBLE, 5))

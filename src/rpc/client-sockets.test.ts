@@ -109,7 +109,7 @@ describe.each(['tcp', 'udp'] as const)('rpc/client over %s of our stack', transp
     await second.close()
   })
 
-  it('nobody listens: says so', async () => {
+  it('nothing listens: says so', async () => {
     const { server, port } = await serve()
     await server.close()
     const options = { address: '127.0.0.1', port, transport, persistent: false, timeoutMs: 2_000 } as const

@@ -23,7 +23,7 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
   if (lookup === undefined || program === undefined || version === undefined) {
     throw new StackError(
       'ERR_BAD_ARGUMENT',
-      'where is the server? Without a port, program, version and lookup are needed',
+      'the server is not specified: without a port, program, version and lookup are needed',
       {
         hint: 'a server that registers with rpcbind is found by rpcbindLookup',
       },
@@ -39,7 +39,7 @@ const isAddress = (host: SocketHost, address: string): boolean =>
 /** Asked again for each connection: a service that has moved is found by its name. @throws StackError `ERR_NOT_FOUND`, `ERR_TIMED_OUT` */
 async function addressOf(host: SocketHost, name: string): Promise<string> {
   const found = await host.findName!(name, 0)
-  if (found === null) throw new StackError('ERR_TIMED_OUT', `no name server answers who ${name} is`)
+  if (found === null) throw new StackError('ERR_TIMED_OUT', `no name server answers for ${name}`)
   if (found[0] !== undefined) return found[0]
   throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
     hint: 'give an IP address, or see "dns" and "hosts" in the node file',

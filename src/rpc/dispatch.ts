@@ -113,7 +113,7 @@ export class Dispatch<Q, Name extends string> {
     for (const handler of service.handlers) {
       const { procedure } = handler
       if (procedure.program !== service.program || procedure.version !== service.version) {
-        throw new StackError('ERR_BAD_ARGUMENT', `${procedure.name} is no procedure of ${service.name}`)
+        throw new StackError('ERR_BAD_ARGUMENT', `${procedure.name} is not a procedure of ${service.name}`)
       }
       if (entries.has(procedure.procedure)) {
         throw new StackError('ERR_BAD_ARGUMENT', `${service.name} has two handlers of ${procedure.name}`)

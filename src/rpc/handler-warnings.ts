@@ -14,7 +14,7 @@ export function warnOfEach(): (error: unknown, where: string) => void {
     reported.add(where)
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
     process.emitWarning(
-      `${where}: what a handler threw, answered SYSTEM_ERR (told once; onError is told each time)`,
+      `${where}: a handler threw, answered SYSTEM_ERR (logged once; onError is called each time)`,
       {
         type: 'RpcHandlerWarning',
         code: 'PUTNEXT_RPC_HANDLER',

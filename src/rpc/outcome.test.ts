@@ -20,7 +20,7 @@ describe('rpc/outcome: a hint says what to do', () => {
     expect(refused(cause.code, 'SUM', cause.message, cause).hint).toMatch(/^nothing was sent: correct/)
   })
 
-  it('where nobody listens, address and port are to be looked at', () => {
+  it('where nothing listens, address and port are to be looked at', () => {
     const cause = new StackError('ERR_CONN_REFUSED', 'the peer refused the connection')
     for (const code of ['ERR_CONN_REFUSED', 'ERR_TIMED_OUT'] as const)
       expect(refused(code, 'SUM', 'it could not be sent in time', cause).hint).toMatch(/address and port/)

@@ -65,7 +65,7 @@ export class RpcError extends StackError {
 }
 
 const AGAIN = 'it did not run: you may call again'
-const NOBODY = 'it did not run, because nobody listens there: check address and port, or start the server'
+const NOBODY = 'it did not run, because nothing listens there: check address and port, or start the server'
 const MEND = 'nothing was sent: correct what the message names'
 const MISFIT = 'nothing was sent: the argument does not match the interface file'
 const ASK =

@@ -71,7 +71,7 @@ describe('rpc/server: reached by TCP and UDP', () => {
     peer.channel.close()
   })
 
-  it('stops with grace: a call that runs is answered, then the connection ends, and nobody listens any more', async () => {
+  it('stops with grace: a call that runs is answered, then the connection ends, and nothing listens any more', async () => {
     host = makeNetHost()
     const server = new RpcServer(host).add(service)
     const { port } = (await server.listen({ port: 0 }))[0]!

@@ -125,7 +125,7 @@ export function serverSettings(options: RpcServerOptions): ServerSettings {
     if (value === undefined) continue
     const least = MAY_BE_ZERO.has(name) ? 0 : 1
     if (!(typeof value === 'number' && value >= least)) {
-      throw new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is no ${name} of a server`)
+      throw new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is not a valid ${name} of a server`)
     }
     settings[name] = value
   }

@@ -60,7 +60,9 @@ function checkServiceOptions(options: ServiceOptions): Required<ServiceOptions> 
 }
 
 function bad(name: string, value: unknown, hint = 'a whole number'): StackError {
-  return new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is no ${name} of a service`, { hint })
+  return new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is not a valid ${name} of a service`, {
+    hint,
+  })
 }
 
 /** An entry of a queue; an object can be in only one queue at a time. */

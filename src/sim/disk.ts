@@ -196,7 +196,7 @@ class ProgramDisk implements Disk {
 
   lock(path: string): Promise<DiskLock> {
     return this.whole('lock', path, () => {
-      if (this.locks.has(path)) throw new StackError('ERR_BUSY', `cannot lock ${path}: somebody has it`)
+      if (this.locks.has(path)) throw new StackError('ERR_BUSY', `cannot lock ${path}: it is locked already`)
       this.locks.add(path)
       return {
         release: async () => {

@@ -28,7 +28,7 @@ export class LabElections {
   }
 
   begin({ name, election }: Node): void {
-    if (election === null) this.say(`${name} is no member of elections`)
+    if (election === null) this.say(`${name} is not a member of elections`)
     // A disk that refuses is in the node's log.
     else election.call().catch(() => {})
   }

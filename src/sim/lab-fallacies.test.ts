@@ -138,7 +138,7 @@ events:
     ['believe client server', /say what, as in "that=reliable"/],
     ['believe client server that=nice', /say what/],
     ['believe client server that=secure', /takes 3 nodes: an owner, a forger, a store/],
-    ['believe client server that=cost times=0', /"0" is no value for "times"/],
+    ['believe client server that=cost times=0', /"0" is not a value for "times"/],
     ['believe client server that=cost times=10001', /at most 10000/],
   ])('refuses "%s"', (event, message) => {
     const nodes = 'version: 1\nname: bad\nmode: sim\nnodes: { client, server }\nlinks: [client -- server]'

@@ -45,7 +45,7 @@ export class LabMembers {
       this.work.set(name, new Set())
       node.events.listen(event => this.onEvent(event.name, event.text))
       const { member } = node
-      if (member === null) this.say(`${name} is no member of a cluster: its services name none`)
+      if (member === null) this.say(`${name} is not a member of a cluster: its services name none`)
       // A request goes unanswered only if its node has died.
       void member?.work(GROUP, piece => this.do(name, piece)).catch(() => {})
       void member?.add(GROUP, pieces).catch(() => {})

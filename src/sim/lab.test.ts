@@ -84,7 +84,7 @@ events:
         "0 s: n1 is the master",
         "1 s: hold n2 device as=master",
         "13 s: n2 is the master",
-        "43 s: n2 is no master any more",
+        "43 s: n2 is no longer the master",
         "64 s: n1 is the master",
       ]
     `)

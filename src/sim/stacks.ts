@@ -89,7 +89,7 @@ export class Stacks extends Lockstep {
   until(done: () => boolean, limitMs = 60_000): void {
     const end = this.clock.now() + milliseconds(limitMs)
     this.settle()
-    while (!done()) if (!this.step(end)) throw new Error('it did not come to pass')
+    while (!done()) if (!this.step(end)) throw new Error('the condition was not met')
   }
 
   override close(): void {

@@ -169,7 +169,7 @@ export class World {
     const state = watch(promise)
     await this.rest()
     while (!state.settled)
-      if (!(await this.next(end))) throw new Error(`after ${this.nowMs} ms it has not come to pass`)
+      if (!(await this.next(end))) throw new Error(`after ${this.nowMs} ms the condition is still not met`)
     return promise
   }
 
@@ -209,7 +209,7 @@ export class World {
    */
   async end(): Promise<string> {
     for (const name of [...this.running.keys()]) await this.stop(name)
-    if (this.leaks.length > 0) throw new Error(`memory did not come home: ${this.leaks.join('; ')}`)
+    if (this.leaks.length > 0) throw new Error(`memory was not freed: ${this.leaks.join('; ')}`)
     return this.trace.text
   }
 }

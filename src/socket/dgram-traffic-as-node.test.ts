@@ -220,7 +220,7 @@ const scenarios: Scenarios = {
     await close(six)
   },
 
-  'connect: nobody listens: the error comes by itself, and the socket lives on': async (module, log) => {
+  'connect: nothing listens: the error comes by itself, and the socket lives on': async (module, log) => {
     const server = await bound(module, log, 'server')
     const { port } = server.address()
     await close(server)

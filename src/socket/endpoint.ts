@@ -44,7 +44,8 @@ export interface Destination {
 /** @throws StackError `ERR_BAD_ADDRESS` */
 export function destination(address: string, port: number): Destination {
   const parsed = parseAddress(address)
-  if (parsed === null) throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(address)} is no IP address`)
+  if (parsed === null)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(address)} is not an IP address`)
   return { address: parsed, port }
 }
 

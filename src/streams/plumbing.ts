@@ -303,7 +303,7 @@ export abstract class Plumbing {
     if (info === undefined)
       throw new StackError(
         'ERR_PLUMBING',
-        `${this.bottom.info.name} is no multiplexor: nothing can be linked below it`,
+        `${this.bottom.info.name} is not a multiplexor: nothing can be linked below it`,
       )
     if (below === this) throw new StackError('ERR_PLUMBING', 'a stream cannot be linked below itself')
     if (below.lowerInfo !== null)

@@ -163,7 +163,7 @@ function settleIoctl(head: Head, mp: Mblk): void {
   pending.reject(
     new StackError(
       refused?.code ?? 'ERR_IOCTL',
-      refused?.message ?? `nobody on the stream knows "${pending.command}"`,
+      refused?.message ?? `no module on the stream knows "${pending.command}"`,
       options,
     ),
   )

@@ -33,7 +33,7 @@ export function flag(argument: Fields, name: string, otherwise: boolean): boolea
 export function addressArgument(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
-    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is no IP address`)
+    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is not an IP address`)
   const [w0, w1, w2, w3] = address.words
   return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
 }

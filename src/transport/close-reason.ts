@@ -34,7 +34,7 @@ export function closeError(reason: CloseReason, softError: number): StackError |
     case 'aborted':
       return new StackError('ERR_CONN_ABORTED', 'this side aborted the connection')
     case 'no-memory':
-      return new StackError('ERR_NO_BUFFERS', 'the connection was given up for want of memory')
+      return new StackError('ERR_NO_BUFFERS', 'the connection was given up for lack of memory')
     case 'timed-out':
     case 'unreachable': {
       // RFC 9293 §3.9.2.2: the last ICMP error is more informative than a plain timeout.

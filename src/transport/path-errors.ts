@@ -57,7 +57,7 @@ const MEANINGS: Readonly<Record<number, Meaning>> = {
     text: 'the host does not speak the protocol',
     hard: true,
   },
-  [ERROR_PORT_UNREACHABLE]: { error: 'ERR_CONN_REFUSED', text: 'nobody listens on the port', hard: true },
+  [ERROR_PORT_UNREACHABLE]: { error: 'ERR_CONN_REFUSED', text: 'nothing listens on the port', hard: true },
   [ERROR_TOO_BIG]: { error: 'ERR_FRAGMENT_NEEDED', text: 'larger than the path takes', hard: false },
   [ERROR_PROHIBITED]: { error: 'ERR_ACCESS', text: 'a filter on the way forbids it', hard: false },
   [ERROR_HOP_LIMIT]: { error: 'ERR_HOST_UNREACHABLE', text: 'too many hops', hard: false },
@@ -70,7 +70,7 @@ const MEANINGS: Readonly<Record<number, Meaning>> = {
   [ERROR_FILTERED]: { error: 'ERR_HOST_UNREACHABLE', text: 'a filter on the way forbids it', hard: false },
   [ERROR_SOURCE_NOT_OURS]: {
     error: 'ERR_ADDR_NOT_AVAILABLE',
-    text: 'the source address is none of this stack',
+    text: 'the source address does not belong to this stack',
     hard: false,
   },
   [ERROR_BROADCAST]: { error: 'ERR_ACCESS', text: 'broadcast was not allowed on this endpoint', hard: false },
@@ -80,7 +80,7 @@ const MEANINGS: Readonly<Record<number, Meaning>> = {
     hard: false,
   },
   [ERROR_NO_BUFFERS]: { error: 'ERR_NO_BUFFERS', text: 'no block left', hard: false },
-  [ERROR_MALFORMED]: { error: 'ERR_BAD_ARGUMENT', text: 'the request makes no sense', hard: false },
+  [ERROR_MALFORMED]: { error: 'ERR_BAD_ARGUMENT', text: 'the request is invalid', hard: false },
   [ERROR_ZONE]: { error: 'ERR_BAD_ADDRESS', text: 'this stack has no link of that name', hard: false },
 }
 

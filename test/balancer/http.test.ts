@@ -100,7 +100,7 @@ describe('requests of HTTP/1', () => {
     const one = new WebClient(client)
     one.get('/')
     await farm.world.run(100)
-    expect(one.text).toMatch(/^HTTP\/1.1 503 Service Unavailable\r\n[\s\S]*no server is well\n$/)
+    expect(one.text).toMatch(/^HTTP\/1.1 503 Service Unavailable\r\n[\s\S]*no server is healthy\n$/)
     expect(one.end).toBe('end')
   })
 
@@ -181,7 +181,7 @@ describe('requests of HTTP/1', () => {
   it.each([
     ['no host', 'GET / HTTP/1.1\r\n\r\n', '400', 'a request needs one Host field'],
     ['two hosts', 'GET / HTTP/1.0\r\nhost: a\r\nhost: b\r\n\r\n', '400', 'a request needs one Host field'],
-    ['nonsense', 'nonsense\r\n\r\n', '400', 'this is no request of HTTP/1'],
+    ['nonsense', 'nonsense\r\n\r\n', '400', 'this is not an HTTP/1 request'],
     ['a length, and chunks', post(`content-length: 1\r\n${CHUNKED}`), '400', 'body ends'],
     ['chunks, and a length', post(`${CHUNKED}content-length: 1\r\n`), '400', 'body ends'],
     ['two lengths', post('content-length: 1\r\ncontent-length: 2\r\n'), '400', 'body ends'],
@@ -196,20 +196,25 @@ describe('requests of HTTP/1', () => {
     ['an encoding without a name', post('transfer-encoding:\r\ncontent-length: 1\r\n'), '400', 'body ends'],
     ['two encodings, one without a name', post(`transfer-encoding:\r\n${CHUNKED}`), '400', 'body ends'],
     ['chunks in HTTP/1.0', `POST / HTTP/1.0\r\n${CHUNKED}\r\n`, '400', 'body ends'],
-    ['a chunk that is none', post(CHUNKED, 'xyz\r\n'), '400', 'not as its head says'],
-    ['a last chunk with LF alone', post(CHUNKED, '0\r\n\n'), '400', 'not as its head says'],
-    ['a chunk with LF alone', post(CHUNKED, '1\nx\r\n0\r\n\r\n'), '400', 'not as its head says'],
-    ['a chunk with LF in its extension', post(CHUNKED, '1;\nx\r\n0\r\n\r\n'), '400', 'not as its head says'],
-    ['a line that goes on', 'GET / HTTP/1.1\r\nhost: a\r\n b: c\r\n\r\n', '400', 'no request'],
-    ['a space before the colon', post('content-length : 1\r\n'), '400', 'no request'],
-    ['a tab before the colon', post('transfer-encoding\t: chunked\r\n'), '400', 'no request'],
-    ['one LF alone', post('x: 1\ncontent-length: 1\r\n'), '400', 'no request'],
-    ['two LF alone', post('x: 1\n\nGET /within HTTP/1.1\r\n'), '400', 'no request'],
-    ['one CR and LF', 'GET / HTTP/1.1\nhost: a\r\nx: 1\n\n', '400', 'no request'],
-    ['CR and LF at the end alone', 'GET / HTTP/1.1\nhost: a\n\r\n', '400', 'no request'],
-    ['a CR alone', post('x: 1\rcontent-length: 1\r\n'), '400', 'no request'],
-    ['a CR alone among LF', 'GET / HTTP/1.1\nhost: a\rx: 1\n\n', '400', 'no request'],
-    ['two CR', 'GET / HTTP/1.1\r\r\nhost: a\r\n\r\n', '400', 'no request'],
+    ['a chunk that is none', post(CHUNKED, 'xyz\r\n'), '400', 'does not match its headers'],
+    ['a last chunk with LF alone', post(CHUNKED, '0\r\n\n'), '400', 'does not match its headers'],
+    ['a chunk with LF alone', post(CHUNKED, '1\nx\r\n0\r\n\r\n'), '400', 'does not match its headers'],
+    [
+      'a chunk with LF in its extension',
+      post(CHUNKED, '1;\nx\r\n0\r\n\r\n'),
+      '400',
+      'does not match its headers',
+    ],
+    ['a line that goes on', 'GET / HTTP/1.1\r\nhost: a\r\n b: c\r\n\r\n', '400', 'not an HTTP/1 request'],
+    ['a space before the colon', post('content-length : 1\r\n'), '400', 'not an HTTP/1 request'],
+    ['a tab before the colon', post('transfer-encoding\t: chunked\r\n'), '400', 'not an HTTP/1 request'],
+    ['one LF alone', post('x: 1\ncontent-length: 1\r\n'), '400', 'not an HTTP/1 request'],
+    ['two LF alone', post('x: 1\n\nGET /within HTTP/1.1\r\n'), '400', 'not an HTTP/1 request'],
+    ['one CR and LF', 'GET / HTTP/1.1\nhost: a\r\nx: 1\n\n', '400', 'not an HTTP/1 request'],
+    ['CR and LF at the end alone', 'GET / HTTP/1.1\nhost: a\n\r\n', '400', 'not an HTTP/1 request'],
+    ['a CR alone', post('x: 1\rcontent-length: 1\r\n'), '400', 'not an HTTP/1 request'],
+    ['a CR alone among LF', 'GET / HTTP/1.1\nhost: a\rx: 1\n\n', '400', 'not an HTTP/1 request'],
+    ['two CR', 'GET / HTTP/1.1\r\r\nhost: a\r\n\r\n', '400', 'not an HTTP/1 request'],
     ['a head without end', `GET /${'x'.repeat(40_000)} HTTP/1.1\r\n\r\n`, '431', 'too long'],
   ])('with %s are refused with the reason, and what follows is not read', async (_, text, status, why) => {
     // It takes all that could be a request, also with other ends of lines.
@@ -264,7 +269,9 @@ describe('answers of HTTP/1', () => {
     const one = new WebClient(client)
     one.get('/')
     await farm.world.run(100)
-    expect(one.text).toMatch(/^HTTP\/1.1 502 Bad Gateway\r\n[\s\S]*the server answered what is no HTTP\/1\n$/)
+    expect(one.text).toMatch(
+      /^HTTP\/1.1 502 Bad Gateway\r\n[\s\S]*the answer of the server is not HTTP\/1\n$/,
+    )
     expect(one.end).toBe('end')
   })
 

@@ -48,7 +48,7 @@ describe('cluster', () => {
     await w.run(8_000)
     expect(stoppedMs).toBeGreaterThan(0)
     expect(takenMs).toBeGreaterThan(stoppedMs)
-    expect(() => w.member('c').check()).toThrow('c is no member now')
+    expect(() => w.member('c').check()).toThrow('c is not a member now')
     expect([counts(w), w.problems]).toEqual([{ a: 6, b: 6, c: 0 }, []])
   })
 
@@ -76,7 +76,7 @@ describe('cluster', () => {
     await w.run(10_000)
     expect(w.member('b').incarnation).toBeGreaterThan(incarnation!)
     before.machine.isPaused = false
-    expect(() => piece!.check()).toThrow('nobody renewed it in time')
+    expect(() => piece!.check()).toThrow('it was not renewed in time')
     const late = piece!.store.put('result', 'late')
     await expect(w.world.until(late)).rejects.toMatchObject({ reason: 'lease-lost' })
     expect([counts(w), w.problems]).toEqual([{ a: 6, b: 6 }, []])
@@ -108,7 +108,7 @@ describe('cluster', () => {
     await w.run(1_000)
     expect(counts(w)).toEqual({ a: 6, b: 2, c: 2 })
     await expect(w.world.until(w.member('b').delegate('w', 'c'))).rejects.toThrow('only the master')
-    await expect(w.world.until(w.member('a').delegate('w', 'x'))).rejects.toThrow('x is no member')
+    await expect(w.world.until(w.member('a').delegate('w', 'x'))).rejects.toThrow('x is not a member')
     await w.world.until(w.member('a').delegate('w', 'c'))
     await w.run(1_000)
     expect(counts(w)).toEqual({ a: 0, b: 0, c: 10 })

@@ -60,7 +60,7 @@ export function readCommand(text: string): CommandMembers {
 function readAdvance(words: readonly string[]): CommandMembers {
   const until = words[0] === 'to'
   const found = /^(\d+(?:\.\d+)?)(us|ms|s)$/.exec(words[until ? 1 : 0] ?? '')
-  if (found === null) throw new Error(`advance: ${words.join(' ')} is no time`)
+  if (found === null) throw new Error(`advance: ${words.join(' ')} is not a time`)
   const us = Math.round(Number(found[1]) * { us: 1, ms: 1_000, s: 1_000_000 }[found[2] as 'us' | 'ms' | 's'])
   return until ? { to: us } : { us }
 }

@@ -135,7 +135,7 @@ function dhcp(input: Uint8Array): string {
   const told = readDhcp(input, 0, input.length, MAC)
   if (told === null) return 'nothing'
   assert(told.prefixLength <= 32 && told.routes.every(({ length }) => length <= 32), 'a prefix is too long')
-  assert(told.search.every(isDomain), 'a search domain is no name')
+  assert(told.search.every(isDomain), 'a search domain is not a name')
   assert(!told.dns.includes(0), '0.0.0.0 counts as a name server')
   return `${told.routes.length} ${told.dns.length} ${told.search.length}`
 }

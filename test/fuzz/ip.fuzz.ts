@@ -161,7 +161,7 @@ function checkSent(packets: readonly Uint8Array[]): void {
       packet[0]! >> 4 === 4
         ? checkIpv4(packet, 0, packet.length, packet.length)
         : checkIpv6(packet, 0, packet.length, packet.length)
-    assert(fault === null, `what was sent is no packet: ${fault}`)
+    assert(fault === null, `what was sent is not a packet: ${fault}`)
   }
 }
 

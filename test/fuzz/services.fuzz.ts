@@ -126,7 +126,7 @@ function request(input: Uint8Array): string {
     for (const name of path.names)
       assert(
         name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name),
-        `${JSON.stringify(name)} is no name`,
+        `${JSON.stringify(name)} is not a name`,
       )
     assert(!directoryLocation(path.names).startsWith('//'), 'a location on another host')
   }

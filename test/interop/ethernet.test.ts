@@ -158,7 +158,7 @@ describe.skipIf(reason !== '')(
     })
 
     it.skipIf(packet !== '').each([
-      ['lo', 'ERR_BAD_CONFIG', 'lo is no Ethernet interface'],
+      ['lo', 'ERR_BAD_CONFIG', 'lo is not an Ethernet interface'],
       ['br0', 'ERR_BAD_CONFIG', 'the interface br0 is down'],
       ['eth9', 'ERR_NOT_FOUND', 'there is no interface eth9'],
     ])('an interface that it cannot share is refused: %s', async (device, code, text) => {

@@ -256,7 +256,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
         reader.kill('SIGCONT')
         reader.stdout.resume()
         expect(await once(reader, 'close')).toEqual([1, null])
-        expect(said).toContain(`job ${id} ended well, but part of its output is lost`)
+        expect(said).toContain(`job ${id} succeeded, but part of its output is lost`)
       } finally {
         reader.kill('SIGKILL')
       }

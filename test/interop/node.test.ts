@@ -152,7 +152,7 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
   it('an interface of another kind is refused by its name', async () => {
     await expect(start({ links: [{ ...link('tun0', 1), device: 'lo' }] })).rejects.toMatchObject({
       code: 'ERR_BAD_CONFIG',
-      message: 'link tun0: there is an interface lo already, and it is no TUN device',
+      message: 'link tun0: there is an interface lo already, and it is not a TUN device',
     })
   })
 

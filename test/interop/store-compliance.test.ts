@@ -288,7 +288,7 @@ describe.each(SUBJECTS)('%s', (name, reason, begin) => {
       await second.store.put('h/by', 'second')
       const fence = new Fence()
       fence.admit(second.number)
-      expect(() => fence.admit(first.number)).toThrow('somebody had it since')
+      expect(() => fence.admit(first.number)).toThrow('another holder has had it since')
       await second.release()
       expect(text((await store.get('h/by'))?.value)).toBe('second')
     })

@@ -162,7 +162,7 @@ describe.skipIf(absent).each(HOWS)(
       far.close()
     })
 
-    it('nobody listens: ICMP says so, to a connected socket as an error, to an endpoint with its peer', async () => {
+    it('nothing listens: ICMP says so, to a connected socket as an error, to an endpoint with its peer', async () => {
       const socket = createSocket(client, 'udp4')
       await new Promise<void>(resolve => socket.connect(9, FAR, () => resolve()))
       expect(socket.remoteAddress()).toMatchObject({ address: FAR, port: 9 })

@@ -109,7 +109,7 @@ describe.skipIf(absent)(`ipc: hostile clients${absent ? ' (skipped: no native sh
 
   it.each([
     ['no hello', frame(1, CONNECT, 0, port)],
-    ['a hello that is no JSON', frame(0, HELLO, 0, Buffer.from('{nonsense'))],
+    ['a hello that is not JSON', frame(0, HELLO, 0, Buffer.from('{nonsense'))],
     ['a hello that is none', frame(0, HELLO, 0, 7)],
     ['a second hello', Buffer.concat([hello, hello])],
     ['a name before hello', frame(0, FIND, 1, { name: 'far.lan', family: 4 })],
@@ -149,7 +149,7 @@ describe.skipIf(absent)(`ipc: hostile clients${absent ? ' (skipped: no native sh
       'options that are nested too deeply',
       Buffer.concat([hello, frame(1, CONNECT, 0, Buffer.from('['.repeat(30_000) + ']'.repeat(30_000)))]),
     ],
-    ['options that are no JSON', Buffer.concat([hello, frame(1, CONNECT, 0, Buffer.from('['))])],
+    ['options that are not JSON', Buffer.concat([hello, frame(1, CONNECT, 0, Buffer.from('['))])],
   ])('%s ends it', async (_name, bytes) => {
     const socket = raw(bytes)
     let closed = false

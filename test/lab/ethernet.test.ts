@@ -132,7 +132,7 @@ links: [a -- s1, b -- s1, host -- s1]`
     expect(results.map(({ isReached }) => isReached)).toEqual(Array(6).fill(true))
     const told = (command: string): string =>
       run('env', [`PUTNEXT_STATE_DIR=${state.path}`, process.execPath, CLI, 'lab', command, 'pxc']).text
-    expect(told('ping')).toContain('6 of 6 pings answered: each node asked')
+    expect(told('ping')).toContain('6 of 6 pings answered: each node pinged')
     expect(told('status')).toMatch(/a--s1 +up +a:eth0 10\.5\.0\.1, s1:eth0/)
     const exec = (script: string, words: string): { code: number; text: string } =>
       run('sh', [

@@ -67,7 +67,7 @@ const scenarios: Record<string, Scenario> = {
     await stop(server)
   },
 
-  'nobody listens': async ({ tlsConnect, net }, log) => {
+  'nothing listens': async ({ tlsConnect, net }, log) => {
     const server = net.createServer()
     const port = await listen(log, server)
     await stop(server)

@@ -35,7 +35,7 @@ async function connect(): Promise<string> {
 }
 
 describe('nfs-client: the first connection', () => {
-  it('what takes connections and is no file server is told as such', async () => {
+  it('what takes connections and is not a file server is told as such', async () => {
     const listener = TcpListener.open(world.server.runtime, { port: PORT })
     expect(await connect()).toBe(
       `the file server at ${world.server.address} port ${PORT} cannot be reached: something takes connections there, but answers no calls`,

@@ -104,7 +104,7 @@ describe('naming', () => {
     expect([await found(p), p.isValid, await byDns()]).toEqual([['p well'], true, 4])
     await lab.world.run(10_000)
     expect([p.isValid, await byDns()]).toEqual([false, null])
-    await expect(until(p.find('web'))).rejects.toThrow('nobody knows where web is now')
+    await expect(until(p.find('web'))).rejects.toThrow('the current address of web is unknown')
     expect(await found(q)).toEqual([])
     lab.lab.setPartition(null)
     await lab.world.run(40_000)
@@ -117,12 +117,12 @@ describe('naming', () => {
     await until(q.register('web', { port: 81, name: 'a' }))
     await lab.world.run(1_000)
     expect((await until(p.find('web'))).map(({ port }) => port)).toEqual([81])
-    expect(first.signal.reason).toMatchObject({ message: 'somebody else has registered web/a' })
+    expect(first.signal.reason).toMatchObject({ message: 'another program has registered web/a' })
     const said = lab.lab
       .node('p')
       .events.since()
       .filter(({ name }) => /^names\.(lost|replaced)$/.test(name))
-    expect(said.map(({ text }) => text)).toEqual(['somebody else has registered web/a'])
+    expect(said.map(({ text }) => text)).toEqual(['another program has registered web/a'])
   })
 
   it('a lease that ends before anything is written under it is granted anew', async () => {
@@ -163,7 +163,7 @@ describe('naming', () => {
       [{ port: 0 }, 'a port is a whole number from 1 to 65535, not 0'],
       [{ port: 80, name: '' }, 'an instance of web needs a name'],
       [{ port: 80, name: 'A_b' }, 'the name of an instance is a label of DNS, not "A_b"'],
-      [{ port: 80, addresses: ['web.lan'] }, '"web.lan" is no address that others can use'],
+      [{ port: 80, addresses: ['web.lan'] }, '"web.lan" is not an address that others can use'],
       [{ port: 80, weight: -1 }, 'a weight is a whole number from 0 to 65535, not -1'],
       [{ port: 80, text: { 'a=b': '' } }, '"a=b" names no text'],
       [{ port: 80, colour: 'red' }, 'register() knows no option "colour"'],

@@ -137,7 +137,7 @@ describe('remote objects', () => {
     await lab.world.run(20_000)
     expect([gone, mine.signal.aborted]).toEqual([1, false])
     lab.lab.setPartition(null)
-    const hint = { code: 'ERR_NOT_FOUND', hint: 'ask whoever gave the reference for another one' }
+    const hint = { code: 'ERR_NOT_FOUND', hint: 'ask the source of the reference for another one' }
     await expect(until(mine.call(DEPOSIT, 1))).rejects.toMatchObject(hint)
     expect(mine.signal.aborted).toBe(true)
   })

@@ -178,7 +178,7 @@ describe.each(['loopback', 'wire'] as const)('socket/tcp-endpoint over %s', how 
     expect(two.client.ended).toBe(true)
   })
 
-  it('nobody listens: the connection is refused', () => {
+  it('nothing listens: the connection is refused', () => {
     t = new TcpStacks(how)
     const client = t.connect(9)
     const heard: unknown[] = []

@@ -231,7 +231,7 @@ function readOptions(options) {
 function addressOf(text) {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
-    throw new StackError('ERR_BAD_CONFIG', `cipher: peers: ${text} is no address, as 10.0.0.2`)
+    throw new StackError('ERR_BAD_CONFIG', `cipher: peers: ${text} is not an address, as 10.0.0.2`)
   const bytes = Buffer.alloc(16)
   for (const [i, word] of address.words.entries()) bytes.writeUInt32BE(word >>> 0, 4 * i)
   return address.family === 6 ? bytes : bytes.subarray(12)

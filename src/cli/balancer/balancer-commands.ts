@@ -3,32 +3,32 @@ import { type CommandSpec, NODE } from '../command.ts'
 
 const farm: CommandSpec = {
   name: 'farm',
-  summary: 'show and change who serves behind a virtual address',
+  summary: 'show and change the backends behind a virtual address',
   description:
     'Actions: status; drain BACKEND, which finishes what it has and gets nothing new; undrain BACKEND; add BACKEND; remove BACKEND, whose connections end. ' +
-    'BACKEND is an address, or a name that the node knows, perhaps with a port: 10.0.0.3, w3, 10.0.0.3:8080 or [fd00::3]:8080. ' +
+    'BACKEND is an address, or a name that the node knows, optionally with a port: 10.0.0.3, w3, 10.0.0.3:8080 or [fd00::3]:8080. ' +
     'The node is a balancer if its file has services: {balancer: {address: ADDRESS, port: 80, backends: [ADDRESS]}}. A change lasts until the node ends. ' +
-    'If two balancers take turns, tell it both.',
+    'If two balancers take turns, run the command on both.',
   arguments: [
     NODE,
     { name: 'ACTION', summary: 'status, drain, undrain, add, remove', optional: true },
-    { name: 'BACKEND', summary: 'whom it is about', optional: true },
+    { name: 'BACKEND', summary: 'the backend to act on', optional: true },
   ],
   options: {
     of: {
       type: 'string',
       value: 'ADDRESS',
-      summary: 'the virtual address, perhaps with a port, if the node has several',
+      summary: 'the virtual address, optionally with a port, if the node has several',
     },
     weight: {
       type: 'integer',
       value: 'N',
       min: 1,
       max: 1_000,
-      summary: 'add: how much it gets, against others',
+      summary: 'add: its share of the load, relative to the others',
       fallback: '1',
     },
-    spare: { type: 'flag', summary: 'add: it serves when no other one is well' },
+    spare: { type: 'flag', summary: 'add: it serves when no other backend is healthy' },
     watch: { type: 'flag', short: 'w', summary: 'status: again every second, until Ctrl-C' },
   },
   examples: [

@@ -73,7 +73,7 @@ it('add, drain, undrain and remove change it at once, and tell what is so now', 
   expect((await backends('farm front undrain 10.0.0.1'))[0]).toBe('10.0.0.1:0 well 1 25')
   expect((await run('farm front drain 10.0.0.2')).stdout).toMatch(/^10\.0\.0\.2:7 +leaving +0\.0 %/m)
   const { stdout } = await run('farm front drain 10.0.0.1')
-  expect(stdout).toContain('nobody serves new clients of 10.0.0.100: bring back a backend, or add one')
+  expect(stdout).toContain('no backend serves new clients of 10.0.0.100: bring back a backend, or add one')
   await run('farm front undrain 10.0.0.1')
   expect(await backends('farm front remove 10.0.0.2')).toEqual([
     '10.0.0.1:0 well 1 100',
@@ -105,16 +105,16 @@ it.each([
 })
 
 it.each([
-  ['farm front drain 10.0.0.9', 1, '10.0.0.9 is no backend of 10.0.0.100 port 7'],
+  ['farm front drain 10.0.0.9', 1, '10.0.0.9 is not a backend of 10.0.0.100 port 7'],
   ['farm front add 10.0.0.1', 1, '10.0.0.1 serves 10.0.0.100 port 7 already'],
   ['farm front add 10.0.0.1:7', 1, '10.0.0.1:7 serves 10.0.0.100 port 7 already'],
-  ['farm front drain 10.0.0.1:8', 1, '10.0.0.1:8 is no backend of 10.0.0.100 port 7'],
+  ['farm front drain 10.0.0.1:8', 1, '10.0.0.1:8 is not a backend of 10.0.0.100 port 7'],
   ['farm front add 224.0.0.1', 2, 'must be an address'],
   ['farm front add 0.0.0.0', 2, 'must be an address'],
   ['farm front add 10.0.0.100', 2, '10.0.0.100 is the address of the farm, not of a server'],
   ['farm front drain 10.0.0.1 --of 10.0.0.101', 1, 'this node balances no such address'],
   ['farm front add nobody', 2, 'must be an address'],
-  ['farm front drain', 2, 'drain whom?'],
+  ['farm front drain', 2, 'drain needs a backend'],
   ['farm front status 10.0.0.1', 2, 'status takes no backend'],
   ['farm front stop', 2, 'farm knows no action "stop"'],
 ])('%s is refused with the reason', async (line, code, why) => {

@@ -38,7 +38,7 @@ export const farm: CommandRun = async invocation => {
   const op = CHANGES.find(each => each === action)
   if (op === undefined)
     throw new UsageError(`farm knows no action "${action}"`, `known: status, ${CHANGES.join(', ')}`)
-  if (backend === undefined) throw new UsageError(`${op} whom?`, `as in: farm NODE ${op} 10.0.0.3`)
+  if (backend === undefined) throw new UsageError(`${op} needs a backend`, `as in: farm NODE ${op} 10.0.0.3`)
   const of = args.string('of')
   const request: FarmRequest = {
     ...{
@@ -73,9 +73,9 @@ export function statusText({ counters, farms, serves }: BalancerStatus): string 
     ...(serves ? [] : ['another balancer serves now; this one takes over if it ends']),
     ...farms
       .filter(({ backends }) => backends.length > 0 && backends.every(({ share }) => share === 0))
-      .map(({ address }) => `nobody serves new clients of ${address}: bring back a backend, or add one`),
+      .map(({ address }) => `no backend serves new clients of ${address}: bring back a backend, or add one`),
     ...farms.flatMap(muteTexts),
-    ...(refused === 0 ? [] : [`${refused} connections were refused, since nobody was well`]),
+    ...(refused === 0 ? [] : [`${refused} connections were refused, because no backend was healthy`]),
     ...(broken === 0 ? [] : [`${counted(broken, 'connection')} ended with their backends`]),
     ...(evicted === 0 ? [] : [`${evicted} connections were forgotten, since there were too many`]),
   ]

@@ -208,7 +208,7 @@ const benchModules: CommandSpec = {
       value: 'N',
       min: 0.01,
       max: 3_600,
-      summary: 'of each point in a round',
+      summary: 'duration of each point in a round',
       fallback: '0.2',
     },
     check: CHECK,

@@ -20,7 +20,7 @@ const benchCompare: CommandSpec = {
   name: 'bench compare',
   summary: 'compare two runs, of two commits or two machines',
   description:
-    'Reads what putnext bench wrote with --json, twice. A figure is better or worse only if the ranges of the two runs do not overlap and their medians differ by more than the tolerance; where they overlap, it says that it cannot tell.',
+    'Reads what putnext bench wrote with --json, twice. A figure is better or worse only if the ranges of the two runs do not overlap and their medians differ by more than the tolerance; where they overlap, it reports the result as unclear.',
   arguments: [
     { name: 'A', summary: 'the JSON of the first run' },
     { name: 'B', summary: 'the JSON of the second' },

@@ -42,7 +42,7 @@ const add: CommandSpec = {
 const remove: CommandSpec = {
   name: 'cluster remove',
   summary: 'take a node out of the store that it has with others',
-  description: 'Also one that is down, or gone for ever.',
+  description: 'This also works for a node that is down or gone for good.',
   arguments: [NODE, { name: 'MEMBER', summary: 'the name of its store, as "cluster members" shows it' }],
   options,
   examples: [{ command: 'cluster remove n1 n3', text: 'n3 has no vote any more' }],
@@ -52,7 +52,7 @@ const remove: CommandSpec = {
 const transfer: CommandSpec = {
   name: 'cluster transfer',
   summary: 'let another node lead, before the one that does is stopped',
-  arguments: [NODE, { name: 'MEMBER', summary: 'who is to lead' }],
+  arguments: [NODE, { name: 'MEMBER', summary: 'the member that should lead' }],
   options,
   examples: [{ command: 'cluster transfer n1 n2', text: 'clients wait some milliseconds' }],
   load: async () => (await import('./cluster-store.ts')).clusterTransfer,
@@ -71,7 +71,7 @@ const witness: CommandSpec = {
 
 const members: CommandSpec = {
   name: 'cluster members',
-  summary: 'show which nodes have a store, who leads, and who lacks something of it',
+  summary: 'show which nodes have a store, which one leads, and which ones are behind',
   arguments: [NODE],
   options,
   examples: [{ command: 'cluster members n1', text: 'as the leader sees them, if there is one' }],

@@ -12,7 +12,7 @@ export function checkWaits(node: string, { stage }: MembersTold, first: string):
   const hint =
     node === first
       ? `"putnext cluster add ${node} NEW" adds a node to that store`
-      : `to join it, type "putnext cluster add ${node} ${first}"; or stop ${node}, remove its directory, if what it has may go, and start it again`
+      : `to join it, type "putnext cluster add ${node} ${first}"; or stop ${node}, remove its directory, if its data may be deleted, and start it again`
   throw new StackError('ERR_ALREADY', `${node} belongs to a store already; nothing was founded`, { hint })
 }
 

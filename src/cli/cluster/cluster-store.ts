@@ -106,8 +106,8 @@ function report({ out }: Invocation, reported: MembersTold): void {
     return
   }
   if (shown.some(one => one.name === name))
-    out.warn('nobody leads: that takes a majority of the members, which reach each other')
-  else out.warn(`${name} is no member any more: ask one of these`)
+    out.warn('no member leads: that needs a majority of members that can reach each other')
+  else out.warn(`${name} is no longer a member: ask one of these`)
 }
 
 function lineOf(

@@ -12,9 +12,9 @@ const options = { cluster, port: portOption("the store's port", '7379') }
 
 const status: CommandSpec = {
   name: 'cluster status',
-  summary: 'show the members of a cluster, its master, and who does what',
+  summary: 'show the members of a cluster, its master, and the work of each',
   description:
-    "NODE is a member, or has the cluster's store. The latency of a member is how long its heartbeats take, as it last told: it tells a change to twice or half of that.",
+    "NODE is a member, or has the cluster's store. The latency of a member is how long its heartbeats take, as it last reported; it reports again when that doubles or halves.",
   arguments: [NODE],
   options,
   examples: [{ command: 'cluster status n1', text: 'a line for each member' }],

@@ -11,12 +11,12 @@ it('a place is an address, a folder, or none', async () => {
     expect(await placeOfDevice(place, statusOf)).toBe(place)
   expect(await placeOfDevice('none', statusOf)).toBe('')
   for (const place of ['10.0.0.300', '10.0.0.3:99999', ''])
-    await expect(placeOfDevice(place, statusOf)).rejects.toThrow('is no place of a quorum device')
+    await expect(placeOfDevice(place, statusOf)).rejects.toThrow('is not a place of a quorum device')
 })
 
 it('a node is named as in other commands', async () => {
   expect(await placeOfDevice('lab/n3', statusOf)).toBe('10.77.3.2:7382')
-  await expect(placeOfDevice('n1', statusOf)).rejects.toThrow('n1 is no quorum device')
+  await expect(placeOfDevice('n1', statusOf)).rejects.toThrow('n1 is not a quorum device')
 })
 
 it('who reads why a place is refused reads which place, and what to do', () => {

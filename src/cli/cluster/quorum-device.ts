@@ -23,7 +23,7 @@ export async function placeOfDevice(
   const isPort = Number(port) > 0 && Number(port) <= PORT_MAX
   if (place.startsWith('/') || (isIP(address) !== 0 && isPort)) return place
   if (NODE_NAME.test(place)) return placeOfWitness(place, await statusOf(place))
-  throw new StackError('ERR_BAD_ARGUMENT', `"${place}" is no place of a quorum device`, {
+  throw new StackError('ERR_BAD_ARGUMENT', `"${place}" is not a place of a quorum device`, {
     hint: 'write a node, an address as 10.0.0.3 or 10.0.0.3:7382, the whole path of a folder, or none',
   })
 }
@@ -31,7 +31,7 @@ export async function placeOfDevice(
 function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'links' | 'services'>): string {
   const [address] = links.flatMap(({ addresses }) => addresses).filter(isReachable)
   if (services.witness == null || address === undefined)
-    throw new StackError('ERR_NOT_FOUND', `${node} is no quorum device`, {
+    throw new StackError('ERR_NOT_FOUND', `${node} is not a quorum device`, {
       hint: 'write services: {witness: {directory: DIRECTORY}} in its configuration, and start it again',
     })
   const host = address.replace(/\/.*$/, '')

@@ -3,7 +3,7 @@ import type { CommandSpec } from '../command.ts'
 
 const doctor: CommandSpec = {
   name: 'doctor',
-  summary: 'what this machine allows, and how to get the rest',
+  summary: 'check what this machine supports, and how to fix what is missing',
   description:
     'Looks at the native shim, the TUN device, privileges, user namespaces and tools, and opens a device in a namespace that goes away with the command. ' +
     'Exit code 77 if a privilege is missing, 1 if something else is, 0 if nodes can run here.',
@@ -17,7 +17,7 @@ const doctor: CommandSpec = {
 /** Run by the doctor in a namespace of its own; not in the help. */
 export const DOCTOR_PROBE: CommandSpec = {
   name: 'doctor-probe',
-  summary: 'open a TUN device here and tell what it can do',
+  summary: 'open a TUN device here and report its capabilities',
   examples: [{ command: 'doctor-probe --json', text: 'in a namespace of its own' }],
   load: async () => (await import('./doctor.ts')).doctorProbe,
 }

@@ -213,8 +213,8 @@ function toolChecks(): DoctorCheck[] {
   }
   const cap = loadOptionalPackage('cap')
   return [
-    tool('ip', 'looking at namespaces by hand must', 'Debian: apt-get install iproute2'),
-    tool('tshark', 'reading captures must', 'Debian: apt-get install tshark'),
+    tool('ip', 'needed to inspect namespaces by hand', 'Debian: apt-get install iproute2'),
+    tool('tshark', 'needed to read captures', 'Debian: apt-get install tshark'),
     cap.kind === 'loaded'
       ? ok('package cap', cap.from)
       : { name: 'package cap', state: 'optional', detail: '"capture --kernel" needs it', remedy: cap.remedy },

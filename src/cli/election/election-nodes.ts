@@ -120,7 +120,7 @@ function report(
   const lines = [
     out.style(
       'bold',
-      `election ${election}: ${winner === null ? 'nobody is elected' : `${winner} is elected`}`,
+      `election ${election}: ${winner === null ? 'no member is elected' : `${winner} is elected`}`,
     ),
     ...others.map(({ name, state }) => `${name} ${state}`),
   ]
@@ -129,6 +129,6 @@ function report(
     lines.join('\n'),
   )
   if (winner !== null) return EXIT_DONE
-  out.failed({ code: 'ERR_TIMED_OUT', message: 'nobody was elected in time; the members go on trying' })
+  out.failed({ code: 'ERR_TIMED_OUT', message: 'no member was elected in time; the members go on trying' })
   return EXIT_FAILED
 }

@@ -14,8 +14,8 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
     summary: "through this node's own stack: its name, LAB/NODE, or the path of its control socket",
     fallback: "the kernel's",
   },
-  uid: { ...ID, summary: 'user that the server takes you for' },
-  gid: { ...ID, summary: 'group that the server takes you for' },
+  uid: { ...ID, summary: 'user id to present to the server' },
+  gid: { ...ID, summary: 'group id to present to the server' },
   'mount-port': {
     ...portOption('port of the MOUNT protocol'),
     short: 'm',
@@ -26,7 +26,7 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
     short: 'w',
     value: 'TIME',
     min: 1,
-    summary: 'for a server that is away, once it was there',
+    summary: 'how long to wait for a server that has stopped answering',
     fallback: '2m',
   },
 }
@@ -40,7 +40,7 @@ const list: CommandSpec = {
   arguments: [FILE],
   options: { ...SERVER, long: { type: 'flag', short: 'l', summary: 'a line of details for each name' } },
   examples: [
-    { command: 'fs ls nfs://10.77.1.2/data', text: "by the kernel's sockets; nobody has to be root" },
+    { command: 'fs ls nfs://10.77.1.2/data', text: "by the kernel's sockets; root is not needed" },
     { command: 'fs ls -l nfs://10.77.1.2/data/notes -n n1', text: 'by the stack of a node' },
   ],
   load: async () => (await import('./fs.ts')).fsList,
@@ -124,11 +124,11 @@ const lock: CommandSpec = {
   name: 'fs lock',
   summary: 'run a program while only one client may change a file',
   description:
-    'For a file server of Putnext that has a store. Whoever else changes the file waits; everybody can read it. Of a directory, that counts for all that is in it.',
+    'For a file server of Putnext that has a store. Other clients can read the file, but their changes wait. A lock on a directory covers everything in it.',
   arguments: [STORE, { name: 'PATH', summary: 'EXPORT/PATH, as clients mount it' }],
   options: {
     ...LEASE_RUN.options,
-    for: { type: 'string', value: 'ADDRESS', summary: 'from which the file may be changed' },
+    for: { type: 'string', value: 'ADDRESS', summary: 'the client address that may change the file' },
   },
   passThrough: 'COMMAND...',
   examples: [

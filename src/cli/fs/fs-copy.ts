@@ -26,7 +26,7 @@ export const fsCopy: CommandRun = invocation => {
     const done = await copyAllFiles(sources, await placeOf(to), { ...options, onProgress: progressOn(out) })
     out.progressDone()
     for (const path of done.skipped)
-      out.warn(`${path} was left out: it is no file, directory or symbolic link`)
+      out.warn(`${path} was left out: it is not a file, directory or symbolic link`)
     const failed = done.failed.map(({ path, error }) => ({ path, code: error.code, message: error.message }))
     for (const { message } of failed) out.warn(message)
     const missing = failed.length === 0 ? '' : `; not copied: ${failed.length}`

@@ -68,7 +68,7 @@ export class FileServers {
     const atMost = `${patienceMs / 1_000} s at most (--wait)`
     const waitingFor = {
       away: `waiting for the file server at ${name} to answer: ${atMost}`,
-      busy: `waiting, since somebody has locked the file or the server is busy with it: ${atMost}`,
+      busy: `waiting, because the file is locked or the server is busy with it: ${atMost}`,
     }
     const onWaiting = (reason: WaitReason | null): void =>
       reason === null ? out.progressDone() : out.progress(waitingFor[reason], true)

@@ -163,7 +163,7 @@ describe('fs', () => {
     for (const path of [x, y]) writeFileSync(path, 'text')
     expect(await fs(['cp', x, y, `${url}/data/new`])).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('is no directory'),
+      stderr: expect.stringContaining('is not a directory'),
     })
     expect(await fs(['cp', x, join(here, 'nix'), y, `${url}/data`])).toMatchObject({
       code: 1,
@@ -227,7 +227,7 @@ describe('fs', () => {
     writeFileSync(join(data, 'a/b'), 'no directory')
     const said = await fs(['cp', '-r', join(here, 'a'), `${url}/data`])
     expect(said).toMatchObject({ code: 1, stdout: '1 file copied, 3 B; not copied: 2\n' })
-    expect(said.stderr).toMatch(/a\/b is there already, and is no directory/)
+    expect(said.stderr).toMatch(/a\/b is there already, and is not a directory/)
     expect(said.stderr).toMatch(/a\/x: /)
     expect(readFileSync(join(data, 'a/y'), 'utf8')).toBe('a/y')
   })
@@ -240,7 +240,7 @@ describe('fs', () => {
     const said = await fs(['cp', '-r', `${url}/data/a`, join(here, 'back')])
     expect(said).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('is there already, and is no directory'),
+      stderr: expect.stringContaining('is there already, and is not a directory'),
     })
     expect(readdirSync(join(here, 'a'))).toEqual(['b'])
   })
@@ -249,13 +249,13 @@ describe('fs', () => {
     mkdirSync(join(data, 'a'))
     for (const name of ['a/x', 'a/y']) writeFileSync(join(data, name), name)
     for (const at of [join(here, 'a/x'), join(data, 'pipe')]) execFileSync('mkfifo', [at])
-    const taken = { code: 1, stderr: expect.stringContaining('is a pipe, which no file takes the place of') }
+    const taken = { code: 1, stderr: expect.stringContaining('is a pipe, which a file cannot replace') }
     expect(await fs(['cp', `${url}/data/a/x`, join(here, 'a/x')])).toMatchObject(taken)
     expect(await fs(['cp', '-r', `${url}/data/a`, here])).toMatchObject(taken)
     expect(await fs(['cp', `${url}/data/a/x`, `${url}/data/pipe`])).toMatchObject(taken)
     expect(await fs(['put', `${url}/data/pipe`], { stdin: 'x' })).toMatchObject(taken)
     expect(await fs(['cp', join(here, 'a/x'), `${url}/data/new`])).toMatchObject({
-      ...{ code: 2, stderr: expect.stringContaining('is no file or directory, but a pipe') },
+      ...{ code: 2, stderr: expect.stringContaining('is not a file or directory, but a pipe') },
     })
     for (const at of [join(here, 'a/x'), join(data, 'pipe')]) expect(lstatSync(at).isFIFO(), at).toBe(true)
     expect(readFileSync(join(here, 'a/y'), 'utf8')).toBe('a/y')
@@ -284,7 +284,7 @@ describe('fs', () => {
   })
 
   it.each([
-    [2, ['ls', 'nfs:/x'], 'is no place of files'],
+    [2, ['ls', 'nfs:/x'], 'is not an NFS URL'],
     [2, ['cp', 'a', 'b'], 'neither FROM nor TO is on a server'],
     [1, ['ls', 'nfs://127.0.0.1:1/x'], 'cannot be reached'],
     [1, ['ls', 'nfs://127.0.0.1:1/x'], 'In a lab, add --node LAB/NODE'],

@@ -1,7 +1,7 @@
 /** The commands about programs that a cluster runs, as data; see {@link CommandSpec}. */
 import { type ArgumentSpec, type CommandSpec, NODE, portOption } from '../command.ts'
 
-const port = portOption('of the jobs of the node', '7383')
+const port = portOption('a node that runs jobs', '7383')
 const ID: ArgumentSpec = { name: 'JOB', summary: 'its number, or the id of a MapReduce job' }
 
 const submit: CommandSpec = {
@@ -26,16 +26,16 @@ const submit: CommandSpec = {
       summary: 'copy this file to the program',
     },
     env: { type: 'string', short: 'e', value: 'NAME=VALUE', repeat: true, summary: 'set a variable for it' },
-    name: { type: 'string', value: 'NAME', summary: 'what lists call it', fallback: 'the program' },
+    name: { type: 'string', value: 'NAME', summary: 'the name shown in lists', fallback: 'the program' },
     retries: {
       ...{ type: 'integer', value: 'N', min: 0, max: 1_000 },
-      ...{ summary: 'try again so often if it fails', fallback: '0' },
+      ...{ summary: 'number of retries if it fails', fallback: '0' },
     },
     timeout: { type: 'duration', value: 'TIME', min: 1, summary: 'end it after this time' },
     'on-stack': { type: 'flag', summary: "its sockets are those of the node, as with 'putnext run'" },
     key: {
       ...{ type: 'string', value: 'KEY', fallback: 'a new one' },
-      summary: 'of your choice: a job that is submitted again with its key is not run again',
+      summary: 'any text: a job that is submitted again with its key is not run again',
     },
     wait: { type: 'flag', short: 'w', summary: 'show what it prints, until it ends' },
     port,
@@ -75,7 +75,7 @@ const logs: CommandSpec = {
   name: 'job logs',
   summary: 'show what the programs of a job print',
   description:
-    'The last 8 MiB of each output are kept, until 100 later jobs have ended. With --follow you miss nothing that comes then: the program waits for you. If a program was started several times, you see what it printed the last time; --all shows its earlier starts first, of which each node keeps the last four.',
+    'The last 8 MiB of each output are kept, until 100 later jobs have ended. With --follow no further output is lost: the program pauses when you fall behind. If a program was started several times, you see what it printed the last time; --all shows its earlier starts first, of which each node keeps the last four.',
   arguments: [NODE, { name: 'JOB', summary: 'its number' }],
   options: {
     follow: { type: 'flag', short: 'f', summary: 'go on until the job ends' },
@@ -98,7 +98,7 @@ const logs: CommandSpec = {
 const cancel: CommandSpec = {
   name: 'job cancel',
   summary: 'end a job, whether it runs or waits',
-  description: 'Of a job that had ended before, it says how.',
+  description: 'If the job has already ended, it shows how.',
   arguments: [NODE, { ...ID, repeat: true }],
   options: { port },
   examples: [{ command: 'job cancel n1 17', text: 'its program has five seconds to end by itself' }],

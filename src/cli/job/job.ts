@@ -42,7 +42,7 @@ const mapreduceJobs = () => import('../mapreduce/mapreduce-jobs.ts')
 
 function numberOf(text: string): number {
   if (/^[1-9]\d{0,10}$/.test(text)) return Number(text)
-  throw new UsageError(`${inLine(text)} is no number of a job`, '"putnext job list NODE" shows them')
+  throw new UsageError(`${inLine(text)} is not a job number`, '"putnext job list NODE" shows them')
 }
 
 export const jobSubmit: CommandRun = async invocation => {
@@ -126,7 +126,7 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
     `job ${id} was accepted; its output cannot be shown here: ${cause.message}`,
     {
       cause,
-      hint: `do not submit it again: "putnext job wait ${node} ${id}" tells how it ends, "putnext job logs" at another node what it prints`,
+      hint: `do not submit it again: "putnext job wait ${node} ${id}" shows how it ends, "putnext job logs" at another node what it prints`,
     },
   )
 
@@ -167,7 +167,7 @@ function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number)
   // A program that ended well has no other trouble.
   const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')
   if (missing === 0 && !isCut) return 0
-  const message = `job ${id} ended well, but part of its output is lost`
+  const message = `job ${id} succeeded, but part of its output is lost`
   out.warn(message)
   out.failed({ code: 'ERR_DAMAGED', message })
   return EXIT_FAILED
@@ -250,7 +250,7 @@ export const jobLogs: CommandRun = async invocation => {
   const task = args.number('task')
   const asked = args.required('JOB')
   if (MAPREDUCE_ID.test(asked))
-    throw new UsageError('a MapReduce job prints nothing', '"putnext job show" tells how it goes')
+    throw new UsageError('a MapReduce job prints nothing', '"putnext job show" shows its progress')
   const id = numberOf(asked)
   const jobs = jobsOf(invocation)
   const print = printer(invocation)

@@ -42,7 +42,7 @@ export async function openBackup(path: string): Promise<Backup> {
   if (found.isFile()) return openSnapshot(path)
   // A store would begin in any other folder, and pass for an empty copy.
   if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
-    throw new StackError('ERR_NOT_FOUND', `${path} is no copy of a store`, { hint: HINT })
+    throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })
   const copy = await openStore(path)
   const { revision } = await copy.api.status()
   return { revision, keys: () => allKeys(copy), close: () => copy.close() }
@@ -70,7 +70,7 @@ function openSnapshot(path: string): Backup {
   } catch (error) {
     closeSync(fd)
     if (!(error instanceof BoltFault)) throw error
-    throw new StackError('ERR_DAMAGED', `${path} is no whole snapshot of etcd: ${error.message}`, {
+    throw new StackError('ERR_DAMAGED', `${path} is not a complete etcd snapshot: ${error.message}`, {
       hint: HINT,
     })
   }

@@ -6,7 +6,7 @@ import { LEASE_RUN } from '../lease/lease-commands.ts'
 const KEY: ArgumentSpec = { name: 'KEY', summary: 'any text' }
 const PREFIX: ArgumentSpec = {
   name: 'PREFIX',
-  summary: 'how the keys begin; all keys without it',
+  summary: 'prefix of the keys; all keys if left out',
   optional: true,
 }
 const options = STORE_OPTIONS
@@ -16,7 +16,7 @@ const get: CommandSpec = {
   groupSummary: 'The store of a node.',
   summary: "print a value of a node's store",
   description:
-    'Exit code 1 if the key does not exist. With --json, and in lists, a value that is no text is "base64:...".',
+    'Exit code 1 if the key does not exist. With --json, and in lists, a value that is not text is "base64:...".',
   arguments: [STORE, KEY],
   options,
   examples: [{ command: 'kv get n1 color', text: 'its bytes as they are, and a line end' }],
@@ -55,7 +55,7 @@ const list: CommandSpec = {
     'A line for each key. One that has line breaks or control characters, or could be taken for something else, stands there as a string of JSON; so does a value.',
   arguments: [STORE, PREFIX],
   options,
-  examples: [{ command: 'kv list n1 lease/', text: 'who holds leases, and who waits for them' }],
+  examples: [{ command: 'kv list n1 lease/', text: 'the holders of leases, and their waiters' }],
   load: async () => (await import('./kv.ts')).kvList,
 }
 
@@ -82,11 +82,11 @@ const txn: CommandSpec = {
   name: 'kv txn',
   summary: "compare and change keys of a node's store in one step",
   description:
-    'If all conditions hold, the steps of --do are done, else those of --else, and nobody sees a part of it. Conditions: "KEY = VALUE", also !=, > and <; "create(KEY) = 0" for a key that does not exist; mod(KEY) and changes(KEY) too. Steps: "put KEY VALUE", "get KEY", "remove KEY". A key with spaces is a JSON string. Exit code 3 if a condition does not hold.',
+    'If all conditions hold, the steps of --do are done, else those of --else, as one atomic change. Conditions: "KEY = VALUE", also !=, > and <; "create(KEY) = 0" for a key that does not exist; mod(KEY) and changes(KEY) too. Steps: "put KEY VALUE", "get KEY", "remove KEY". A key with spaces is a JSON string. Exit code 3 if a condition does not hold.',
   arguments: [STORE],
   options: {
     ...options,
-    if: { type: 'string', value: 'CONDITION', repeat: true, summary: 'what has to hold' },
+    if: { type: 'string', value: 'CONDITION', repeat: true, summary: 'a condition that must hold' },
     do: { type: 'string', value: 'STEP', repeat: true, summary: 'done if it does' },
     else: { type: 'string', value: 'STEP', repeat: true, summary: 'done if it does not' },
   },
@@ -110,7 +110,7 @@ const lock: CommandSpec = {
   ...LEASE_RUN,
   name: 'kv lock',
   summary: 'the same as "lease run"',
-  examples: [{ command: 'kv lock n1 backup -- ./backup.sh', text: 'while nobody else has that lock' }],
+  examples: [{ command: 'kv lock n1 backup -- ./backup.sh', text: 'with exclusive use of that lock' }],
 }
 
 const save: CommandSpec = {

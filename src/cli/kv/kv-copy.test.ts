@@ -53,13 +53,13 @@ it('kv load --replace: only the keys of the copy are left, far above all earlier
   expect(entries).toMatchObject([{ key: 'k1', value: 'saved' }])
 })
 
-it('kv load refuses a folder that is no copy and a file that is no snapshot', async () => {
+it('kv load refuses a folder that is not a copy and a file that is no snapshot', async () => {
   const empty = join(node.directory, 'empty')
   mkdirSync(empty)
-  expect((await run(['kv', 'load', 'n1', empty, '--replace'])).stderr).toContain('is no copy of a store')
+  expect((await run(['kv', 'load', 'n1', empty, '--replace'])).stderr).toContain('is not a copy of a store')
   expect(readdirSync(empty)).toEqual([])
   expect((await run(['kv', 'load', 'n1', join(node.directory, 'n1.yaml'), '--replace'])).stderr).toContain(
-    'is no whole snapshot of etcd',
+    'is not a complete etcd snapshot',
   )
 })
 

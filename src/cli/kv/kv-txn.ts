@@ -36,7 +36,7 @@ function plain(word: string): string {
   try {
     return String(JSON.parse(word))
   } catch {
-    throw new UsageError(`${word} is no JSON string`, 'write quotes in it as \\"')
+    throw new UsageError(`${word} is not JSON string`, 'write quotes in it as \\"')
   }
 }
 
@@ -45,13 +45,13 @@ function compareOf(text: string): Compare {
   const result = COMPARISONS[sign]
   if (result === undefined)
     throw new UsageError(
-      `"${text}" is no condition`,
+      `"${text}" is not a condition`,
       'write "KEY = VALUE", or "mod(KEY) > 5"; also create and changes',
     )
   const key = keyOf(plain(inner ?? bare))
   const isValue = target === 'value'
   if (!isValue && !/^\d{1,18}$/.test(right))
-    throw new UsageError(`"${right}" is no revision`, 'it is a whole number')
+    throw new UsageError(`"${right}" is not a revision`, 'it is a whole number')
   return {
     ...{ key, end: '', result, target: TARGETS[target]! },
     number: isValue ? 0n : BigInt(right),

@@ -118,7 +118,7 @@ const status: CommandSpec = {
 const fresh: CommandSpec = {
   name: 'lab new',
   summary: 'write a lab file to begin with',
-  arguments: [{ name: 'NAME', summary: 'of the lab; the file is NAME.yaml' }],
+  arguments: [{ name: 'NAME', summary: 'name of the lab; the file is NAME.yaml' }],
   options: { force: { type: 'flag', short: 'f', summary: 'overwrite the file' } },
   examples: [{ command: 'lab new office', text: 'then putnext lab up office.yaml' }],
   load: async () => (await import('./lab-picture.ts')).labNew,
@@ -143,7 +143,7 @@ const draw: CommandSpec = {
 
 const ping: CommandSpec = {
   name: 'lab ping',
-  summary: 'let each node of a lab ask each other one',
+  summary: 'ping every node of a lab from every other node',
   description: 'Exit code 3 if one does not answer.',
   arguments: [LAB_ARGUMENT],
   examples: [{ command: 'lab ping pair', text: 'a table of times' }],
@@ -154,7 +154,7 @@ const exec: CommandSpec = {
   name: 'lab exec',
   summary: 'run a program in the namespace of a node',
   description:
-    "Without a command it is a shell. The exit code is the program's own. With --json it is told in a document, and the output goes to stderr.",
+    "Without a command it is a shell. The exit code is the program's own. With --json it is reported in a document, and the output goes to stderr.",
   arguments: [NODE_ARGUMENT],
   passThrough: 'COMMAND...',
   examples: [
@@ -183,7 +183,7 @@ const fault: CommandSpec = {
   summary: 'cut links, kill nodes, and undo it',
   description:
     'Actions on a link: down, up, impair (with options), clear. Between groups of nodes: partition, heal. ' +
-    'On a node: kill (as kill -9), power-off (no peer hears of it), stop (in order), start, restart, pause, continue.',
+    'On a node: kill (as kill -9), power-off (peers are not notified), stop (in order), start, restart, pause, continue.',
   arguments: [
     { name: 'ACTION', summary: 'what to do' },
     {

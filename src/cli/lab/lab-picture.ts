@@ -38,7 +38,7 @@ export const labNew: CommandRun = async ({ args, out }) => {
   const name = args.required('NAME')
   if (!/^[a-z0-9]([a-z0-9-]{0,13}[a-z0-9])?$/.test(name))
     throw new UsageError(
-      `"${name}" is no name for a lab`,
+      `"${name}" is not a name for a lab`,
       '1 to 15 lower-case letters, digits and inner dashes',
     )
   const file = `${name}.yaml`
@@ -82,7 +82,7 @@ export const labPing: CommandRun = async ({ args, out, signal }) => {
     return await inLab
   }
   const lab = (await labInOneProcess(name)) ?? new RunningLab(name, loadShim())
-  const results = await out.waitFor(`the nodes of ${name} to ask each other`, pingAllPairs(lab, signal))
+  const results = await out.waitFor(`the nodes of ${name} to ping each other`, pingAllPairs(lab, signal))
   const lost = results.filter(({ isReached }) => !isReached)
   const names = lab.topology.nodes.filter(({ kind }) => kind !== 'switch').map(node => node.name)
   const stopped = [...new Set(lost.flatMap(one => one.stopped ?? []))]
@@ -96,7 +96,7 @@ export const labPing: CommandRun = async ({ args, out, signal }) => {
     const resent =
       again === 0 ? [] : [`${counted(again, 'ping')} got lost on the way; later ones were answered`]
     const answered = `${results.length - lost.length} of ${results.length} pings answered`
-    const sum = `${answered}: each node asked each other one at all its addresses`
+    const sum = `${answered}: each node pinged every other node at all its addresses`
     return [...table, ...silent, ...missing, ...resent, sum].join('\n')
   })
   return lost.length === 0 ? EXIT_DONE : EXIT_CHECK_FAILED

@@ -104,7 +104,7 @@ export const labUp: CommandRun = async invocation => {
   say(`the lab ${topology.name} is up already, nothing was done`)
   if (isHealthy(await labStatus(new RunningLab(topology.name, shim)))) return
   out.note(
-    `but not all of it is well: "lab status ${topology.name}" tells, "lab fault start NODE" starts a node`,
+    `but not all of it is healthy: "lab status ${topology.name}" shows details, "lab fault start NODE" starts a node`,
   )
   return EXIT_FAILED
 }
@@ -165,7 +165,7 @@ export const labDown: CommandRun = async ({ args, out }) => {
   await interruptOwner(directory, out)
   const removal = await removeLab(directory, tryShim(), say)
   for (const foreign of removal.foreign)
-    out.warn(`the namespace ${foreign} was made anew by somebody else and stays`)
+    out.warn(`the namespace ${foreign} was recreated by another program and stays`)
   say(
     `the lab ${name} is gone: ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
   )
@@ -199,7 +199,7 @@ function commitText({ number, protocol, done, undone, unknown }: CommitReport): 
   const parts = [
     ...(done.length > 0 ? [`done on ${done.join(', ')}`] : []),
     ...(undone.length > 0 ? [`not on ${undone.join(', ')}`] : []),
-    ...(unknown.length > 0 ? [`nobody knows on ${unknown.join(', ')}`] : []),
+    ...(unknown.length > 0 ? [`outcome unknown on ${unknown.join(', ')}`] : []),
   ]
   const isHalf = done.length > 0 && undone.length > 0
   return `commit ${number} by ${protocol}: ${parts.join('; ')}${isHalf ? ' (half done!)' : ''}`

@@ -18,8 +18,8 @@ const revoke: CommandSpec = {
   name: 'lease revoke',
   summary: 'end a lease: its keys are removed, and the next in line gets what it had',
   description:
-    'Its holder is told when it renews. Until then it may go on: only a resource that checks can refuse it. One "lease run" waits until the program of another has ended.',
-  arguments: [STORE, { name: 'ID', summary: 'of "lease list"; its beginning is enough' }],
+    'Its holder finds out at its next renewal. Until then it may go on: only a resource that checks can refuse it. One "lease run" waits until the program of another has ended.',
+  arguments: [STORE, { name: 'ID', summary: 'an id from "lease list"; a prefix is enough' }],
   options,
   examples: [{ command: 'lease revoke n1 4be2', text: 'of a program that hangs' }],
   load: async () => (await import('./lease.ts')).leaseRevoke,
@@ -27,10 +27,10 @@ const revoke: CommandSpec = {
 
 export const LEASE_RUN: CommandSpec = {
   name: 'lease run',
-  summary: 'run a program while nobody else has the lease of that name',
+  summary: 'run a program while holding the lease of that name',
   description:
     "Waits in line, runs the program, and gives the lease back. The exit code is the program's own. All that the program started ends before the lease does, also if this command is killed or stopped. If the lease cannot be renewed, or is revoked, they get SIGTERM, at most a second later SIGKILL, and the exit code is 1. The program finds the lease's number in PUTNEXT_LEASE: it is larger for each holder, so that a resource can refuse a former one.",
-  arguments: [STORE, { name: 'NAME', summary: 'of the lease; any text' }],
+  arguments: [STORE, { name: 'NAME', summary: 'name of the lease; any text' }],
   options: {
     ...options,
     ttl: {
@@ -46,7 +46,7 @@ export const LEASE_RUN: CommandSpec = {
   examples: [
     { command: 'lease run n1 backup -- ./backup.sh', text: 'on whichever machine comes first' },
     { command: 'lease run 10.77.1.2,10.77.1.3 backup -- ./backup.sh', text: 'on a machine without a node' },
-    { command: 'lease run n1 backup --wait 0s -- ./backup.sh', text: 'fails if somebody has it' },
+    { command: 'lease run n1 backup --wait 0s -- ./backup.sh', text: 'fails if the lease is held' },
   ],
   load: async () => (await import('./lease-run.ts')).leaseRun,
 }

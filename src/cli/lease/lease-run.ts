@@ -32,7 +32,8 @@ export const fsLock: CommandRun = invocation => {
   return runUnderLease(invocation, `files/${path}`, async (store, time, options) => {
     const { lockFile } = await import('../../service/nfs-client/lock-file.ts')
     const onStranger = (callers: readonly string[]): void => {
-      const known = callers.length === 0 ? 'nobody has called yet' : `clients call from ${callers.join(', ')}`
+      const known =
+        callers.length === 0 ? 'no client has called yet' : `clients call from ${callers.join(', ')}`
       invocation.out.warn(`no client of the file server has called from ${address} yet: ${known}`)
     }
     return lockFile(store, time, path, { ...options, address, onStranger })

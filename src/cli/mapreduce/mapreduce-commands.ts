@@ -17,7 +17,7 @@ const run: CommandSpec = {
       fallback: 'what the module of map exports as reduce; else all records, sorted by key',
     },
     combine: { type: 'flag', summary: 'reduce the records of each map task before they are sent' },
-    combiner: { type: 'string', value: 'WHAT', summary: 'the same, by something else than --reduce' },
+    combiner: { type: 'string', value: 'WHAT', summary: 'the same, with a function other than --reduce' },
     input: {
       type: 'string',
       short: 'i',
@@ -64,7 +64,7 @@ const run: CommandSpec = {
       value: 'TIME',
       min: 1000,
       max: 86_400_000,
-      summary: 'a task without progress for so long has failed',
+      summary: 'a task without progress for this long has failed',
       fallback: '10m',
     },
     cluster: {
@@ -79,7 +79,7 @@ const run: CommandSpec = {
       value: 'NAME',
       choices: ['nodes', 'slurm', 'hadoop'],
       summary:
-        'who does it: nodes; a Slurm cluster, which gets job arrays; or Hadoop, for which the command is printed',
+        'where the job runs: nodes; a Slurm cluster, which gets job arrays; or Hadoop, for which the command is printed',
       fallback: 'nodes',
     },
     shared: {

@@ -104,7 +104,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
     if (signal.aborted && (await remove())) return null
     if (!isAway(error) || !(error instanceof StackError)) throw error
     throw new StackError(error.code, error.message, {
-      hint: `the job goes on without this command, and ${output} appears if it succeeds: "putnext job show ${args.required('NODE')} ${job}" tells`,
+      hint: `the job goes on without this command, and ${output} appears if it succeeds: "putnext job show ${args.required('NODE')} ${job}" shows its state`,
       cause: error,
     })
   } finally {
@@ -207,9 +207,9 @@ function specOf({ args }: Invocation, leftOut: LeftOut[]): JobSpec {
   const map = args.string('map')
   const output = args.string('output')
   const inputs = [...args.strings('input'), ...args.list('FILE')]
-  if (map === undefined) throw new UsageError('say what map is', '--map words.mjs')
-  if (inputs.length === 0) throw new UsageError('say what to read', '--input FILE')
-  if (output === undefined) throw new UsageError('say where the result will be', '--output DIR')
+  if (map === undefined) throw new UsageError('the map function is missing', '--map words.mjs')
+  if (inputs.length === 0) throw new UsageError('the input is missing', '--input FILE')
+  if (output === undefined) throw new UsageError('the output directory is missing', '--output DIR')
   return jobSpec({
     ...{ map, reduce: args.string('reduce'), inputs, output },
     ...{ recursive: args.flag('recursive'), onLeftOut: (entry: LeftOut) => void leftOut.push(entry) },

@@ -29,7 +29,7 @@ const moduleCheck: CommandSpec = {
     options: {
       type: 'string',
       value: 'JSON',
-      summary: 'to open the module with',
+      summary: 'options to open the module with',
       fallback: 'what FILE exports',
     },
     timeout: {

@@ -19,7 +19,7 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
   const name = args.required('NAME')
   if (!NAME.test(name) || name.endsWith('-'))
     throw new UsageError(
-      `"${name}" is no module name`,
+      `"${name}" is not a module name`,
       '1 to 32 lower-case letters, digits and dashes, a letter first',
     )
   const directory = resolve(args.optional('DIR') ?? name)

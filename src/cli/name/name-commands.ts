@@ -20,7 +20,7 @@ const find: CommandSpec = {
   summary: 'show the instances of a service',
   arguments: [NODE, SERVICE],
   options,
-  examples: [{ command: 'name find n1 web', text: 'where it is, and how it is' }],
+  examples: [{ command: 'name find n1 web', text: 'its addresses and its health' }],
   load: async () => (await import('./name.ts')).nameFind,
 }
 
@@ -35,9 +35,9 @@ const watch: CommandSpec = {
 
 const register: CommandSpec = {
   name: 'name register',
-  summary: 'let others find a service that is no program of Putnext, until Ctrl-C',
+  summary: 'let others find a service that is not a program of Putnext, until Ctrl-C',
   description:
-    'Checks again and again whether the service is well, and tells others. Without --check, the node connects to it; a service on UDP counts as well. When this command ends, others do not find the service any more; if it is killed, ten seconds later.',
+    'Checks the health of the service regularly, and publishes it. Without --check, the node connects to it; a service on UDP counts as healthy. When this command ends, others do not find the service any more; if it is killed, ten seconds later.',
   arguments: [
     NODE,
     SERVICE,
@@ -46,14 +46,14 @@ const register: CommandSpec = {
   options: {
     ...options,
     at: { type: 'integer', value: 'PORT', min: 1, max: 65_535, summary: 'port of the service' },
-    name: { type: 'string', value: 'NAME', summary: 'of this instance', fallback: "the node's name" },
+    name: { type: 'string', value: 'NAME', summary: 'name of this instance', fallback: "the node's name" },
     udp: { type: 'flag', summary: 'it is on UDP' },
     weight: {
       type: 'integer',
       value: 'N',
       min: 0,
       max: 65_535,
-      summary: 'how much it gets; 0: a spare one',
+      summary: 'its share of the load; 0 for a spare',
       fallback: '1',
     },
     priority: {
@@ -70,14 +70,14 @@ const register: CommandSpec = {
       repeat: true,
       summary: 'something else that others can read',
     },
-    check: { type: 'string', value: 'COMMAND', summary: 'for sh: the service is well if it ends with 0' },
+    check: { type: 'string', value: 'COMMAND', summary: 'for sh: the service is healthy if it ends with 0' },
     every: { type: 'duration', value: 'TIME', min: 100, summary: 'time between two checks', fallback: '5s' },
   },
   examples: [
-    { command: 'name register n1 db 10.0.0.7 --at 5432', text: 'well as long as the port answers' },
+    { command: 'name register n1 db 10.0.0.7 --at 5432', text: 'healthy as long as the port answers' },
     {
       command: "name register n1 db 10.0.0.7 --at 5432 --check 'pg_isready -h 10.0.0.7'",
-      text: 'well as long as this says so',
+      text: 'healthy as long as this command succeeds',
     },
   ],
   load: async () => (await import('./name-register.ts')).nameRegister,

@@ -18,7 +18,7 @@ export const capture: CommandRun = async invocation => {
     throw new UsageError('--json and the capture cannot both write to stdout', 'give -w FILE')
   if (file === '-' && host.stdout.isTTY === true)
     throw new UsageError(
-      'a capture is no text for a terminal',
+      'a capture is binary and cannot go to a terminal',
       'give -w FILE, or pipe it on: -w - | tshark -r -',
     )
   const totals = args.flag('kernel')
@@ -26,7 +26,7 @@ export const capture: CommandRun = async invocation => {
     : await captureNode(invocation, file)
   out.report({ file, ...totals })
   out.note(
-    `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for want of memory`}`,
+    `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for lack of memory`}`,
   )
 }
 

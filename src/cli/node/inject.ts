@@ -60,7 +60,7 @@ const asBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('bas
 function fromHex(text: string): Uint8Array {
   const digits = text.replace(/[\s:]/g, '')
   if (/^(?:[0-9a-f]{2})+$/i.test(digits)) return Buffer.from(digits, 'hex')
-  throw new UsageError(`"${text}" is no packet in hexadecimal`, 'two digits a byte, as 4500001c')
+  throw new UsageError(`"${text}" is not a packet in hexadecimal`, 'two digits a byte, as 4500001c')
 }
 
 async function firstLink(client: ControlClient): Promise<string> {

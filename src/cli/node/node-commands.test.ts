@@ -179,7 +179,7 @@ describe('cli/plumb', () => {
     for (const line of ['plumb n1 remove w0 ether', 'plumb n1 pop w0']) {
       const said = await run(line)
       expect(said.code).toBe(1)
-      expect(said.stderr).toContain('w0 needs ether: IP reaches nobody there without it')
+      expect(said.stderr).toContain('w0 needs ether: IP reaches no host there without it')
     }
     expect((await run('plumb n1')).stdout).toContain('ether')
     expect((await run('plumb n1 remove w0 ether --force')).stdout).not.toContain('ether')
@@ -277,7 +277,7 @@ describe('cli/plumb', () => {
     ['plumb n1 bend w0', 2, 'plumb knows no "bend"'],
     ['plumb n1 push w0', 2, 'write: putnext plumb NODE push LINK MODULE'],
     ['plumb n1 insert w0 hop', 2, '--below LABEL'],
-    ['plumb n1 push w0 hop every', 2, '"every" is no KEY=VALUE'],
+    ['plumb n1 push w0 hop every', 2, '"every" is not a KEY=VALUE'],
     ['plumb n1 push w0 nothing', 1, 'no module named "nothing"'],
     ['plumb n1 push w0 impiar', 1, 'did you mean "impair"?'],
     ['plumb n1 push w0 nosuchmod', 1, 'hint: known: bypass, capture, ether, impair, null, rpcmod\n'],
@@ -287,7 +287,7 @@ describe('cli/plumb', () => {
     ['plumb n1 push w9 nothing', 1, 'there is no link or stream "w9"'],
     ['plumb n1 push w0 ./none.mjs', 1, 'there is no module file'],
     ['plumb n1 push tcp:10.0.0.1:7-10.0.0.2:9 impair', 1, 'has that connection ended?'],
-    ['plumb n1 ioctl w0 x {', 2, 'is no JSON'],
+    ['plumb n1 ioctl w0 x {', 2, 'is not JSON'],
     ['plumb n1 show w8', 1, 'has no link or stream "w8"'],
   ])('%s: exit code %i', async (line, code, text) => {
     await start()

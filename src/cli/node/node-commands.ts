@@ -82,7 +82,7 @@ const plumb: CommandSpec = {
       summary: 'show, push, insert, set, remove, pop, ioctl, reload, modules',
       optional: true,
     },
-    { name: 'WORDS', summary: 'what the action needs', optional: true, repeat: true },
+    { name: 'WORDS', summary: 'arguments of the action', optional: true, repeat: true },
   ],
   options: {
     below: { type: 'string', value: 'LABEL', summary: 'insert: right below this instance' },
@@ -179,8 +179,8 @@ const capture: CommandSpec = {
       summary: 'where to record',
       fallback: 'top of the first link with another end',
     },
-    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'end after so many packets' },
-    seconds: { type: 'number', value: 'N', min: 0.001, summary: 'end after so many seconds' },
+    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'end after this many packets' },
+    seconds: { type: 'number', value: 'N', min: 0.001, summary: 'end after this many seconds' },
     snaplen: {
       type: 'integer',
       short: 's',
@@ -223,7 +223,7 @@ const inject: CommandSpec = {
       value: 'N',
       min: 1,
       max: 1_000_000,
-      summary: 'so many packets, from the first again after the last',
+      summary: 'number of packets, from the first again after the last',
       fallback: 'each once',
     },
     rate: {
@@ -264,7 +264,7 @@ const copies: CommandSpec = {
       summary: 'between lines',
       fallback: '1s',
     },
-    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'end after so many lines' },
+    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'end after this many lines' },
   },
   examples: [
     { command: 'copies n1', text: 'a line each second; Ctrl-C ends it' },

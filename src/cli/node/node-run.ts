@@ -204,7 +204,7 @@ async function report(out: Output, node: Node, end: Ending): Promise<number> {
   out.note(
     arenaWhole
       ? `${node.name} ended: the arena is whole`
-      : `${node.name} ended: ${left} blocks did not come home: ${arena.holders.join('; ')}`,
+      : `${node.name} ended: ${left} blocks were not freed: ${arena.holders.join('; ')}`,
   )
   if (fault !== null) out.warn(fault)
   return arenaWhole && fault === null ? EXIT_DONE : EXIT_FAILED

@@ -94,8 +94,8 @@ describe('cli/nc -u', () => {
 
   it.each([
     ['nc -u n1 10.0.0.1', 'give HOST and PORT'],
-    ['nc -u n1 10.0.0.1 0', 'is no port'],
-    ['nc -u n1 10.0.0.1 99999', 'is no port'],
+    ['nc -u n1 10.0.0.1 0', 'is not a port'],
+    ['nc -u n1 10.0.0.1 99999', 'is not a port'],
     ['nc -u -l n1 10.0.0.1 7', 'only a PORT'],
   ])('%s: exit code 2', async (line, text) => {
     const said = await run(line)
@@ -143,7 +143,7 @@ describe('cli/capture', () => {
   })
 
   it('does not write bytes to a terminal', async () => {
-    expect((await run('capture n1', { tty: true })).stderr).toContain('no text for a terminal')
+    expect((await run('capture n1', { tty: true })).stderr).toContain('cannot go to a terminal')
     expect(existsSync(join(directory, '-'))).toBe(false)
   })
 })

@@ -117,7 +117,7 @@ function send(link: string): void {
   put(stream.find(stream.modules[0]!).other, allocb(node.runtime.arena, 64)!)
 }
 
-it('--watch: a module that throws is told of with its line, and a mended one goes back with its options', async () => {
+it('--watch: a module that throws is told of with its line, and a corrected version is put back with its options', async () => {
   const stop = new AbortController()
   const modules = () => findStream(node.runtime, 'w1').modules
   await run('plumb n1 insert w1 capture --below mark')

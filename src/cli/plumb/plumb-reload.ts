@@ -58,7 +58,8 @@ function reloadedText({ module, instances, current, restored, fallen }: Reloaded
   ].filter(Boolean)
   if (done.length > 0) return `${module}: ${done.join(', ')}`
   if (current > 0) return `${module}: this version runs already`
-  if (fallen > 0) return `${module}: this version threw, and the node took it off; a mended one goes back`
+  if (fallen > 0)
+    return `${module}: this version threw, and the node took it off; a corrected version is put back`
   return `${module}: loaded; none of it runs`
 }
 

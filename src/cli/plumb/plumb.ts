@@ -65,7 +65,7 @@ function driverLine(stream: StreamView, request: PlumbingRequest): string | null
 
 /** By module: what a link is without it. */
 const NEEDED: Readonly<Record<string, string>> = {
-  ether: 'IP reaches nobody there without it, and connections over the link stall',
+  ether: 'IP reaches no host there without it, and connections over the link stall',
   bypass: 'the other end goes on sending large frames through it, and they get lost',
 }
 
@@ -185,7 +185,7 @@ export function optionsOf(words: readonly string[]): { options?: Record<string, 
   if (words.length === 0) return {}
   const pairs = words.map((word): [string, unknown] => {
     const at = word.indexOf('=')
-    if (at < 1) throw new UsageError(`"${word}" is no KEY=VALUE`)
+    if (at < 1) throw new UsageError(`"${word}" is not a KEY=VALUE`)
     return [word.slice(0, at), parseWord(word.slice(at + 1))]
   })
   return { options: Object.fromEntries(pairs) }

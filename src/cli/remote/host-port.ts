@@ -16,7 +16,7 @@ const PORTS_MAX = 1_024
 export function parsePort(text: string | undefined): number {
   const number = /^[0-9]+$/.test(text ?? '') ? Number(text) : 0
   if (number >= 1 && number <= PORT_MAX) return number
-  throw new UsageError(`"${text ?? ''}" is no port`)
+  throw new UsageError(`"${text ?? ''}" is not a port`)
 }
 
 /** `80`, or `20-25`. @throws UsageError */
@@ -25,7 +25,7 @@ export function portsOf(text: string | undefined): number[] {
   if (to === undefined) return [parsePort(from)]
   const [first, last] = [parsePort(from), parsePort(to)]
   if (more !== undefined || last < first)
-    throw new UsageError(`"${text}" is no range of ports`, 'write 20-25')
+    throw new UsageError(`"${text}" is not a range of ports`, 'write 20-25')
   if (last - first >= PORTS_MAX) throw new UsageError(`"${text}": at most ${PORTS_MAX} ports at once`)
   return Array.from({ length: last - first + 1 }, (_, i) => first + i)
 }

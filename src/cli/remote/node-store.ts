@@ -29,7 +29,7 @@ export function storeCallerOf(
   const addresses = storeAddresses(node, port, invocation.host.env)
   const through = invocation.args.string('node')
   if (addresses === null && through !== undefined)
-    throw new UsageError(`${node} is no address`, '--node goes with the address of a store')
+    throw new UsageError(`${node} is not an address`, '--node goes with the address of a store')
   if (addresses === null) return new NodeStoreCaller(nodeClient(invocation, node), { node, port }, signal)
   const control = through === undefined ? null : nodeClient(invocation, through)
   return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal)

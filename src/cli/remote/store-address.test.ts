@@ -23,7 +23,7 @@ describe('cli/store-address', () => {
   })
 
   it.each([
-    ['10.0.0.1:x', 'is no port'],
+    ['10.0.0.1:x', 'is not a port'],
     ['10.0.0.1,', 'an address is missing'],
     ['http://10.0.0.1:2379', 'is a URL'],
   ])('%s is refused', (text, message) => {

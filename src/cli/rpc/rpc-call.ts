@@ -85,7 +85,7 @@ async function jsonArgument({ args, host }: Invocation): Promise<unknown> {
     return JSON.parse(text) as unknown
   } catch (cause) {
     throw new UsageError(
-      `the arguments are no JSON: ${(cause as Error).message}`,
+      `the arguments are not JSON: ${(cause as Error).message}`,
       `a string needs its own quotes: '"text"'; several arguments are an array: '[1, 2]'`,
     )
   }
@@ -118,7 +118,7 @@ function rawTarget({ args }: Invocation): Target {
 
 function programAndVersion(text: string): [program: string, version: string | undefined] {
   const [program = '', version, ...more] = text.split(':')
-  if (more.length > 0) throw new UsageError(`"${text}" is no PROG:VERS`)
+  if (more.length > 0) throw new UsageError(`"${text}" is not a PROG:VERS`)
   return [program, version]
 }
 

@@ -114,7 +114,7 @@ const call: CommandSpec = {
   },
   examples: [
     { command: "rpc call 10.77.1.1 CALC_PROG ADD '[1,2]' -I calc.x --node n1", text: 'a remote sum' },
-    { command: 'rpc call 10.77.1.1 100000:4 6 -k', text: 'what time has an rpcbind? (GETTIME)' },
+    { command: 'rpc call 10.77.1.1 100000:4 6 -k', text: 'ask an rpcbind for its time (GETTIME)' },
   ],
   load: async () => (await import('./rpc-call.ts')).rpcCall,
 }

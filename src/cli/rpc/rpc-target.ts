@@ -143,12 +143,12 @@ export function parseNumber(text: string): number | null {
 export function programOf(text: string): number {
   const number = parseNumber(text) ?? programNumber(text)
   if (number !== null) return number
-  throw new UsageError(`"${text}" is no program`, 'a number, or a well-known name as nfs or rpcbind')
+  throw new UsageError(`"${text}" is not a program`, 'a number, or a well-known name as nfs or rpcbind')
 }
 
 /** @throws UsageError */
 export function parseVersion(text: string): number {
   const number = parseNumber(text)
   if (number !== null) return number
-  throw new UsageError(`"${text}" is no version`)
+  throw new UsageError(`"${text}" is not a version`)
 }

@@ -114,7 +114,7 @@ describe('cli/rpc info', () => {
   it('says why it cannot', async () => {
     const { code, stderr } = await run('rpc info 10.0.0.1 -n n1 --port 112')
     expect(code).toBe(1)
-    expect(stderr).toContain('nobody listens at 10.0.0.1 on tcp port 112')
+    expect(stderr).toContain('nothing listens at 10.0.0.1 on tcp port 112')
     expect(stderr).toContain('reached by its own port: --port')
     expect(await run('rpc info 10.0.0.1')).toMatchObject({ code: 2 })
     expect((await run('rpc info 10.0.0.1 --node n1 --kernel')).stderr).toContain('one of --node and --kernel')
@@ -143,7 +143,7 @@ describe('cli/rpc ping', () => {
     expect(unknown.stderr).toContain('program 100003 is not registered')
     expect(unknown.stderr).toContain('hint: "putnext rpc info 10.0.0.1 --node n1" shows')
     const elsewhere = await run('rpc ping 10.0.0.1 nfs -n n1 -p 112')
-    expect(elsewhere.stderr).toContain('nobody listens at 10.0.0.1 on tcp port 112')
+    expect(elsewhere.stderr).toContain('nothing listens at 10.0.0.1 on tcp port 112')
     expect(elsewhere.stderr).toContain('"putnext rpc info 10.0.0.1 --node n1" shows what an rpcbind')
   })
 
@@ -222,7 +222,7 @@ describe('cli/rpc call', () => {
   it.each([
     [['CALC_PROG', 'ADD', '[1]'], 2, 'args: this procedure takes an array of 2 arguments, not of 1'],
     [['CALC_PROG', 'ADD', '[1, "x"]'], 2, 'a whole number'],
-    [['CALC_PROG', 'ADD', '[1,'], 2, 'the arguments are no JSON'],
+    [['CALC_PROG', 'ADD', '[1,'], 2, 'the arguments are not JSON'],
     [['CALC_PROG', 'SUB'], 2, 'there are CALC_ADD, CALC_FAIL'],
     [['CALC_PROG:2', 'ADD'], 2, 'CALC_PROG has no version 2'],
     [['NFS', 'ADD'], 2, 'it has CALC_PROG (536871031)'],

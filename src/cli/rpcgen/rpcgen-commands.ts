@@ -33,7 +33,7 @@ const rpcgen: CommandSpec = {
       type: 'string',
       value: 'FORM',
       choices: ['bigint', 'number'],
-      summary: 'what a hyper is',
+      summary: 'the JavaScript type of a hyper',
       fallback: 'bigint',
     },
     strings: {

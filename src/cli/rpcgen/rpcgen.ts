@@ -92,7 +92,7 @@ function plain(problem: Problem): object {
 
 function errorText(problems: readonly Problem[], count: number): string {
   const errors = problems.filter(({ severity }) => severity === 'error').map(formatProblem)
-  const more = count > MAX_ERRORS ? `, the first ${MAX_ERRORS} are told` : ''
+  const more = count > MAX_ERRORS ? `, the first ${MAX_ERRORS} are shown` : ''
   return [...errors, `${counted(count, 'error')}${more}`].join('\n')
 }
 

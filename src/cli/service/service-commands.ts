@@ -7,7 +7,7 @@ const list: CommandSpec = {
   name: 'service list',
   groupSummary: 'Services that move between nodes.',
   summary: 'show which node runs which service, and which others could',
-  description: 'Of services that are in services.programs of node files.',
+  description: 'Covers the services in services.programs of node files.',
   arguments: [NODE],
   options,
   examples: [{ command: 'service list n1', text: 'a line for each' }],

@@ -20,20 +20,20 @@ const simRun: CommandSpec = {
   description:
     'SCENARIO is the path of a lab file, or tcp. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +
     'On a lab, each seed stands for faults: links that lose, delay and double packets or are cut, one way too; nodes that are killed, lose their power or stand still; ' +
-    'bad clocks and disks. Clients use the stores of the lab meanwhile. After the faults everything has to work again, and checkers look at what the clients were told: ' +
+    'bad clocks and disks. Clients use the stores of the lab meanwhile. After the faults everything has to work again, and checkers look at the replies that the clients got: ' +
     'keys are linearizable, transactions over one or two stores serializable, changes happen once, and a lease has one holder.\n\n' +
     'tcp is two stacks over a link that loses, delays, doubles, reorders and corrupts, with programs that send both ways and pause. ' +
     'It fails if bytes differ, nothing goes on, a connection does not end, or memory is not freed.',
   arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, or tcp' }],
   options: {
     seeds: { type: 'string', value: 'N[-M]', summary: 'one seed, or all from N to M', fallback: '1-20' },
-    seconds: { ...SECONDS, summary: 'of a lab: virtual time with faults' },
+    seconds: { ...SECONDS, summary: 'with a lab: virtual time with faults' },
     history: {
       type: 'string',
       value: 'FILE',
-      summary: `of a lab: write what clients did in the first run that fails, else in the last; ${FORMAT}`,
+      summary: `with a lab: write what clients did in the first run that fails, else in the last; ${FORMAT}`,
     },
-    packets: { type: 'flag', summary: "of tcp: show every packet at the client's end of the link" },
+    packets: { type: 'flag', summary: "with tcp: show every packet at the client's end of the link" },
   },
   examples: [
     {

@@ -157,5 +157,5 @@ export const simShrink: CommandRun = async invocation => {
 
 function seedOf(text: string): number {
   if (/^\d{1,10}$/.test(text)) return Number(text)
-  throw new UsageError(`"${text}" is no seed`, 'write a number, as "sim run" shows it')
+  throw new UsageError(`"${text}" is not a seed`, 'write a number, as "sim run" shows it')
 }

@@ -72,7 +72,7 @@ describe('cli/sim-run', () => {
 
   it.each([
     ['sim run udp', 'there is no scenario "udp"'],
-    ['sim run tcp --seeds x', 'is no seed'],
+    ['sim run tcp --seeds x', 'is not a seed'],
     ['sim run tcp --seeds 9-1', 'write: --seeds 1-9'],
   ])('%s: exit code 2', async (line, text) => {
     const said = await runLine(PROGRAM, line)

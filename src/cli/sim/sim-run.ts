@@ -47,7 +47,7 @@ export const simRun: CommandRun = async invocation => {
 function seedsOf(text: string): readonly [number, number] {
   const found = /^(\d{1,10})(?:-(\d{1,10}))?$/.exec(text)
   if (found === null)
-    throw new UsageError(`"${text}" is no seed and no range of seeds`, 'write: --seeds 1-1000')
+    throw new UsageError(`"${text}" is not a seed and no range of seeds`, 'write: --seeds 1-1000')
   const from = Number(found[1])
   const to = Number(found[2] ?? from)
   if (to < from) throw new UsageError(`${text} has no seed in it`, `write: --seeds ${to}-${from}`)

@@ -48,7 +48,7 @@ export function readHeaders(given: readonly string[]): GivenHeader[] {
   )
   return lines.map((line): GivenHeader => {
     const [, name = '', value] = /^\s*([^:;\s]+)\s*(?::[ \t]*(.*?)|;)[ \t]*$/.exec(line) ?? []
-    if (!TOKEN.test(name)) throw new UsageError(`-H: "${line}" is no header`, 'write "Name: value"')
+    if (!TOKEN.test(name)) throw new UsageError(`-H: "${line}" is not a header`, 'write "Name: value"')
     // Node sends a character as one byte.
     return [name, value === '' ? null : Buffer.from(value ?? '').toString('latin1')]
   })
@@ -91,7 +91,7 @@ export function fieldsOf({ url, method, headers, user, body }: RequestParts): He
 /** RFC 9110 §9.1: a method is a token. @throws UsageError */
 export function checkMethod(text: string): string {
   if (TOKEN.test(text)) return text
-  throw new UsageError(`-X: "${text}" is no method`, 'one word, as PUT')
+  throw new UsageError(`-X: "${text}" is not a method`, 'one word, as PUT')
 }
 
 /** Certificates to trust, from the file of --cacert. @throws UsageError */

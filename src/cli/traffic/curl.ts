@@ -276,5 +276,5 @@ function certificateHint(code: string): string {
     return 'use a name that the certificate has, with --resolve NAME:PORT:ADDRESS where it leads elsewhere; -k goes on all the same'
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID')
     return 'look at its dates and at the clock; -k goes on all the same'
-  return 'say -k to go on all the same, or --cacert FILE to trust who signed it'
+  return 'say -k to go on all the same, or --cacert FILE to trust its issuer'
 }

@@ -121,7 +121,7 @@ export function amountOf(option: string, text: string, unit: 1_000 | 1_024): num
   const power = POWERS.indexOf((match?.[2] ?? '').toUpperCase())
   const amount = match === null ? Number.NaN : Math.round(Number(match[1]) * unit ** power)
   if (amount >= 1 && Number.isSafeInteger(amount)) return amount
-  throw new UsageError(`${option}: "${text}" is no amount`, 'write 100, 64K, 10M or 1G')
+  throw new UsageError(`${option}: "${text}" is not an amount`, 'write 100, 64K, 10M or 1G')
 }
 
 /** Shows a test as it goes, and keeps it for the documents. */

@@ -7,7 +7,7 @@ const nc: CommandSpec = {
   description:
     'Sends stdin, and prints what comes back. The end of stdin ends only that direction (FIN); the command ends when both directions have ended, or with Ctrl-C. ' +
     'With -l it accepts one connection, with -k one after the other. With -z it only checks which ports are open. ' +
-    'With -u each chunk of stdin is a datagram; -l then answers whoever sent last. It ends when stdin has ended and nothing came for a while (-w).',
+    'With -u each chunk of stdin is a datagram; -l then answers the last sender. It ends when stdin has ended and nothing came for a while (-w).',
   arguments: [
     NODE,
     { name: 'WHERE', summary: 'HOST PORT; with -l only PORT; with -z also HOST 20-25', repeat: true },
@@ -24,7 +24,7 @@ const nc: CommandSpec = {
       short: 'w',
       value: 'TIME',
       min: 0,
-      summary: 'limit to connect, and for silence; UDP: for silence after the end of stdin',
+      summary: 'timeout for connecting and for an idle connection; UDP: idle time after the end of stdin',
       fallback: 'for ever; UDP: 1s; -z: 5s',
     },
   },
@@ -143,8 +143,13 @@ const iperf: CommandSpec = {
       summary: 'whole seconds',
       fallback: '10s',
     },
-    bytes: { type: 'string', short: 'n', value: 'AMOUNT', summary: 'end after so many bytes instead' },
-    blockcount: { type: 'string', short: 'k', value: 'AMOUNT', summary: 'end after so many blocks instead' },
+    bytes: { type: 'string', short: 'n', value: 'AMOUNT', summary: 'end after this many bytes instead' },
+    blockcount: {
+      type: 'string',
+      short: 'k',
+      value: 'AMOUNT',
+      summary: 'end after this many blocks instead',
+    },
     parallel: {
       type: 'integer',
       short: 'P',
@@ -200,7 +205,7 @@ const iperf: CommandSpec = {
       value: 'TIME',
       min: 100,
       max: 60_000,
-      summary: 'between two lines',
+      summary: 'time between two lines',
       fallback: '1s',
     },
     'one-off': { type: 'flag', short: '1', summary: 'with -s: end after one test' },
@@ -208,7 +213,7 @@ const iperf: CommandSpec = {
       type: 'duration',
       value: 'TIME',
       min: 1,
-      summary: 'for each answer of the server',
+      summary: 'timeout for each answer of the server',
       fallback: '10s',
     },
     'iperf3-json': { type: 'flag', short: 'J', summary: "iperf3's own JSON document on stdout" },

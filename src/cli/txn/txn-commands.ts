@@ -8,7 +8,7 @@ const list: CommandSpec = {
   groupSummary: 'Transactions over several stores.',
   summary: "list transactions over several stores that are not over, as a node's store sees them",
   description:
-    'For each: its age, who coordinates it, which keys it locks here, and what the coordinator said when this store asked last. A store in doubt has said yes and does not know the decision. It asks every second, and needs nobody while the coordinator comes back.',
+    'For each: its age, its coordinator, which keys it locks here, and what the coordinator said when this store asked last. A store in doubt has said yes and does not know the decision. It asks every second, and needs no help if the coordinator comes back.',
   arguments: [STORE],
   options: {
     ...options,
@@ -22,10 +22,10 @@ const resolve: CommandSpec = {
   name: 'txn resolve',
   summary: 'decide a transaction by hand, because its coordinator does not come back',
   description:
-    'First find out what the other stores did, and decide the same: nobody else can. The log keeps that a person decided. If the coordinator comes back and says otherwise, "txn list" shows the contradiction.',
+    'First find out what the other stores did, and decide the same: Putnext cannot do that for you. The log keeps that a person decided. If the coordinator comes back and says otherwise, "txn list" shows the contradiction.',
   arguments: [
     STORE,
-    { name: 'ID', summary: 'of "txn list"; its beginning is enough' },
+    { name: 'ID', summary: 'an id from "txn list"; a prefix is enough' },
     { name: 'DECISION', summary: 'commit or abort' },
   ],
   options,

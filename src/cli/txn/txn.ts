@@ -62,7 +62,7 @@ export const txnResolve: CommandRun = async invocation => {
   const { args, out } = invocation
   const decision = args.required('DECISION')
   if (decision !== 'commit' && decision !== 'abort')
-    throw new UsageError(`"${decision}" is no decision`, 'write commit or abort')
+    throw new UsageError(`"${decision}" is not a decision`, 'write commit or abort')
   const store = await leaderApi(invocation)
   const open = (await store.openTxns()).filter(({ stage }) => stage === OpenStage.IN_DOUBT)
   const txn = chosen(open, idOf, args.required('ID'), `txn list ${args.required('NODE')} --in-doubt`)

@@ -204,5 +204,5 @@ export class VirtualService {
 export function readServiceAddress(text: string): IpAddress {
   const address = parseAddress(text)
   if (address !== null) return address
-  throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is no address`)
+  throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an address`)
 }

@@ -64,7 +64,7 @@ export interface OwnAddress {
 
 /** Why an interface cannot have an address; null if it can. */
 export function addressFault({ address, length }: Prefix, isOnLoopback: boolean): string | null {
-  if (isUnspecified(address) || isMulticast(address)) return 'it is no unicast address'
+  if (isUnspecified(address) || isMulticast(address)) return 'it is not a unicast address'
   if (isLoopback(address) !== isOnLoopback) return 'loopback addresses belong on the loopback interface, only'
   const [w0, w1, w2, w3] = address.words
   if (address.family === 6) return isMapped(w0, w1, w2) ? 'it is an IPv4 address; write it as one' : null

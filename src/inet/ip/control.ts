@@ -196,7 +196,7 @@ function readGateway(prefix: Prefix, text: string): IpAddress {
   if (gateway === null || gateway.family !== prefix.address.family || isMulticast(gateway))
     throw new StackError(
       'ERR_BAD_ADDRESS',
-      `${JSON.stringify(text)} is no gateway to ${formatPrefix(prefix)}`,
+      `${JSON.stringify(text)} is not a gateway to ${formatPrefix(prefix)}`,
     )
   return gateway
 }
@@ -262,7 +262,7 @@ export function setHopLimit(ip: Ip, hopLimit: number): void {
 export function setErrorLimit(ip: Ip, limits: Partial<RateLimitOptions>): void {
   for (const [name, value] of Object.entries(limits)) {
     if (!(name in ip.errorLimit.options))
-      throw new StackError('ERR_BAD_ARGUMENT', `ICMP limits: nobody knows "${name}"`)
+      throw new StackError('ERR_BAD_ARGUMENT', `ICMP limits: unknown key "${name}"`)
     if (typeof value !== 'number' || !(value >= 0 && value <= 1e9))
       throw new StackError('ERR_BAD_ARGUMENT', `ICMP limits: ${name} has to be 0 to 1,000,000,000`)
   }

@@ -33,7 +33,7 @@ function linkFor(ip: Ip, group: IpAddress, at = ''): IpInterface {
       : ip.interfaces.find(each => each?.zone === readZone(at.slice(percent + 1)))
   if (found) return found
   const known = ip.interfaces.flatMap(each => (each === null ? [] : [each.name]))
-  throw new StackError('ERR_DEVICE_GONE', `no link of this stack is meant by ${JSON.stringify(at)}`, {
+  throw new StackError('ERR_DEVICE_GONE', `this stack has no link that matches ${JSON.stringify(at)}`, {
     hint: `give an address of the link, or ::% and its name: ${known.join(', ')}`,
   })
 }

@@ -28,6 +28,7 @@ export function releaseAddress(ip: Ip, text: string): void {
 
 function read(text: string): NonNullable<ReturnType<typeof parseAddress>> {
   const address = parseAddress(text)
-  if (address === null) throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is no IP address`)
+  if (address === null)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
   return address
 }

@@ -30,7 +30,10 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
   if (e.port !== 0) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
   const local = address ?? anyAddress(e)
   if (local.family === 6 && e.family === 4)
-    throw new StackError('ERR_BAD_ADDRESS', `bind: ${formatAddress(local)} is no address of an IPv4 endpoint`)
+    throw new StackError(
+      'ERR_BAD_ADDRESS',
+      `bind: ${formatAddress(local)} is not an address of an IPv4 endpoint`,
+    )
   if (local.family === 4 && e.family === 6 && e.ipv6Only)
     throw new StackError('ERR_BAD_ADDRESS', `bind: ${formatAddress(local)} at an endpoint of IPv6 alone`)
   // Bound to a group, it takes what comes to that alone.
@@ -38,7 +41,7 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
   if (!isFree && udp.sources !== null && !udp.sources.isLocal(local))
     throw new StackError(
       'ERR_ADDR_NOT_AVAILABLE',
-      `bind: ${formatAddress(local)} is no address of this stack`,
+      `bind: ${formatAddress(local)} is not an address of this stack`,
     )
   if (udp.demux.bound.size >= ENDPOINTS_MAX)
     throw new StackError('ERR_NO_BUFFERS', `bind: ${ENDPOINTS_MAX} endpoints are bound`)
@@ -83,7 +86,10 @@ export function connect(udp: Udp, e: UdpState, given: IpAddress, port: number): 
   const remote = destinationOf(given, e.localByConnect ? null : e.localAddress)
   const v4 = remote.family === 4
   if (!v4 && e.family === 4)
-    throw new StackError('ERR_BAD_ADDRESS', `connect: ${formatAddress(remote)} is no address to connect to`)
+    throw new StackError(
+      'ERR_BAD_ADDRESS',
+      `connect: ${formatAddress(remote)} is not an address to connect to`,
+    )
   if (v4 && e.family === 6 && e.ipv6Only)
     throw new StackError('ERR_NETWORK_UNREACHABLE', `connect: ${formatAddress(remote)} is not IPv6`)
   const source = udp.sources === null ? null : udp.sources.sourceFor(remote)

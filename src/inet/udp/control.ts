@@ -120,7 +120,7 @@ function setGroupLink({ groups }: Udp, e: UdpState, at: unknown): void {
   if (link < 0)
     throw new StackError(
       'ERR_ADDR_NOT_AVAILABLE',
-      `set: no link of this stack is meant by ${JSON.stringify(at)}`,
+      `set: this stack has no link that matches ${JSON.stringify(at)}`,
     )
   e.multicastLink = link
   e.multicastSource = !isAny && address?.family === 4 ? address.words[3] : 0

@@ -29,9 +29,12 @@ interface Asked {
 function read(udp: Udp, e: UdpState, command: string, argument: Fields): Asked {
   const given = addressArgument(command, argument['group'])
   if (!isMulticast(given))
-    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is no group`)
+    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is not a group`)
   if (given.family === 6 ? e.family === 4 : e.ipv6Only)
-    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is no group for this endpoint`)
+    throw new StackError(
+      'ERR_BAD_ADDRESS',
+      `${command}: ${argument['group']} is not a group for this endpoint`,
+    )
   const source = argument['source'] === undefined ? null : addressArgument(command, argument['source'])
   if (source !== null && source.family !== given.family)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: source and group are of two families`)

@@ -72,7 +72,7 @@ export class KeptFile {
         },
       )
     if (name !== TITLE || sum !== sumOf(body))
-      throw new StackError('ERR_DAMAGED', `${path} is damaged: what this member promised is lost`, {
+      throw new StackError('ERR_DAMAGED', `${path} is damaged: the promises of this member are lost`, {
         hint: 'let the others end their election without it, remove the folder, and start this node again',
       })
     return JSON.parse(body) as KeptElection

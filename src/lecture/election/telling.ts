@@ -57,13 +57,13 @@ export function stepText(step: Step, names: readonly string[]): string {
     case StepKind.HAS_MAJORITY:
       return `${self} has the acknowledgments of a majority: ${count}`
     case StepKind.ANNOUNCES:
-      return `${self} announces ${whom}${by === NOBODY ? ', whom an earlier round may have elected' : ''}`
+      return `${self} announces ${whom}${by === NOBODY ? ', which an earlier round may have elected' : ''}`
     case StepKind.AGREES:
       return `${self} agrees to ${whom}`
     case StepKind.HAS_QUORUM:
       return `${whom} is elected: a quorum agrees, ${count}`
     case StepKind.HEARS_WINNER:
-      return `${self} hears that ${whom} is elected`
+      return `${self} learns that ${whom} is elected`
     case StepKind.GIVES_UP:
       return `${self} gives round ${round} up`
   }

@@ -56,8 +56,8 @@ async function administer(
 
 export const administrator: Fallacy = {
   sentence: 'There is one administrator',
-  belief: 'nobody else changes the configuration meanwhile, so it reads, changes and writes',
-  remedy: 'each change is a transaction, which begins again if somebody else was faster',
+  belief: 'no other program changes the configuration meanwhile, so it reads, changes and writes',
+  remedy: 'each change is a transaction, which begins again if another program was faster',
   naive: scene => administer(scene, addUserNaively),
   ours: scene => administer(scene, addUser),
 }

@@ -136,10 +136,10 @@ describe('driver/capture filter, after pcap-filter(7)', () => {
     ['udp tcp', '"and", "or" or the end expected at "tcp" (word 2)'],
     ['host 10.0.0.1 port 80', '"and", "or" or the end expected at "port" (word 3)'],
     ['80', 'a test, as "tcp port 80"'],
-    ['tcp host 10.0.0.1', '"tcp host" is no test'],
+    ['tcp host 10.0.0.1', '"tcp host" is not a test'],
     ['tcp prot 80', '"port" or "host" expected at "prot" (word 2)'],
-    ['ip port 80', '"ip port" is no test'],
-    ['ip6 host 10.0.0.1', 'no address of "ip6"'],
+    ['ip port 80', '"ip port" is not a test'],
+    ['ip6 host 10.0.0.1', 'not an address of "ip6"'],
     ['net 10.0.0.0 mask 255.0.255.0', 'a prefix'],
     ['ether host 1:2:3:4:5:6', '"ether" is not supported'],
     ['tcp[tcpflags] & tcp-syn != 0', 'comparisons of bytes, as tcp[tcpflags], are not supported'],
@@ -150,7 +150,7 @@ describe('driver/capture filter, after pcap-filter(7)', () => {
     expect(() => parseCaptureFilter(text)).toThrow(expect.objectContaining(refusal))
   })
 
-  it('takes what is no packet for none', () => {
+  it('takes what is not a packet for none', () => {
     for (const bytes of [
       new Uint8Array(0),
       new Uint8Array(1),

@@ -184,7 +184,7 @@ class FilterParser {
     if (family === null) return
     const isPort = kind === 'port' || kind === 'portrange'
     if ((isPort ? WITH_PORTS : NETWORKS).includes(family)) return
-    throw bad(`"${family} ${kind}" is no test`, `write "${family} and ${kind} ..."`)
+    throw bad(`"${family} ${kind}" is not a test`, `write "${family} and ${kind} ..."`)
   }
 
   /** One value, or several in parentheses: `port (80 or 443)`. */
@@ -220,7 +220,7 @@ class FilterParser {
     if (prefix === null) return null
     const version = prefix.address.length === 4 ? 4 : 6
     if ((family === 'ip' && version === 6) || (family === 'ip6' && version === 4))
-      throw bad(`${word} is no address of "${family}"`)
+      throw bad(`${word} is not an address of "${family}"`)
     if (mask !== undefined) this.at += 2
     return family === 'arp' || family === 'rarp' ? never : fromTo(prefix, side)
   }

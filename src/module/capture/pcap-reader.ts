@@ -35,7 +35,7 @@ function orderOf(bytes: Uint8Array): boolean | null {
 export function readPcap(bytes: Uint8Array): PcapFile {
   const little = isPcap(bytes) ? orderOf(bytes) : null
   if (little === null || bytes.length < FILE_HEADER)
-    throw new StackError('ERR_PROTOCOL', 'this is no pcap file')
+    throw new StackError('ERR_PROTOCOL', 'this is not a pcap file')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const packets: PcapPacket[] = []
   let at = FILE_HEADER

@@ -48,7 +48,8 @@ function unary(reader: TokenReader, nesting: number): Expression {
 
 function numberOf(reader: TokenReader): bigint {
   const { text, place } = reader.take()
-  if (text.startsWith("'")) return characterOf(text) ?? reader.fail(place, `${text} is no character of ASCII`)
+  if (text.startsWith("'"))
+    return characterOf(text) ?? reader.fail(place, `${text} is not a character of ASCII`)
   const digits = text.replace(/[uUlL]+$/, '')
   if (digits.length > MAX_DIGITS) return reader.fail(place, 'no number of XDR is that long')
   if (/^0[xX][0-9a-fA-F]+$/.test(digits) || /^(0|[1-9]\d*)$/.test(digits)) return BigInt(digits)

@@ -152,6 +152,6 @@ function parseParameters(reader: TokenReader): Procedure['parameters'] {
   const nothing = parameters.find(({ type }) => type.kind === 'void')
   if (nothing === undefined) return parameters
   if (parameters.length > 1 && nothing.type.kind === 'void')
-    reader.fail(nothing.type.place, 'void is no argument beside others')
+    reader.fail(nothing.type.place, 'void is not an argument beside others')
   return []
 }

@@ -181,7 +181,7 @@ export class Scanner {
 
 function hintOf(character: string): string | null {
   if (character === "'") return "strings stand in double quotes, one character as 'a'"
-  return character === '\uFFFD' ? 'the file has bytes that are no text: save it as UTF-8' : null
+  return character === '\uFFFD' ? 'the file has bytes that are not text: save it as UTF-8' : null
 }
 
 function shown(character: string): string {

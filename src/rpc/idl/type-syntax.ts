@@ -45,7 +45,7 @@ export function parsePrimitive(reader: TokenReader): TypeSyntax | null {
   if (text === 'quadruple')
     reader.problems.warn(
       place,
-      'no JavaScript value holds a quadruple: what has one is refused when it is sent or comes',
+      'no JavaScript value holds a quadruple: a message with one is refused when it is sent or received',
       'opaque[16] takes its bytes as they are',
     )
   return { kind: 'primitive', primitive: NAMED[text]!, place }

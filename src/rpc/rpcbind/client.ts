@@ -52,7 +52,7 @@ export class RpcbindClient implements RegistrationTarget {
   constructor(host: SocketHost, options: RpcbindClientOptions) {
     const address = parseAddress(options.address)
     if (address === null)
-      throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(options.address)} is no IP address`)
+      throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(options.address)} is not an IP address`)
     this.host = host
     this.options = options
     this.family = address.family

@@ -59,7 +59,8 @@ export function entriesOf(
 /** @throws StackError `ERR_BAD_ADDRESS` */
 function addressesOf(text: string): IpAddress[] {
   const address = parseAddress(text)
-  if (address === null) throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is no IP address`)
+  if (address === null)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
   return address.family === 6 && isUnspecified(address) ? [address, UNSPECIFIED_V4] : [address]
 }
 

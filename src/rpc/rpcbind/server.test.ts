@@ -180,6 +180,6 @@ describe('rpc/rpcbind/registration', () => {
       entriesOf(server, [place], address).map(one => `${one.netid} ${one.address}`)
     expect(told()).toEqual(['tcp6 ::.3.232', 'tcp 0.0.0.0.3.232'])
     expect(told('10.77.1.2')).toEqual(['tcp 10.77.1.2.3.232'])
-    expect(() => told('n1')).toThrow('no IP address')
+    expect(() => told('n1')).toThrow('not an IP address')
   })
 })

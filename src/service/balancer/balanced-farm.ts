@@ -333,7 +333,7 @@ export class BalancedFarm {
     const known = this.backends.map(keyOf).join(', ') || 'none'
     throw new StackError(
       'ERR_NOT_FOUND',
-      `${keyOf({ address, port: port ?? 0 })} is no backend of ${this.text}`,
+      `${keyOf({ address, port: port ?? 0 })} is not a backend of ${this.text}`,
       {
         hint: `backends: ${known}`,
       },

@@ -63,13 +63,13 @@ const backend = v.pipe(
         v.transform(text => readBackend(text)!),
       ),
       v.strictObject({
-        address: host('Of the server'),
+        address: host('Address of the server'),
         port: v.pipe(v.optional(port), v.description('The port that the client asked for by default')),
         weight: v.pipe(
           v.optional(wholeNumber(1, WEIGHT_MAX)),
-          v.description('How much it gets, against others (1)'),
+          v.description('Share of the load, relative to the others (1)'),
         ),
-        spare: v.pipe(v.optional(v.boolean()), v.description('Serves when no other one is well')),
+        spare: v.pipe(v.optional(v.boolean()), v.description('Serves when no other backend is healthy')),
       }),
     ],
     PLACE,
@@ -95,9 +95,7 @@ const check = v.pipe(
       'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
     ),
   ),
-  v.description(
-    'How it is known that a backend is well: tcp, none, {http: /health}, or {rpc: PROGRAM, version: 1}',
-  ),
+  v.description('Health check of backends: tcp, none, {http: /health}, or {rpc: PROGRAM, version: 1}'),
 )
 
 const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
@@ -139,7 +137,7 @@ const farm = v.pipe(
     ),
     backends: v.pipe(
       v.optional(v.pipe(v.array(backend), v.maxLength(BACKENDS_MAX))),
-      v.description('Who serves: [10.0.0.1, {address: 10.0.0.2, port: 8080, weight: 2, spare: true}]'),
+      v.description('Backends: [10.0.0.1, {address: 10.0.0.2, port: 8080, weight: 2, spare: true}]'),
     ),
     service: v.pipe(
       v.optional(v.pipe(v.string(), v.nonEmpty('must be a name'))),
@@ -152,7 +150,9 @@ const farm = v.pipe(
     ),
     slowStartMs: v.pipe(
       v.optional(wholeNumber(0, 3_600_000), SLOW_START_MS),
-      v.description(`Milliseconds until a backend that is well again has its whole share (${SLOW_START_MS})`),
+      v.description(
+        `Milliseconds until a backend that is healthy again has its whole share (${SLOW_START_MS})`,
+      ),
     ),
     store: optionalStore('balancers with the same farms then take turns'),
     takeOverMs: v.pipe(

@@ -27,23 +27,25 @@ const settings = v.pipe(
     name: v.pipe(v.optional(v.string()), v.description("Which member this is; the node's name by default")),
     nominates: v.pipe(
       v.optional(v.union([v.string(), v.literal(false)], 'must be a member, or false')),
-      v.description('Whom it nominates, or false for nobody; itself by default'),
+      v.description('The member that it nominates, or false for none; itself by default'),
     ),
     rule: v.pipe(
       v.optional(v.picklist(RULES), RULES[0]),
-      v.description('Who wins: the largest number in the list of members, the smallest, or each in turn'),
+      v.description(
+        'Rule for the winner: the largest number in the list of members, the smallest, or each in turn',
+      ),
     ),
     patienceMs: v.pipe(
       v.optional(wholeNumber(100, 60_000, PATIENCE), PATIENCE_MS),
       v.description(
-        `Until nominations are judged: eight times what a message takes, or more (${PATIENCE_MS})`,
+        `Milliseconds until nominations are judged: eight times what a message takes, or more (${PATIENCE_MS})`,
       ),
     ),
     port: portOption(ELECTION_PORT, `Port on UDP and TCP, the same on each node (${ELECTION_PORT})`),
   }),
   v.check(
     ({ members, nominates }) => typeof nominates !== 'string' || Object.hasOwn(members, nominates),
-    'nominates somebody who is no member',
+    'nominates a name that is not a member',
   ),
 )
 

@@ -124,7 +124,7 @@ export class EtcdLink {
       })
       const timer = new Timer(() => {
         call.cancel()
-        reject(new GrpcError('DEADLINE_EXCEEDED', 'a member of etcd is silent'))
+        reject(new GrpcError('DEADLINE_EXCEEDED', 'a member of etcd does not answer'))
       })
       timers.arm(timer, after(clock.now(), milliseconds(patienceMs)))
       call.send(request, true)
@@ -198,7 +198,7 @@ export class EtcdLink {
       let isLate = false
       const timer = new Timer(() => {
         isLate = true
-        reject(new StackError('ERR_TIMED_OUT', `${endpoint.address} port ${endpoint.port} is silent`))
+        reject(new StackError('ERR_TIMED_OUT', `${endpoint.address} port ${endpoint.port} does not answer`))
       })
       timers.arm(timer, after(clock.now(), milliseconds(CONNECT_MS)))
       GrpcClient.connect(this.host, endpoint).then(

@@ -44,7 +44,7 @@ function resultOf(operation: Operation, response: ResponseOp | undefined): Opera
 
 export function given<T>(part: T | null | undefined): T {
   if (part !== null && part !== undefined) return part
-  throw new StackError('ERR_PROTOCOL', 'etcd answered something else than it was asked')
+  throw new StackError('ERR_PROTOCOL', 'etcd sent an answer that does not match the request')
 }
 
 export function rangeResultOf(range: Range, { kvs, more, count }: RangeResponse): RangeResult {

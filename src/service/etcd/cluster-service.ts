@@ -64,7 +64,7 @@ const refusal = (text: string): GrpcError => new GrpcError('FAILED_PRECONDITION'
 function placeOf(url: string): { readonly address: string; readonly port: number } {
   const [, host, port] = PEER_URL.exec(url)!
   const address = host!.replace(/^\[(.*)\]$/, '$1')
-  if (isIP(address) === 0) throw refusal(`"${address}" is no address: write it as http://10.77.1.2:7379`)
+  if (isIP(address) === 0) throw refusal(`"${address}" is not an address: write it as http://10.77.1.2:7379`)
   return { address, port: Number(port) }
 }
 

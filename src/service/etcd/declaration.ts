@@ -24,7 +24,7 @@ const settings = v.strictObject({
     v.optional(
       v.array(v.pipe(v.string(), v.regex(/^https?:\/\/[^/]+$/, 'must be as http://10.77.1.2:2379'))),
     ),
-    v.description('Where it says that clients reach it; at its first address by default'),
+    v.description('URL that it advertises to clients; its first address by default'),
   ),
   maxRequestBytes: v.pipe(
     v.optional(size(1_024, 2 ** 24), REQUEST_BYTES_MAX),

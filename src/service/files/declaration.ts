@@ -22,7 +22,7 @@ const options = v.pipe(
       [
         v.literal(false),
         v.strictObject({
-          directory: directoryOption('What to serve; relative to this file'),
+          directory: directoryOption('Directory to serve; relative to this file'),
           port: portOption(HTTP_PORT, 'TCP port (80)'),
           address: addressOption,
           kernel,

@@ -188,7 +188,7 @@ describe('service/files: nothing outside the directory', () => {
 
   it('a directory that is not there is told at once', () => {
     expect(() => createFileServer({ directory: join(root, 'none') })).toThrow('there is no directory')
-    expect(() => createFileServer({ directory: join(root, 'fox.txt') })).toThrow('is no directory')
+    expect(() => createFileServer({ directory: join(root, 'fox.txt') })).toThrow('is not a directory')
   })
 })
 

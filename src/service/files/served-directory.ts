@@ -87,7 +87,7 @@ export function realDirectory(directory: string): string {
     if (code === 'EACCES') throw new StackError('ERR_ACCESS', `cannot read ${directory} (${code})`, { cause })
     throw new StackError('ERR_NOT_FOUND', `there is no directory ${directory}`, { cause })
   }
-  throw new StackError('ERR_NOT_FOUND', `${directory} is no directory`, {
+  throw new StackError('ERR_NOT_FOUND', `${directory} is not a directory`, {
     hint: 'serve the directory that the file is in',
   })
 }

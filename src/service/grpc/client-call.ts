@@ -70,7 +70,7 @@ export class GrpcClientCall<Q, A extends object> {
   private answer(message: Buffer): void {
     if (this.isOver) return
     const answer = decode(this.method.response, message)
-    if (typeof answer === 'string') throw new GrpcError('INTERNAL', `the answer is no message: ${answer}`)
+    if (typeof answer === 'string') throw new GrpcError('INTERNAL', `the answer is not a message: ${answer}`)
     this.program.onAnswer(answer)
   }
 

@@ -78,7 +78,7 @@ export class GrpcClient {
       tcp.onConnect = () => resolve(new GrpcClient(tcp, dial, options))
       tcp.onClosed = (_, error) => {
         tcp.close()
-        reject(error ?? new StackError('ERR_CONN_REFUSED', `nobody answers on ${address} port ${port}`))
+        reject(error ?? new StackError('ERR_CONN_REFUSED', `nothing answers on ${address} port ${port}`))
       }
     })
   }

@@ -186,7 +186,7 @@ describe('service/http2/connection', () => {
   it('who does not begin with the preface is no client', () => {
     const server = end('server')
     server.http2.receive(Buffer.from('GET / HTTP/1.1\r\n\r\n'))
-    expect(server.ended).toBe('this is no HTTP/2')
+    expect(server.ended).toBe('this is not HTTP/2')
   })
 
   it('too long headers end their call alone, and the next headers are still understood', () => {

@@ -126,7 +126,7 @@ export class Http2Connection implements StreamCarrier {
   private preface(bytes: Buffer): Buffer {
     const size = Math.min(bytes.length, h2.PREFACE.length - this.prefaceBytes)
     const isSame = bytes.compare(h2.PREFACE, this.prefaceBytes, this.prefaceBytes + size, 0, size) === 0
-    faultIf(!isSame, 'PROTOCOL_ERROR', 'this is no HTTP/2')
+    faultIf(!isSame, 'PROTOCOL_ERROR', 'this is not HTTP/2')
     this.prefaceBytes += size
     return bytes.subarray(size)
   }

@@ -92,7 +92,7 @@ export class IperfClientSession {
     if (this.state === 'results') return this.takeResults()
     const state = this.intake.state()
     if (state === null) return false
-    if (!this.follow(state)) this.fail(`the server sent state ${state}, which has no place here`)
+    if (!this.follow(state)) this.fail(`the server sent state ${state}, which is not expected here`)
     return true
   }
 
@@ -155,7 +155,7 @@ export class IperfClientSession {
     const document = this.intake.json()
     if (document === null) return false
     this.remote = document === 'invalid' ? null : readResults(document.value)
-    if (this.remote === null) this.fail('the results of the server are none')
+    if (this.remote === null) this.fail('the results of the server are malformed')
     else this.state = 'display'
     return true
   }

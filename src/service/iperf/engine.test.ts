@@ -146,7 +146,7 @@ describe('service/iperf: server and client', () => {
     await expect(done).rejects.toMatchObject({ message: expect.stringContaining('ended the test') as string })
   })
 
-  it('nobody listens, or somebody who is no iperf: told with what to do', async () => {
+  it('nothing listens, or somebody who is no iperf: told with what to do', async () => {
     await expect(run({}, { port: 1 }).done).rejects.toMatchObject({ code: 'ERR_HOST' })
     const silent = await IperfServer.start({
       network: kernelNetwork,
@@ -162,7 +162,7 @@ describe('service/iperf: server and client', () => {
 })
 
 describe('service/iperf: peers that misbehave', () => {
-  it('a connection that says half a cookie and goes is no test', async () => {
+  it('a connection that says half a cookie and goes is not a test', async () => {
     const { socket } = await dial('half a cookie')
     socket.end()
     await once(socket, 'close')

@@ -134,7 +134,7 @@ export class ServerSession {
     if (state === CLIENT_TERMINATE) this.fail('the client ended the test')
     else if (state === TEST_END && this.state === 'running') this.endTest()
     else if (state === IPERF_DONE && this.state === 'display') this.done()
-    else this.fail(`the client sent state ${state}, which has no place here`)
+    else this.fail(`the client sent state ${state}, which is not expected here`)
     return true
   }
 
@@ -146,7 +146,7 @@ export class ServerSession {
       this.host.send(
         serverErrorBytes(read?.unimplemented === true ? IE_UNIMPLEMENTED : IE_RECEIVE_PARAMETERS),
       )
-      this.fail(read?.reason ?? 'the parameters of the client are no JSON')
+      this.fail(read?.reason ?? 'the parameters of the client are not JSON')
       return true
     }
     this.parameters = read.parameters
@@ -180,7 +180,7 @@ export class ServerSession {
     if (document === null) return false
     const remote = document === 'invalid' ? null : readResults(document.value)
     if (remote === null) {
-      this.fail('the results of the client are none')
+      this.fail('the results of the client are malformed')
       return true
     }
     this.remote = remote

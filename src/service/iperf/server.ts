@@ -61,7 +61,7 @@ export class IperfServer {
     this.listener = listener
     this.address = listener.address
     this.port = listener.port
-    const text = `${GREETING_MAX} connections to port ${this.port} have not said what they are, which is the most; others are reset`
+    const text = `${GREETING_MAX} connections to port ${this.port} have not identified themselves, which is the most; others are reset`
     const { time } = options.network
     this.limit = new ServiceLimit(
       options.reportLimit ?? (() => {}),
@@ -274,7 +274,7 @@ class ServedTest implements SessionHost {
     }
     const { seconds: wanted, omitSeconds } = this.session.parameters!
     const { progressAt, beganAt } = this.traffic!
-    if (now > after(progressAt, STALL)) this.terminate('nothing comes or goes any more')
+    if (now > after(progressAt, STALL)) this.terminate('no data is moving any more')
     else if (wanted > 0 && now > after(after(beganAt, seconds(wanted + omitSeconds)), GRACE))
       this.terminate('the client does not end the test')
   }

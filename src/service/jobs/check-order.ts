@@ -18,11 +18,11 @@ export function checkOrder({ command, files, environment, nodes, cpus, retries, 
   for (const { name } of files) {
     need(
       name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name),
-      `"${name}" is no name of a file`,
+      `"${name}" is not a name of a file`,
     )
     need(!names.has(name), `two files are named ${name}`)
     names.add(name)
   }
   for (const { name, value } of environment)
-    need(/^[^=\0]+$/.test(name) && !value.includes('\0'), `"${name}" is no name of a variable`)
+    need(/^[^=\0]+$/.test(name) && !value.includes('\0'), `"${name}" is not a name of a variable`)
 }

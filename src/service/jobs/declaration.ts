@@ -23,7 +23,7 @@ const options = v.pipe(
         v.literal(false),
         v.strictObject({
           directory: directoryOption(
-            'For their files and output; relative to this file, made if it is not there',
+            'Directory for the files and output of jobs; relative to this file, made if it is not there',
           ),
           cpus: v.pipe(
             v.optional(wholeNumber(1, 4_096), 1),
@@ -37,12 +37,12 @@ const options = v.pipe(
           ),
           filesBytes: v.pipe(
             v.optional(size(1_048_576, 2 ** 50), '4GiB'),
-            v.description('Of all files that came with jobs (4GiB)'),
+            v.description('Total size of the files that came with jobs (4GiB)'),
           ),
           submitters: v.pipe(
             v.optional(v.pipe(v.array(submitter), v.maxLength(SUBMITTERS, `at most ${SUBMITTERS}`)), []),
             v.description(
-              'Who may run programs here beside the members of the cluster: addresses, or prefixes as 10.0.0.0/8; nobody by default',
+              'Clients that may run programs here besides the members of the cluster: addresses, or prefixes as 10.0.0.0/8; none by default',
             ),
           ),
           port: portOption(JOBS_PORT, `TCP port (${JOBS_PORT})`),

@@ -89,7 +89,8 @@ export class JobFiles {
         },
       )
     if (offset !== have || (bytes.length === 0 && size > 0)) return have
-    if (have + bytes.length > size) throw new StackError('ERR_BAD_ARGUMENT', 'more came than the file has')
+    if (have + bytes.length > size)
+      throw new StackError('ERR_BAD_ARGUMENT', 'more bytes arrived than the file has')
     // Data received before this process started is on disk, but this process has not hashed it.
     const digest = known?.digest ?? (await digestOf(have === 0 ? null : part))
     // If the disk is full, a part of them may be there.
@@ -107,7 +108,7 @@ export class JobFiles {
     if (digest.digest('hex') !== name || (await sizeOf(part)) !== size) {
       await rm(part, { force: true })
       this.bytes -= size
-      throw new StackError('ERR_DAMAGED', 'the file is not what its hash says', {
+      throw new StackError('ERR_DAMAGED', 'the file does not match its hash', {
         hint: 'it changed while it was sent: send it again',
       })
     }

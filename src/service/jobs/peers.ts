@@ -56,7 +56,7 @@ export class JobPeers {
         // A full disk here fails with any other source, too.
         if (error instanceof StackError && error.code === 'ERR_DISK_FULL') throw error
       }
-    throw new StackError('ERR_NOT_FOUND', `no node that is there has the file ${name}`, {
+    throw new StackError('ERR_NOT_FOUND', `no reachable node has the file ${name}`, {
       hint: 'submit the job again',
     })
   }

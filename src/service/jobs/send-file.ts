@@ -34,7 +34,7 @@ export async function sendFile(
     })
   })
   if (!found.isFile())
-    throw new StackError('ERR_BAD_ARGUMENT', `${path} is no file`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${path} is not a file`, {
       hint: 'pack a directory with tar, and send that',
     })
   const { size, mode } = found

@@ -25,7 +25,7 @@ const options = v.pipe(
           directory: v.pipe(
             v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
             v.description(
-              "For what lies between map and reduce; relative to this file. One in the system's temporary directory by default",
+              "Directory for the data between map and reduce; relative to this file. One in the system's temporary directory by default",
             ),
           ),
         }),
@@ -40,7 +40,7 @@ const options = v.pipe(
     return { ...value, tasks: value.tasks ?? null }
   }),
   v.description(
-    'Does tasks of MapReduce jobs, which run programs of whoever can write to the store of its cluster: true, or {tasks: N}. Needs member',
+    'Does tasks of MapReduce jobs, which run programs of any client that can write to the store of its cluster: true, or {tasks: N}. Needs member',
   ),
 )
 

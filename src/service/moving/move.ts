@@ -53,7 +53,7 @@ export async function moveService(store: StoreClient, name: string, node: string
     [put(keys.home, storedPlace(xdr, node))],
   )
   if (!asked.result.succeeded)
-    throw new StackError('ERR_CONFLICT', `somebody else moves ${name}, too`, { hint: 'try again' })
+    throw new StackError('ERR_CONFLICT', `another client is moving ${name}, too`, { hint: 'try again' })
   // Ignore an error that the node reported before this request: its module may have been fixed.
   let why = ''
   for await (const reported of store.watch(keys.prefix, revision + 1n)) {
@@ -68,7 +68,7 @@ export async function moveService(store: StoreClient, name: string, node: string
       if (running?.trouble === '')
         throw new StackError(
           'ERR_HOST',
-          `${name} runs on ${running.node}: ${why || 'somebody else moves it, too'}`,
+          `${name} runs on ${running.node}: ${why || 'another client is moving it, too'}`,
         )
     }
     if (running === null && next === null && why !== '')

@@ -76,7 +76,7 @@ export function checkDescribed(given: InstanceFields): void {
   for (const address of addresses)
     if (typeof address !== 'string' || address.includes('%') || parseAddress(address) === null)
       refuse(
-        `${JSON.stringify(address)} is no address that others can use`,
+        `${JSON.stringify(address)} is not an address that others can use`,
         'give IPv4 or IPv6, without a zone',
       )
   if (!isWord(port) || port === 0) refuse(`a port is a whole number from 1 to ${WORD_MAX}, not ${port}`)

@@ -110,9 +110,9 @@ export class Names {
     if (!(await this.cache.until(written, FIND_MS)))
       throw new StackError(
         'ERR_TIMED_OUT',
-        `nobody knows where ${service} is now: the store of names does not answer`,
+        `the current address of ${service} is unknown: the store of names does not answer`,
         {
-          hint: 'try again later; "putnext kv status" says whether the store is well',
+          hint: 'try again later; "putnext kv status" says whether the store is healthy',
         },
       )
     return this.cache.book.of(service)

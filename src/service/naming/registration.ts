@@ -122,7 +122,7 @@ export class KeptRegistration implements Registration {
       if (other > 0n) await doIf(store, [madeAt(this.key, other)], [remove(this.key)])
     }
     const { service, name } = this.described
-    throw new StackError('ERR_CONFLICT', `somebody else has registered ${service}/${name}`, {
+    throw new StackError('ERR_CONFLICT', `another program has registered ${service}/${name}`, {
       hint: 'give each instance a name of its own',
     })
   }

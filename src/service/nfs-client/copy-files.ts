@@ -53,9 +53,13 @@ export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOpt
       hint: 'copy it with -r (recursive)',
     })
   if (item.type !== 'directory' && item.type !== 'file')
-    throw new StackError('ERR_BAD_ARGUMENT', `${source.path} is no file or directory, but a ${item.type}`, {
-      hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
-    })
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${source.path} is not a file or directory, but a ${item.type}`,
+      {
+        hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
+      },
+    )
   const { parent, name } = await seatOf(target, item, lastName(source.path))
   const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal, options.preserve)
   return copy.run(item, parent, name)
@@ -70,7 +74,7 @@ export async function copyAllFiles(
   if (sources.length === 1) return copyFiles(sources[0]!, to, options)
   const target = endOf(to, sources[0]!)
   if ((await target.tree.find(target.path))?.type !== 'directory')
-    throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is no directory`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is not a directory`, {
       hint: 'several files are copied into a directory that exists: make it first',
     })
   const all: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
@@ -110,7 +114,7 @@ async function seatOf(
   if (there?.type === 'directory')
     return { parent: there, name: ownName === '.' ? null : nameFrom(ownName, item) }
   if (there !== null && item.type === 'directory')
-    throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is no directory`)
+    throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is not a directory`)
   if (path.endsWith('/') && item.type !== 'directory')
     throw new StackError('ERR_NOT_FOUND', `${path}: there is no such directory`)
   if (there !== null) {
@@ -120,7 +124,7 @@ async function seatOf(
   const above = path.replace(/\/+$/, '').replace(/[^/]+$/s, '')
   const parent = await tree.find(above === '' ? '.' : above)
   if (parent === null) throw new StackError('ERR_NOT_FOUND', `${above}: there is no such directory`)
-  if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is no directory`)
+  if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is not a directory`)
   return { parent, name: toWireName(lastName(path)) }
 }
 

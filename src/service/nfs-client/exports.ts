@@ -16,7 +16,7 @@ const UNLISTED_DEPTH_MAX = 16
 
 const NOT_YOU = {
   text: 'the server does not let this host use it',
-  hint: 'it tells for whom each export is (putnext fs mount-info): ask its administrator to add your address',
+  hint: 'it lists the allowed clients of each export (putnext fs mount-info): ask its administrator to add your address',
 }
 
 export interface ExportInfo {

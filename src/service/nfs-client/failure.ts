@@ -7,7 +7,7 @@ import type { FileType } from './file-stat.ts'
 type StatusName = keyof typeof Nfsstat3 | keyof typeof Mountstat3
 
 const USER =
-  'the server decides by user and group, and many take root for nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
+  'the server decides by user and group, and many map root to the user nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
 const FREE = 'remove files there, then do it again: nothing half written is left at the target'
 
 /** By the numbers of `nfsstat3`; those of `mountstat3` mean the same. */
@@ -49,7 +49,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
   [Nfsstat3.NFS3ERR_NOSPC]: ['ERR_DISK_FULL', "the server's disk is full", FREE],
   [Nfsstat3.NFS3ERR_ROFS]: [
     'ERR_ACCESS',
-    'the server lets nobody change it',
+    'the server allows no changes to it',
     'write to another place: exports may be for reading only, and snapshots always are',
   ],
   [Nfsstat3.NFS3ERR_NAMETOOLONG]: [
@@ -61,7 +61,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
   [Nfsstat3.NFS3ERR_DQUOT]: ['ERR_DISK_FULL', 'the quota is used up', FREE],
   [Nfsstat3.NFS3ERR_STALE]: [
     'ERR_NOT_FOUND',
-    'somebody removed or replaced it meanwhile (stale handle)',
+    'it was removed or replaced meanwhile (stale handle)',
     'do it again',
   ],
   [Nfsstat3.NFS3ERR_BADHANDLE]: [
@@ -71,13 +71,13 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
   ],
   [Nfsstat3.NFS3ERR_NOT_SYNC]: [
     'ERR_CONFLICT',
-    'somebody else changed it meanwhile',
+    'another client changed it meanwhile',
     'read it, and do it again',
   ],
   [Nfsstat3.NFS3ERR_NOTSUPP]: ['ERR_NOT_SUPPORTED', 'the server cannot do that'],
   [Nfsstat3.NFS3ERR_JUKEBOX]: [
     'ERR_BUSY',
-    'somebody has locked it, or the server is busy with it',
+    'it is locked, or the server is busy with it',
     'do it again later, or wait longer (patienceMs, --wait)',
   ],
 }
@@ -105,7 +105,7 @@ export class FilesError extends StackError {
 
 /** The error for a target that is not a regular file and must not be replaced, such as a device that programs need. */
 export function noFile(path: string, type: FileType): StackError {
-  return new StackError('ERR_ALREADY', `${path} is a ${type}, which no file takes the place of`, {
+  return new StackError('ERR_ALREADY', `${path} is a ${type}, which a file cannot replace`, {
     hint: 'name another target; to write into it, use the output of putnext fs cat',
   })
 }

@@ -128,7 +128,7 @@ describe('nfs-client/files', () => {
     const told: unknown[] = []
     served.isLocked = true
     const hasty = await served.connect({ patienceMs: 100 })
-    await expect(hasty.write('a', 'x')).rejects.toThrow('somebody has locked it')
+    await expect(hasty.write('a', 'x')).rejects.toThrow('it is locked')
     const patient = await served.connect({
       onWaiting: reason => {
         told.push(reason)

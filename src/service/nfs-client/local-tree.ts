@@ -112,7 +112,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     const found = itemOf(place, name, await explained(place, lstat(raw(place), BIG)))
     // A link here would lead what comes from the server to wherever it says.
     if (found.type !== 'directory')
-      throw new StackError('ERR_ALREADY', `${found.path} is there already, and is no directory`, {
+      throw new StackError('ERR_ALREADY', `${found.path} is there already, and is not a directory`, {
         hint: 'move it away, or name another target',
       })
     return found

@@ -74,7 +74,7 @@ export async function lockFile(
 function addressIn(text: string): string {
   const address = parseAddress(text)
   if (address !== null) return formatAddress(address).replace(/^::ffff:/, '')
-  throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is no address`, {
+  throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is not an address`, {
     hint: 'write the one from which the holder of the lock calls, as in 10.77.1.2',
   })
 }

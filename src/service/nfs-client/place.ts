@@ -18,7 +18,7 @@ export function readPlace(text: string): FilesPlace {
   const found = PLACE.exec(text)
   const port = found?.[2] === undefined ? null : Number(found[2])
   if (found === null || port === 0 || (port !== null && port > 65_535))
-    throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is no place of files`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is not an NFS URL`, {
       hint: 'write nfs://HOST/EXPORT/PATH, or nfs://HOST:PORT/EXPORT/PATH',
     })
   return { host: found[1]!.replace(/^\[(.*)\]$/, '$1'), port, path: found[3] ?? '/' }

@@ -78,7 +78,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
       throw error
     })
     if (made.attributes.type !== Ftype3.NF3DIR)
-      throw new StackError('ERR_ALREADY', `${own} is there already, and is no directory`, {
+      throw new StackError('ERR_ALREADY', `${own} is there already, and is not a directory`, {
         hint: 'move it away, or name another target',
       })
     return itemOf(volume, name, own, made)

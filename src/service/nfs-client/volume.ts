@@ -301,6 +301,6 @@ function checkName(name: string, path: string): void {
   if (name !== '' && !name.includes('/') && !name.includes('\0')) return
   throw new StackError(
     'ERR_PROTOCOL',
-    `${path}: the server told the name ${JSON.stringify(name)}, which is none`,
+    `${path}: the server sent the invalid file name ${JSON.stringify(name)}`,
   )
 }

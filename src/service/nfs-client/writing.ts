@@ -72,7 +72,7 @@ export class FileWriter {
       const { resok } = await volume.ask(path, () => volume.nfs.write({ ...args, data: XdrOpaque.of(rest) }))
       const count = Math.min(resok.count, rest.length)
       if (count === 0)
-        throw new StackError('ERR_PROTOCOL', `${path}: the server takes no bytes, and says that all is well`)
+        throw new StackError('ERR_PROTOCOL', `${path}: the server writes no bytes, but reports success`)
       if (resok.committed === StableHow.UNSTABLE)
         this.written.push({
           offset: offset + at,

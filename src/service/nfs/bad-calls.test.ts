@@ -75,7 +75,7 @@ describe('nfs/server: calls that cannot be done', () => {
     ['256 bytes', 'x'.repeat(256), S.NFS3ERR_NAMETOOLONG, {}],
     ['the directory itself', '.', S.NFS3ERR_EXIST, { ...dots, rmdir: S.NFS3ERR_INVAL }],
     ['the directory above', '..', S.NFS3ERR_EXIST, dots],
-  ])('RFC 1813 §3.2: %s is no name for a file', async (_, name, status, others) => {
+  ])('RFC 1813 §3.2: %s is not a name for a file', async (_, name, status, others) => {
     const calls = callsWith(name, await handleOf('a'))
     expect(await statusesOf(calls)).toEqual({ ...everywhere(calls, status), ...others })
     expect(names()).toEqual(['a', 'd'])

@@ -26,7 +26,7 @@ const interval = v.pipe(
 )
 
 const snapshots = v.strictObject({
-  every: v.pipe(v.optional(interval, '1h'), v.description('Time between two, as 30m or 1h (1h)')),
+  every: v.pipe(v.optional(interval, '1h'), v.description('Time between two snapshots, as 30m or 1h (1h)')),
   keep: v.pipe(
     v.optional(wholeNumber(1, SNAPSHOTS_MAX), 24),
     v.description('Number to keep; older ones are removed (24)'),
@@ -34,7 +34,7 @@ const snapshots = v.strictObject({
 })
 
 const exported = v.strictObject({
-  directory: directoryOption('What to serve; relative to this file'),
+  directory: directoryOption('Directory to serve; relative to this file'),
   readOnly: v.pipe(v.optional(v.boolean(), false), v.description('Whether clients may only read')),
   squash: v.pipe(
     v.optional(v.picklist(['root', 'all', 'none']), 'root'),
@@ -49,7 +49,7 @@ const exported = v.strictObject({
         ),
       ),
     ),
-    v.description('Addresses and prefixes of clients that may use it; everybody by default'),
+    v.description('Addresses and prefixes of clients that may use it; all by default'),
   ),
   snapshots: v.pipe(
     v.optional(snapshots),
@@ -70,7 +70,9 @@ const fields = v.strictObject({
   storePort: storeKeys.port,
   name: v.pipe(
     v.optional(name, 'files'),
-    v.description('Of nodes with the same name and store, one serves and the others wait (files)'),
+    v.description(
+      'Name of the service: among nodes with the same name and store, one serves and the others wait (files)',
+    ),
   ),
   virtualAddress: v.pipe(
     v.optional(ipAddress),

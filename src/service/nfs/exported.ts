@@ -77,7 +77,7 @@ export class Exported {
       const { code, message } = error as NodeJS.ErrnoException
       const hint = 'create it, or correct "directory" of the export'
       if (code === 'ENOENT' || code === 'ENOTDIR')
-        throw new StackError('ERR_NOT_FOUND', `export ${name}: ${directory} is no directory`, { hint })
+        throw new StackError('ERR_NOT_FOUND', `export ${name}: ${directory} is not a directory`, { hint })
       throw new StackError('ERR_ACCESS', `export ${name}: ${message}`, { hint })
     }
     if (options.squash !== 'none' && !canActAsOthers(tree.root.fd) && isRootOfMachine()) {
@@ -156,6 +156,6 @@ function isRootOfMachine(): boolean {
 function prefixOf(text: string): Prefix {
   const prefix = parsePrefix(text)
   if (prefix === null)
-    throw new StackError('ERR_BAD_CONFIG', `hosts: ${JSON.stringify(text)} is no address or prefix`)
+    throw new StackError('ERR_BAD_CONFIG', `hosts: ${JSON.stringify(text)} is not an address or prefix`)
   return prefix
 }

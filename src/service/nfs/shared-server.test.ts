@@ -141,7 +141,7 @@ describe('nfs/shared-server', () => {
       expect((await other.nfs.remove({ object: { dir, name: 'a' } })).status).toBe(S.NFS3ERR_JUKEBOX)
       expect(readFileSync(join(directory, 'files/a'), 'utf8')).toBe('MINE!')
       await expect(lockFile(store, keeper.runtime, 'data/a', { address: 'n1' })).rejects.toThrow(
-        'is no address',
+        'is not an address',
       )
       await lease.release()
       await until(async () => (await write(other, 'other')) === S.NFS3_OK)

@@ -22,7 +22,7 @@ const RETRY_MS = 1_000
 const SILENT_TIMES = 3
 /** How long the connection stays for the next object. */
 const IDLE_MS = 10_000
-const LOST = 'nobody held it in time, or its program has ended'
+const LOST = 'no program held it in time, or its program has ended'
 
 export class ObjectPeer {
   private readonly client: RpcClient

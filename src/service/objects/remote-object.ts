@@ -8,7 +8,7 @@ import type { Key } from './objects-types.ts'
 
 export const goneError = (why: string): StackError =>
   new StackError('ERR_NOT_FOUND', `the object is gone: ${why}`, {
-    hint: 'ask whoever gave the reference for another one',
+    hint: 'ask the source of the reference for another one',
   })
 
 export class RemoteObject implements RpcCaller {
@@ -53,7 +53,7 @@ export class RemoteObject implements RpcCaller {
 
   private readonly failed = (error: unknown): never => {
     if (!(error instanceof RpcError && error.status === 'PROG_UNAVAIL')) throw error
-    this.end('nobody held it in time, or its program has ended')
+    this.end('no program held it in time, or its program has ended')
     throw this.signal.reason
   }
 

@@ -22,7 +22,7 @@ const proxy = createServer({ allowHalfOpen: true }, client => {
     client.on('error', () => {}),
     async ({ host, port }) => {
       dialled.push(`${host} ${port}`)
-      if (host === 'refusing') throw new StackError('ERR_CONN_REFUSED', 'nobody listens')
+      if (host === 'refusing') throw new StackError('ERR_CONN_REFUSED', 'nothing listens')
       upstream = connect({
         host: '127.0.0.1',
         port: (origin.address() as AddressInfo).port,
@@ -75,8 +75,8 @@ describe('service/socks: the HTTP proxy', () => {
     ['GET /path HTTP/1.1||', /^HTTP\/1.1 400 [\s\S]*this is a proxy/],
     ['GET http://a:65536/ HTTP/1.1||', /^HTTP\/1.1 400 /],
     ['CONNECT a HTTP/1.1||', /^HTTP\/1.1 400 /],
-    ['GET http://refusing/ HTTP/1.1||', /^HTTP\/1.1 502 [\s\S]*nobody listens/],
-    ['CONNECT refusing:1 HTTP/1.1||', /^HTTP\/1.1 502 [\s\S]*nobody listens/],
+    ['GET http://refusing/ HTTP/1.1||', /^HTTP\/1.1 502 [\s\S]*nothing listens/],
+    ['CONNECT refusing:1 HTTP/1.1||', /^HTTP\/1.1 502 [\s\S]*nothing listens/],
     ['GET http://a/nothing HTTP/1.1||', /^HTTP\/1.1 502 /],
     // Without the last chunk, the client knows that something is missing.
     ['GET http://a/cut HTTP/1.1||', /^HTTP\/1.1 200 [\s\S]*\r\n\r\n(4\r\nhalf\r\n)?$/],

@@ -63,7 +63,7 @@ describe('service/socks', () => {
 
   it('says why it cannot go there', async () => {
     const refused = async (): Promise<Duplex> => {
-      throw new StackError('ERR_CONN_REFUSED', 'nobody listens')
+      throw new StackError('ERR_CONN_REFUSED', 'nothing listens')
     }
     const { heard } = await ask([...HELLO, 5, 1, 0, ...V4, ...PORT_80], refused)
     expect(heard.slice(0, 4)).toEqual([5, 0, 5, 5])
@@ -82,7 +82,7 @@ describe('service/socks', () => {
     expect(await served).toEqual({ host: 'a.example', port: 4_000 })
 
     const [other, refusing] = ends()
-    void serveSocks(refusing, () => Promise.reject(new StackError('ERR_CONN_REFUSED', 'nobody listens')))
+    void serveSocks(refusing, () => Promise.reject(new StackError('ERR_CONN_REFUSED', 'nothing listens')))
     await expect(connectSocks(other, { host: '::1', port: 1 })).rejects.toThrow('connection refused')
     await expect(connectSocks(other, { host: 'a'.repeat(256), port: 1 })).rejects.toThrow('too long')
   })

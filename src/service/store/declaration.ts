@@ -53,12 +53,12 @@ const clientLimits = v.pipe(
       transactions: clientLimit(
         `Transactions over several stores that are not decided (${CLIENT_LIMITS.transactions})`,
       ),
-      watches: clientLimit(`Watches, and those who wait for a lease (${CLIENT_LIMITS.watches})`),
+      watches: clientLimit(`Watches, and waiters for leases (${CLIENT_LIMITS.watches})`),
       leases: clientLimit(`Leases at the same time (${CLIENT_LIMITS.leases})`),
     }),
   ),
   v.transform(given => given as Partial<ClientLimits> | undefined),
-  v.description('What one client, which is an address, may have of the store at a time'),
+  v.description('Limits for each client address'),
 )
 
 /**
@@ -87,16 +87,16 @@ const options = v.pipe(
               ),
             ),
             v.description(
-              "Whose store the directory is: another name does not open it; the node's name by default",
+              "Owner of the directory: another name does not open it; the node's name by default",
             ),
           ),
           segmentBytes: v.pipe(
             v.optional(size(SEGMENT_BYTES_MIN, 2 ** 30)),
-            v.description('Of each file of its log (16MiB)'),
+            v.description('Size of each file of its log (16MiB)'),
           ),
           snapshotBytes: v.pipe(
             v.optional(size(1_024, 2 ** 40)),
-            v.description('Of log, after which it makes a snapshot (64MiB)'),
+            v.description('Size of the log after which it makes a snapshot (64MiB)'),
           ),
           replicated: v.pipe(
             v.optional(v.boolean()),

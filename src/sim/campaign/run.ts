@@ -105,7 +105,7 @@ export async function runCampaign(
     },
   )
   await simulation.runTo(Math.max(simulation.lastMs, seconds * 1_000))
-  say('all is well again')
+  say('all faults have ended')
   const problems = await recover(simulation, clients)
   const trace = await simulation.end().then(
     report => report.trace,

@@ -44,7 +44,7 @@ export function parseHistory(text: string): HistoryEvent[] {
   return text.split('\n').flatMap((line, at) => {
     if (line.trim() === '') return []
     const event = readEvent(line)
-    if (event === null) throw new StackError('ERR_BAD_CONFIG', `line ${at + 1} is no event of a history`)
+    if (event === null) throw new StackError('ERR_BAD_CONFIG', `line ${at + 1} is not an event of a history`)
     return [event]
   })
 }

@@ -41,7 +41,7 @@ describe('sim/checkers/serializable', () => {
     ['two reads that differ', /no order/, ['1-9 rx rx1', '1-9 ax1']],
     ['two orders', /two orders/, ['1-9 ax1', '1-9 ax2', '10-11 rx1,2', '10-11 rx2,1']],
     ['done twice', /there twice/, ['1-2 ax1', '3-4 rx1,1']],
-    ['what failed was not done', /nobody has appended 7/, ['3-4 rx7']],
+    ['what failed was not done', /no transaction appended 7/, ['3-4 rx7']],
   ])('%s', (_, problem, lines) => {
     const found = findDisorder(transactions(...lines))
     if (problem === null) expect(found).toBeNull()

@@ -117,7 +117,7 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
   const twice = elements.find((element, at) => elements.indexOf(element) !== at)
   if (twice !== undefined) return problem(`${twice} was appended once, and is there twice`, longest!)
   const unknown = elements.find(element => !writers.has(element))
-  if (unknown !== undefined) return problem(`nobody has appended ${unknown}`, longest!)
+  if (unknown !== undefined) return problem(`no transaction appended ${unknown}`, longest!)
   for (const [at, element] of elements.entries()) {
     const writer = writers.get(element)!
     const own = appendsTo(key, stepsOf(writer))

@@ -100,7 +100,7 @@ const STACKS_OWN: Readonly<Record<string, (socket: ScriptSocket, tcp: Readonly<T
 const KNOWN = [...Object.keys(OWN), ...SETTING_OPTIONS]
 
 function refuse(name: string): Errno {
-  return new Errno('ENOPROTOOPT', `nobody knows the option ${name}; there are ${KNOWN.join(', ')}`)
+  return new Errno('ENOPROTOOPT', `unknown option ${name}; there are ${KNOWN.join(', ')}`)
 }
 
 const setsockopt: Command = args => {

@@ -10,7 +10,7 @@ const PORT_LAST = 60_999
 /** @throws Misuse if it is no address, Errno EAFNOSUPPORT if it is not of the socket's family */
 export function checkSocketName(socket: ScriptSocket, text: string): string {
   const address = parseAddress(text)
-  if (address === null) throw new Misuse('bad-argument', `"${text}" is no address`)
+  if (address === null) throw new Misuse('bad-argument', `"${text}" is not an address`)
   // A v4-mapped address is an IPv4 one to us, and IPv6 to the socket.
   if (address.family !== socket.family && !(socket.family === 6 && text.includes(':')))
     throw new Errno('EAFNOSUPPORT', `${text} is not of the socket's family`)
@@ -21,7 +21,7 @@ export function checkSocketName(socket: ScriptSocket, text: string): string {
 export function checkBind(session: Session, socket: ScriptSocket, text: string, port: number): void {
   const address = parseAddress(text)!
   if (!isUnspecified(address) && !session.stack.stack.isLocal(address))
-    throw new Errno('EADDRNOTAVAIL', `${text} is no address of this stack`)
+    throw new Errno('EADDRNOTAVAIL', `${text} is not an address of this stack`)
   if (port !== 0 && isTaken(session, socket, address, port))
     throw new Errno('EADDRINUSE', `port ${port} is taken`)
 }

@@ -142,7 +142,7 @@ function optionBytes(option: Description): number[] {
   if (kind === 'raw') return [...hexOf(option, 'hex')]
   const number = typeof kind === 'string' ? (OPTION_KINDS as Readonly<Record<string, number>>)[kind] : kind
   if (typeof number !== 'number' || !Number.isInteger(number) || number < 0 || number > 255)
-    throw new PacketError(`nobody knows the option kind ${JSON.stringify(kind)}`)
+    throw new PacketError(`unknown option kind ${JSON.stringify(kind)}`)
   if (kind === 'eol' || kind === 'nop') return [number]
   const value = optionValue(option)
   return [number, 2 + value.length, ...value]

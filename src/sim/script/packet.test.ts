@@ -106,7 +106,7 @@ describe('sim/script packets', () => {
     ['4500002800000000400600000a0000010a000002', 'does not fit'],
     ['60000000001406', 'does not fit'],
     [`45000020000000004006${'0'.repeat(44)}`, 'TCP header'],
-  ])('%j is no packet', (text, problem) => {
+  ])('%j is not a packet', (text, problem) => {
     expect(() => decodePacket(fromHex(text))).toThrow(problem)
   })
 
@@ -116,7 +116,7 @@ describe('sim/script packets', () => {
     [{ source: '::1', destination: '10.0.0.1', ...ports }, 'different families'],
     [{ ...four, ...ports, seq: -1 }, 'seq must be'],
     [{ ...four, ...ports, flags: 'X' }, '"X" is none of'],
-    [{ ...four, ...ports, options: [{ kind: 'what' }] }, 'nobody knows'],
+    [{ ...four, ...ports, options: [{ kind: 'what' }] }, 'unknown option kind'],
     [{ ...four, ...ports, options: [{ kind: 'mss' }] }, 'value must be'],
     [{ ...four, ...ports, options: [{ kind: 'sack', blocks: [[1]] }] }, 'pair'],
     [{ ...four, ...ports, options: [1] }, 'must be an object'],

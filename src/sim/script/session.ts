@@ -87,7 +87,7 @@ export class Session {
     const command = Object.hasOwn(this.commands, name) ? this.commands[name]! : null
     if (command === null) {
       const known = Object.keys(this.commands).join(', ')
-      throw new Misuse('unknown-command', `nobody knows "${name.slice(0, 80)}"; there are ${known}`)
+      throw new Misuse('unknown-command', `unknown command "${name.slice(0, 80)}"; there are ${known}`)
     }
     const action = command(args)
     args.done()

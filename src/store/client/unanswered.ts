@@ -13,7 +13,7 @@ const HINTS = {
 /** Advice for each kind of request that may have taken effect. */
 const UNSURE = {
   change: 'the change may have been done: read the key to find out',
-  lease: 'it may have been done: ask again. A lease that nobody renews ends by itself',
+  lease: 'it may have been done: ask again. A lease that is not renewed ends by itself',
   compaction: 'it may have been done: ask again',
 } as const
 /** Where the store had no part in it. */
@@ -38,7 +38,7 @@ export function withCause(error: unknown, isLeaderless: boolean): unknown {
     : 'its leader changed, and the next one did not answer in time'
   const cause = new StackError('ERR_BUSY', why, {
     cause: error,
-    hint: 'nothing was done: start members, or mend the network between them',
+    hint: 'nothing was done: start members, or repair the network between them',
   })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }

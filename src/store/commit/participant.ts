@@ -123,7 +123,7 @@ export class Participant {
     if (at === -1) return false
     const outcome = answers[at] as Outcome
     const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
-    this.evidence.set(txnName(id), `${others[at]!.name} heard that it was ${what}`)
+    this.evidence.set(txnName(id), `${others[at]!.name} learned that it was ${what}`)
     await this.applyOutcome(id, outcome)
     return true
   }

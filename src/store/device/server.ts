@@ -44,7 +44,7 @@ export class Witness {
         if (!isBegun) return { verdict: Verdict.EMPTY, revision: 0, term: 0 }
         if (names.length >= CLUSTERS_MAX)
           throw new StackError('ERR_BUSY', `this witness has ${CLUSTERS_MAX} clusters already`, {
-            hint: `remove those from ${this.directory} that are no more`,
+            hint: `remove those from ${this.directory} that no longer exist`,
           })
       }
       const folder = `${this.directory}/${name}`

@@ -21,7 +21,7 @@ export const RECOVERY_CASES = {
   J4: {
     found: 'a flush that was not completed',
     outcome: 'goes on',
-    done: 'what is broken of it is cut; nobody was told that it is durable',
+    done: 'its broken part is cut off; it was never reported as durable',
   },
   J5: {
     found: 'a broken record, and later flushes behind it',

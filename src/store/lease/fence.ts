@@ -16,7 +16,7 @@ export class Fence {
    */
   admit(number: bigint): void {
     if (number < this.newest)
-      throw new StackError('ERR_PERMISSION', 'this lease has ended: somebody had it since', {
+      throw new StackError('ERR_PERMISSION', 'this lease has ended: another holder has had it since', {
         hint: 'acquire it again',
       })
     this.newest = number

@@ -14,7 +14,7 @@ const DRIFT = 0.01
 const RENEWALS = 3
 /** Between two attempts to reach the store. */
 const RETRY_SHARE = 20
-const LATE = 'nobody renewed it in time'
+const LATE = 'it was not renewed in time'
 
 /** Where time comes from: a node's `runtime`. */
 export interface LeaseTime {

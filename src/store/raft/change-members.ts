@@ -14,14 +14,14 @@ export function changed(before: Members, change: MembersChange): Members {
   const added = new Set(add.map(member => member.id))
   const all = [...before.all.filter(({ id }) => !added.has(id)), ...add]
   const ids = new Set(all.map(({ id }) => id))
-  for (const id of [...promote, ...demote, ...remove]) need(ids.has(id), `${id} is no member`)
+  for (const id of [...promote, ...demote, ...remove]) need(ids.has(id), `${id} is not a member`)
   need(ids.size === all.length, 'a member is added twice')
   need(all.length <= MEMBERS, `a group has ${MEMBERS} members at most`)
-  for (const { id } of add) need(id > 0n && id < FORGOTTEN, `${id} is no id of a member`)
+  for (const { id } of add) need(id > 0n && id < FORGOTTEN, `${id} is not an id of a member`)
 
   const gone = new Set([...demote, ...remove])
   const voters = [...new Set([...before.voters, ...promote])].filter(id => !gone.has(id))
-  need(voters.length > 0, 'nobody would have a vote')
+  need(voters.length > 0, 'no member would have a vote')
   const moved = differences(voters, before.voters) + differences(before.voters, voters)
   const witness = change.witness === undefined ? before.witness : begun(change.witness)
   const { level = before.level } = change

@@ -194,7 +194,7 @@ export class Replica implements RaftV1Service {
     const { journal } = this.log
     if (!this.isWaiting || journal.lastIndex > 0)
       throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a store already`, {
-        hint: 'add other nodes to it; or remove its directory, if what it has may go',
+        hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
       })
     journal.append(
       TERM,

@@ -174,7 +174,7 @@ export const flowCases: Readonly<Record<string, Check>> = {
     const before = text(kept)
     from.send(mp)
     bench.settle()
-    assert(text(kept) === before, `${direction}: the bytes of somebody else's reference changed`)
+    assert(text(kept) === before, `${direction}: the bytes of another reference changed`)
     freemsg(kept)
     to.discard()
   }),

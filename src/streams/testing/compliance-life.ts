@@ -11,7 +11,7 @@ import { packetNumber } from './packets.ts'
 const PUSHES = 40
 
 export const lifeCases: Readonly<Record<string, Check>> = {
-  'popped while messages are queued both ways: what arrives is in order, the rest comes home': bench => {
+  'popped while messages are queued both ways: what arrives is in order, the rest is freed': bench => {
     const { top, bottom, stream, queue } = bench
     top.blocked = true
     bottom.blocked = true
@@ -117,7 +117,7 @@ export const lifeCases: Readonly<Record<string, Check>> = {
     if (info.describe !== undefined)
       assert(
         typeof JSON.stringify(description) === 'string',
-        'describe returns something that is no JSON value',
+        'describe returns something that is not JSON value',
       )
   },
 }

@@ -137,7 +137,7 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
     })
   })
 
-  it.each(families)('RFC 9293 §3.10.7.1: nobody listens ($family)', async ({ kernel, stack }) => {
+  it.each(families)('RFC 9293 §3.10.7.1: nothing listens ($family)', async ({ kernel, stack }) => {
     await open()
     const peer = new KernelPeer(site, [{ do: 'connect', address: stack, port: CLOSED_PORT }])
     expect((await peer.end()).at(-1)).toMatchObject({ event: 'error', errno: 'ECONNREFUSED' })

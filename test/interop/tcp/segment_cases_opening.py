@@ -12,7 +12,7 @@ ECHO, NOBODY, DIAL = 7, 4_999, 5
 
 # CLOSED
 
-@case("RFC 9293 §3.10.7.1: a SYN to a port that nobody listens on is reset, sequence number 0")
+@case("RFC 9293 §3.10.7.1: a SYN to a port that nothing listens on is reset, sequence number 0")
 def closed_syn(wire):
     host = Host(wire, NOBODY)
     host.send("S")

@@ -68,7 +68,7 @@ function sideOf(node: Node, { push = [], capture }: SiteOptions): Side {
       const faults = node.events.since().filter(({ name }) => /fault|leak/.test(name))
       const { arenaWhole, arena } = await node.close()
       assert.deepEqual(faults, [], 'a module failed')
-      assert.equal(arenaWhole, true, `blocks did not come home: ${JSON.stringify(arena)}`)
+      assert.equal(arenaWhole, true, `blocks were not freed: ${JSON.stringify(arena)}`)
     },
   }
 }

@@ -73,7 +73,7 @@ describe('store/lease', () => {
     lease.check()
     stoppedUs = 60_000_000
     expect(lease.signal.aborted).toBe(false)
-    expect(() => lease.check()).toThrow('nobody renewed it in time')
+    expect(() => lease.check()).toThrow('it was not renewed in time')
     expect(lease.signal.aborted).toBe(true)
   })
 

@@ -86,7 +86,7 @@ export class TestNet {
     this.later(2 * this.delay(), () => {
       if (client.isClosed) return
       const { onChannel } = this
-      if (onChannel === null) return client.goesDown(new StackError('ERR_CONN_REFUSED', 'nobody listens'))
+      if (onChannel === null) return client.goesDown(new StackError('ERR_CONN_REFUSED', 'nothing listens'))
       const server = new TestChannel(this, true, `client:${port}`, port)
       client.far = server
       server.far = client

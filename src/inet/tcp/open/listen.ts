@@ -55,17 +55,17 @@ function checkRequest(tcp: Tcp, request: ListenRequest, family: 4 | 6): void {
   const { port } = request
   const address = request.address ?? null
   if (!Number.isInteger(port) || port < 0 || port > 0xffff)
-    throw new StackError('ERR_BAD_ARGUMENT', `listen: ${port} is no port`)
+    throw new StackError('ERR_BAD_ARGUMENT', `listen: ${port} is not a port`)
   if (address === null || isUnspecified(address)) return
   const text = formatAddress(address)
   if (address.family === 6 && family === 4)
-    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is no IPv4 address`)
+    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is not an IPv4 address`)
   if (address.family === 4 && family === 6 && request.ipv6Only === true)
     throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} at a listener of IPv6 alone`)
   if (isMulticast(address) || (address.family === 4 && address.words[3] === LIMITED_BROADCAST))
-    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is no address of one host`)
+    throw new StackError('ERR_BAD_ADDRESS', `listen: ${text} is not an address of one host`)
   if (!tcp.host.paths.isLocal(address))
-    throw new StackError('ERR_ADDR_NOT_AVAILABLE', `listen: ${text} is no address of this stack`)
+    throw new StackError('ERR_ADDR_NOT_AVAILABLE', `listen: ${text} is not an address of this stack`)
 }
 
 function setLocal(listener: Listener, address: IpAddress | null): void {

@@ -100,17 +100,17 @@ function offer({ settings }: Tcp, tcb: Tcb): void {
 function checkRemote({ remote, remotePort, localPort }: ConnectRequest): void {
   for (const port of [remotePort, localPort ?? 0]) {
     if (!Number.isInteger(port) || port < 0 || port > 0xffff)
-      throw new StackError('ERR_BAD_ARGUMENT', `connect: ${port} is no port`)
+      throw new StackError('ERR_BAD_ARGUMENT', `connect: ${port} is not a port`)
   }
-  if (remotePort === 0) throw new StackError('ERR_BAD_ARGUMENT', 'connect: port 0 is nobody')
+  if (remotePort === 0) throw new StackError('ERR_BAD_ARGUMENT', 'connect: port 0 cannot be connected to')
   const broadcast = remote.family === 4 && remote.words[3] === LIMITED_BROADCAST
   if (isMulticast(remote) || broadcast)
     throw new StackError(
       'ERR_NETWORK_UNREACHABLE',
-      `connect: ${formatAddress(remote)} is no address of one host`,
+      `connect: ${formatAddress(remote)} is not an address of one host`,
     )
   if (isUnspecified(remote))
-    throw new StackError('ERR_BAD_ADDRESS', `connect: ${formatAddress(remote)} is nobody`)
+    throw new StackError('ERR_BAD_ADDRESS', `connect: ${formatAddress(remote)} cannot be connected to`)
 }
 
 /** MUST-43 to 45: the program's, or IP's choice, and the same for every segment. */
@@ -156,7 +156,7 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
   if (port === remotePort && sameAddress(request.remote, local)) inUse(request, port)
   if (given === 0) return
   if (request.reuseAddress !== true && isListenedOn(tcp, local, given))
-    throw new StackError('ERR_ADDR_IN_USE', `connect: somebody listens on port ${given}`)
+    throw new StackError('ERR_ADDR_IN_USE', `connect: a listener is using port ${given}`)
   if (
     tcp.halfOpen.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0 ||
     tcp.timeWait.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0

@@ -71,12 +71,12 @@ export class HttpRequest {
     }
     const head = readRequest(text)
     if (head === null && OTHER_VERSION.test(text))
-      return { status: '505 HTTP Version Not Supported', why: 'this is no request of HTTP/1' }
-    if (head === null) return bad('this is no request of HTTP/1')
+      return { status: '505 HTTP Version Not Supported', why: 'this is not an HTTP/1 request' }
+    if (head === null) return bad('this is not an HTTP/1 request')
     const { method, minor } = head
     const framing = framingOf(head)
     if ('why' in framing) return framing
-    if (method === 'CONNECT') return { status: '501 Not Implemented', why: 'this is no proxy for CONNECT' }
+    if (method === 'CONNECT') return { status: '501 Not Implemented', why: 'this is not a proxy for CONNECT' }
     const addressed = addressOf(head)
     if ('why' in addressed) return addressed
     const { target, fields } = addressed
@@ -146,7 +146,7 @@ function addressOf({
 }: RequestHead): Pick<RequestHead, 'target' | 'fields'> | HttpRefusal {
   const hosts = fields.filter(({ name }) => name === 'host')
   if (hosts.length > 1 || (hosts.length === 0 && minor === 1)) return bad('a request needs one Host field')
-  if (!HOST.test(hosts[0]?.value ?? '')) return bad('the Host field is no host')
+  if (!HOST.test(hosts[0]?.value ?? '')) return bad('the Host field is not a host')
   if (target.includes('#')) return bad('the target has a fragment')
   if (target[0] === '/' || (target === '*' && method === 'OPTIONS')) return { target, fields }
   const [, host, rest = ''] = ABSOLUTE.exec(target) ?? []

@@ -150,7 +150,7 @@ export class HttpSession implements UpstreamUser {
       return
     }
     const count = request.tried.length
-    if (count === 0) this.refuse({ status: '503 Service Unavailable', why: 'no server is well' })
+    if (count === 0) this.refuse({ status: '503 Service Unavailable', why: 'no server is healthy' })
     else
       this.refuse({
         status: '502 Bad Gateway',
@@ -184,7 +184,7 @@ export class HttpSession implements UpstreamUser {
       outlet.put(mp)
     }
     if (request.body.isBroken) {
-      this.refuse({ status: '400 Bad Request', why: 'the body is not as its head says' })
+      this.refuse({ status: '400 Bad Request', why: 'the body does not match its headers' })
       return false
     }
     // Keep listening, to notice when the client goes away.
@@ -201,7 +201,7 @@ export class HttpSession implements UpstreamUser {
       if (text === null && !upstream.inlet.isTooLong) return false
       const response = text === null ? null : responseTo(request, text)
       if (response === null) {
-        this.refuse({ status: '502 Bad Gateway', why: 'the server answered what is no HTTP/1' })
+        this.refuse({ status: '502 Bad Gateway', why: 'the answer of the server is not HTTP/1' })
         return false
       }
       this.movedAt = this.farm.now
