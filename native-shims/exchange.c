@@ -57,7 +57,7 @@ static int32_t send_all(struct exchange *x, int32_t tx_count, int64_t *bytes, in
       messages[count++] = (struct mmsghdr){.msg_hdr = {.msg_iov = iov + used, .msg_iovlen = (size_t)fragments}};
       used += fragments;
     }
-    /* What follows one that fails is tried again: only the first of a call tells why. */
+    /* Packets after a failed one are retried: only the first of a call reports its error. */
     for (int first = 0; first < count; first += sent) {
       sent = sendmmsg(x->fd, messages + first, (unsigned)(count - first), MSG_NOSIGNAL);
       if (sent <= 0) {
@@ -148,7 +148,7 @@ static int32_t tag_of(const struct msghdr *message) {
   return (int32_t)(type << 16 | aux.tp_vlan_tci);
 }
 
-/* Takes packets from a socket, several with a call: the last call needs no other one to say that it was the last. */
+/* Takes packets from a socket, several with a call: a short batch shows that it is empty, which saves a call. */
 static int32_t receive_all(struct exchange *x, int32_t rx_max) {
   struct mmsghdr messages[TOGETHER];
   struct iovec iov[2 * TOGETHER];
@@ -163,7 +163,7 @@ static int32_t receive_all(struct exchange *x, int32_t rx_max) {
   if (spills > 0 && rx_max > spills) rx_max = spills;
   if (tags != 0 && (tags < DESC_WORDS || !in_bounds(tags, rx_max, x->desc_words))) return -EINVAL;
   while (count < rx_max && error == 0 && valid) {
-    /* Few packets wait most of the time. */
+    /* Usually only a few packets are waiting. */
     int wanted = count == 0 ? TOGETHER / 4 : TOGETHER, ready = 0;
     for (; ready < wanted && count + ready < rx_max; ready++) {
       struct iovec *own = iov + 2 * ready;

@@ -89,7 +89,7 @@ static void restore(struct own_identity *own) {
   if (dumpable == 1) prctl(PR_SET_DUMPABLE, 1UL);
 }
 
-/* Gives this thread the job's identity. After false it has its own. */
+/* Gives this thread the job's identity. If that fails, the thread keeps its own. */
 static bool assume(const struct job *j, struct own_identity *own) {
   own->uid = (uid_t)setfsuid((uid_t)-1);
   own->gid = (gid_t)setfsgid((gid_t)-1);
@@ -154,7 +154,7 @@ static int open_handle(const struct job *j) {
   return open_by_handle_at((int)j->n[0], &h.head, O_PATH | O_CLOEXEC);
 }
 
-/* Puts type, start and length of a lock that is in the way into `data`, as three int64_t. */
+/* Puts type, start and length of a conflicting lock into `data`, as three int64_t. */
 static int lock(struct job *j, int command) {
   struct flock range = {.l_type = (short)j->n[1], .l_whence = SEEK_SET, .l_start = j->n[2], .l_len = j->n[3]};
   if (fcntl((int)j->n[0], command, &range) != 0) return -1;

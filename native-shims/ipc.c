@@ -1,4 +1,4 @@
-/* What a port between processes asks of the system: Unix stream sockets, and memory that two processes map. */
+/* System calls for a port between processes: Unix stream sockets, and memory that two processes map. */
 #include "shim.h"
 
 #include <errno.h>
@@ -146,7 +146,7 @@ static napi_value call_receive_descriptor(napi_env env, napi_callback_info info)
   return result_int(&a, fd);
 }
 
-/* memoryMake(bytes) -> fd or -errno: memory of no file, whose size nobody can change any more */
+/* memoryMake(bytes) -> fd or -errno: memory of no file, whose size is sealed */
 static napi_value call_memory_make(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   int32_t bytes = arg_int(&a);

@@ -12,7 +12,7 @@
 /* The thread's own namespace: /proc/self would give the main thread's in a worker. */
 #define OWN_NETNS "/proc/thread-self/ns/net"
 
-/* Ten seconds: whoever holds the lock of a directory needs it for two calls. */
+/* Ten seconds: the holder of a directory's lock needs it for two calls. */
 #define LOCK_PAUSE_MS 10
 #define LOCK_TRIES 1000
 
@@ -130,7 +130,7 @@ static int share_mount(const char *path) {
 
 /*
  * Two processes that find no mount there would both make one, and every namespace would be there twice. ip-netns(8) takes
- * the same lock for the same moment, and goes on without it as we do where it cannot be had.
+ * the same lock for the same moment, and, like this code, goes on if it cannot get it.
  */
 static int share_directory(const char *path) {
   const struct timespec pause = {.tv_nsec = LOCK_PAUSE_MS * 1000000L};

@@ -32,7 +32,7 @@ static bool owned(const struct shim *shim, int fd) {
   return false;
 }
 
-/* libuv is done with the handle; when the environment is ending, the hook tells Node that it may go on. */
+/* libuv is done with the handle; when the environment is ending, the hook notifies Node that it may go on. */
 static void poll_closed(uv_handle_t *handle) {
   struct port *port = uv_handle_get_data(handle);
   if (port->hook != NULL) (void)napi_remove_async_cleanup_hook(port->hook);
@@ -55,7 +55,7 @@ static void environment_ends(napi_async_cleanup_hook_handle hook, void *data) {
   close_port(data);
 }
 
-/* An exception out of the callback has nobody above it, so it goes where Node's uncaught ones go. */
+/* An exception out of the callback has no caller to catch it, so it goes where Node's uncaught ones go. */
 static void report_exception(napi_env env) {
   napi_value error = NULL;
   bool pending = false;

@@ -1,4 +1,4 @@
-/* What starting and ending other programs needs, and Node lacks. See pipe(2), prctl(2), waitid(2). */
+/* System calls for starting and ending other programs that Node lacks. See pipe(2), prctl(2), waitid(2). */
 #include "shim.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /*
- * What the files of the shim share: the state of one environment (a Node thread) and the helpers that turn
+ * Shared by the files of the shim: the state of one environment (a Node thread) and the helpers that turn
  * JavaScript arguments into C values. Calls return >= 0 or -errno; only a wrong argument type throws.
  */
 #ifndef PUTNEXT_SHIM_H

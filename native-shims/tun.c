@@ -77,7 +77,7 @@ static napi_value call_tun_vnet_hdr_size(napi_env env, napi_callback_info info) 
   return control_pointer(env, info, SHIM_TUNSETVNETHDRSZ);
 }
 
-/* tunSndbuf(fd, bytes): what may be in flight before a write gives EAGAIN */
+/* tunSndbuf(fd, bytes): bytes that may be in flight before a write gives EAGAIN */
 static napi_value call_tun_sndbuf(napi_env env, napi_callback_info info) {
   return control_pointer(env, info, SHIM_TUNSETSNDBUF);
 }

@@ -1,5 +1,5 @@
-// What the measuring peers share: time, arguments, an end in any case. They are programs of their own, not part of the
-// shim; scripts/build-peers compiles them. Each writes one line of JSON on stdout and ends within a bounded time.
+// Shared by the measuring peers: time, arguments, and a guaranteed exit. They are programs of their own, not part of
+// the shim; scripts/build-peers compiles them. Each writes one line of JSON on stdout and ends within a bounded time.
 #ifndef PUTNEXT_BENCH_PEER_H
 #define PUTNEXT_BENCH_PEER_H
 
@@ -38,14 +38,14 @@ static inline double cpu_seconds(void) {
   return (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) + (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec) * 1e-6;
 }
 
-// A line of JSON says so on stdout too, so that the reader of that need not read stderr.
+// Also reports the failure as JSON on stdout, so that its reader need not read stderr.
 _Noreturn static void fail(const char *doing) {
   printf("{\"error\":\"%s: %s\"}\n", doing, strerror(errno));
   fprintf(stderr, "%s: %s\n", doing, strerror(errno));
   exit(1);
 }
 
-// SIGTERM, the alarm and the end of whoever started us interrupt blocking calls (no SA_RESTART) and set `stopped`.
+// SIGTERM, the alarm and the end of the parent process interrupt blocking calls (no SA_RESTART) and set `stopped`.
 static inline void bound_life(double seconds) {
   struct sigaction action = {.sa_handler = on_stop};
   sigaction(SIGALRM, &action, NULL);

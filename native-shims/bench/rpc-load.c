@@ -37,7 +37,7 @@ struct blob {
   char *bytes;
 };
 
-// xdr_void(3) takes no argument, so that a plain cast of it is warned of.
+// xdr_void(3) takes no argument, so a plain cast of it causes a warning.
 static bool_t xdr_nothing(XDR *xdr, ...) {
   (void)xdr;
   return TRUE;
@@ -177,7 +177,7 @@ static void *call_in_turns(void *argument) {
   return NULL;
 }
 
-// Decoded into the same memory each time, as a program would that cares.
+// Decoded into the same memory each time, as a careful program would.
 static void *fetch_in_turns(void *argument) {
   struct caller *c = argument;
   struct blob blob = {0, malloc(BLOB_MAX)};

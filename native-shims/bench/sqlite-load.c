@@ -20,7 +20,7 @@ _Noreturn static void usage(void) {
   exit(2);
 }
 
-// Texts of SQLite have no quotes that JSON would mind, but for names, which are ours.
+// Messages of SQLite need no JSON escaping: they quote only names, which are ours.
 static void check(int code, const char *doing) {
   if (code == SQLITE_OK || code == SQLITE_DONE || code == SQLITE_ROW) return;
   printf("{\"error\":\"%s: %s\"}\n", doing, sqlite3_errstr(code));

@@ -5,7 +5,7 @@
 //   tun-tcp NAME ADDRESS [--seconds S] [--linger US] [--no-offload] [--connect ADDRESS]
 //
 // With --linger it looks for the next packet that many microseconds before it waits. With --connect it opens a connection to port 9
-// of that address (of another such program) and sends for as long as it lives; then tells how much was acknowledged.
+// of that address (of another such program) and sends for as long as it lives; then prints how much was acknowledged.
 #include "tun-device.h"
 
 #include <arpa/inet.h>

@@ -18,7 +18,7 @@
 #define DATAGRAM_BYTES_MAX 65507
 #define SAMPLES_MAX (8u << 20)
 #define SOCKET_BUFFER_BYTES (8 << 20)
-// After this a datagram is given up; more than a busy machine keeps a process waiting.
+// Time until a datagram counts as lost: longer than a busy machine keeps a process waiting.
 #define LOSS_SECONDS 0.3
 #define LOSS_LOOK_SECONDS 0.02
 
@@ -198,7 +198,7 @@ static int by_size(const void *a, const void *b) {
   return (x > y) - (x < y);
 }
 
-// One datagram there and back. Answers to earlier ones are not taken for it.
+// One datagram there and back. Answers to earlier ones are ignored.
 static bool one_trip(int fd, uint8_t *bytes, uint8_t *answer, size_t size, struct stamp stamp, struct tally *tally) {
   memcpy(bytes, &stamp, sizeof stamp);
   if (send(fd, bytes, size, 0) != (ssize_t)size) return false;
@@ -231,7 +231,7 @@ static int run_pingpong(int fd, const struct options *options) {
   for (uint32_t turn = 0; !stopped && now < end; turn++) {
     double sent = now_seconds();
     bool answered = one_trip(fd, bytes, answer, options->bytes, (struct stamp){.turn = turn}, &tally);
-    // Nobody listens there yet: no need to ask a hundred thousand times a second.
+    // Nothing listens there yet: no need to ask a hundred thousand times a second.
     if (!answered && errno == ECONNREFUSED) usleep(1000);
     now = now_seconds();
     if (!warm && now >= start) {
