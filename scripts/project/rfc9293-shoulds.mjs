@@ -9,7 +9,7 @@ const should = (id, section, rule, note) => ({ id, section, rule, ...(note === u
 export const SHOULDS = [
   should(1, '3.4.1', 'initial sequence numbers are a clock and a keyed function of the addresses and ports'),
   should(2, '3.5.3', 'a reset may carry data'),
-  should(3, '3.6', 'data that comes when nobody can read it any more is answered by a reset'),
+  should(3, '3.6', 'data that comes when no program can read it any more is answered by a reset'),
   should(4, '3.6.1', 'timestamps shorten TIME-WAIT (RFC 6191)'),
   should(5, '3.7.1', 'every SYN says a maximum segment size that is not the default'),
   should(
@@ -61,7 +61,7 @@ export const SHOULDS = [
     section: '3.9.2.2',
     rule: 'hard ICMP errors end a connection',
     notMet:
-      'one that is being opened, yes; one that is established hears of it and lives (RFC 5461, RFC 5927 §5.2), see [divergence.md](divergence.md)',
+      'one that is being opened, yes; one that is established is notified and lives (RFC 5461, RFC 5927 §5.2), see [divergence.md](divergence.md)',
   },
   should(31, '3.10.7.4', 'segments that come early are kept'),
 ]

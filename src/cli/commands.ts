@@ -34,7 +34,7 @@ const completion: CommandSpec = {
   summary: 'print a completion script for a shell',
   arguments: [{ name: 'SHELL', summary: SHELLS.join(', ') }],
   examples: [
-    { command: 'completion bash > /etc/bash_completion.d/putnext', text: 'for everybody' },
+    { command: 'completion bash > /etc/bash_completion.d/putnext', text: 'for all users' },
     { command: 'completion fish > ~/.config/fish/completions/putnext.fish', text: 'for yourself' },
   ],
   load: async () => {

@@ -1,5 +1,5 @@
 /** Elections in a simulated lab, step by step. */
-import { type StepDocument, stepDocument, stepText } from '../lecture/election/telling.ts'
+import { type StepDocument, stepDocument, stepText } from '../lecture/election/step-reports.ts'
 import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'
 

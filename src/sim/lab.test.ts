@@ -318,8 +318,8 @@ events:
       expect.arrayContaining([
         '4.950 s: start b',
         '6.950 s: impair a--b delay=1ms',
-        '6.960 s: clock b is well again',
-        '6.970 s: disk b is well again',
+        '6.960 s: clock b is healthy again',
+        '6.970 s: disk b is healthy again',
       ]),
     )
   })

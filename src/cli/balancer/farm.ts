@@ -94,7 +94,7 @@ const muteTexts = ({ address, backends, mode }: FarmView): string[] =>
 function farmText({ address, backends, mode, ports, protocol, service }: FarmView): string {
   const from = service === null ? '' : `, backends of "${service}"`
   const head = `${address} ${protocol} ${ports.join(', ')} (${mode}${from})`
-  if (backends.length === 0) return `${head}\n  nobody serves`
+  if (backends.length === 0) return `${head}\n  no backend serves`
   const most = Math.max(...backends.map(({ share }) => share))
   const counted = mode === 'requests' ? ['REQUESTS', 'IN HAND'] : ['CONNECTIONS']
   return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, most))])}`

@@ -222,7 +222,7 @@ const benchCopies: CommandSpec = {
   arguments: [
     { name: 'KEY=VALUE', summary: 'settings of the module of --module', optional: true, repeat: true },
   ],
-  summary: 'what copies, layers and processes cost, and what offload saves',
+  summary: 'measure the cost of copies, layers and processes, and the gain of offload',
   description:
     'The same transfer in arms that differ by one thing each: a copy at every boundary, one copy, chains without copies, checksum and segmentation offload, a control with one copy more; ' +
     'beside them kernel sockets, node:net and C on a raw TUN device. Against the size of messages, with round trips, heap and calls. ' +

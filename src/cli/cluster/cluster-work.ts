@@ -111,7 +111,7 @@ function textOf(name: string, { view, master, members, delegates, waiting }: Clu
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
   if (members.length > 0) lines.push(tableText(members.map(rowOf)))
   for (const [group, member] of Object.entries(delegates)) lines.push(`${member} decides who does ${group}`)
-  if (waiting.length > 0) lines.push(`nobody does ${listOf(waiting)}`)
+  if (waiting.length > 0) lines.push(`no member does ${listOf(waiting)}`)
   return lines.join('\n')
 }
 

@@ -42,7 +42,7 @@ it('exit code 1 if nobody can win; 2 without members; a node that does not run i
   const service = `services: {election: {${MEMBERS}}}`
   const alone = labFile(`nodes: {a: {${service}}, b: }\nlinks: [a -- b]\n`)
   const { code, stdout } = await run(`election ${alone}`)
-  expect([code, stdout]).toEqual([1, expect.stringContaining('election 1: nobody yet')])
+  expect([code, stdout]).toEqual([1, expect.stringContaining('election 1: no winner yet')])
   expect(await run(`election ${labFile(NODES)}`)).toMatchObject({ code: 2 })
   expect((await run('election x/a')).stderr).toContain('no node named "x/a" is running')
 })

@@ -42,7 +42,7 @@ async function electInSimulation({ args, out }: Invocation, file: string): Promi
   })
   out.report({ name: lab.name, seed: lab.seed, seconds, elections }, () =>
     elections
-      .map(({ election: number, winner }) => `election ${number}: ${winner ?? 'nobody yet'}`)
+      .map(({ election: number, winner }) => `election ${number}: ${winner ?? 'no winner yet'}`)
       .join('\n'),
   )
   if (elections.length > 0 && elections.every(({ winner }) => winner !== null)) return EXIT_DONE

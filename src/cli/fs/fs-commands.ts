@@ -113,7 +113,7 @@ const remove: CommandSpec = {
 
 const mountInfo: CommandSpec = {
   name: 'fs mount-info',
-  summary: 'show what an NFS server exports, to whom, and how full it is',
+  summary: 'show what an NFS server exports, to which clients, and how full it is',
   arguments: [{ name: 'URL', summary: 'nfs://HOST[:PORT]' }],
   options: SERVER,
   examples: [{ command: 'fs mount-info nfs://10.77.1.2', text: 'a line for each export' }],

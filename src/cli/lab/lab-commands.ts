@@ -80,7 +80,7 @@ const up: CommandSpec = {
     },
     {
       command: 'lab up --mode sim --pace 1 docs/examples/labs/storm.yaml',
-      text: 'the same as slow as real time, for "lab fault" and "ping" to take part',
+      text: 'the same at the speed of real time, for "lab fault" and "ping" to take part',
     },
   ],
   load: async () => (await import('./lab-up.ts')).labUp,

@@ -21,7 +21,7 @@ const moduleText = (name: string, id: string): string => `// @ts-check
 /**
  * ${name}: a protocol module. It counts the packets that pass, and can drop every Nth on its way up.
  *
- * What passes is a message: a chain of blocks, with its bytes in \`mp.bytes\` from \`mp.rptr\` to \`mp.wptr\`, then \`mp.cont\`. A put
+ * Data passes as a message: a chain of blocks, with its bytes in \`mp.bytes\` from \`mp.rptr\` to \`mp.wptr\`, then \`mp.cont\`. A put
  * procedure hands each on with \`putnext\`, keeps it with \`putq\`, or frees it with \`freemsg\`: one of the three, once.
  * Types that a module does not know travel on unchanged.
  */

@@ -31,7 +31,7 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
     min: 0,
     max: 0xffff_ffff,
     summary: 'user to name as the caller, by AUTH_SYS',
-    fallback: 'nobody, by AUTH_NONE',
+    fallback: 'none, by AUTH_NONE',
   },
 }
 

@@ -5,7 +5,7 @@ const run: CommandSpec = {
   name: 'run',
   summary: "run a program for Node unchanged, with a node's sockets",
   description:
-    "What the program opens with node:net, node:tls, node:http, node:https, node:http2, node:dgram or fetch is on the node's stack, and so are servers that it starts. Programs that it starts, too, if Node runs them. Sockets with a path stay with the kernel. Programs that Node does not run keep the kernel's sockets: those of this host, or, in a lab with namespaces, those in the namespace of the node. The command warns if COMMAND is one, but not of children that a program starts; putnext socks is for them. The exit code is the program's own.",
+    "Every socket that the program opens with node:net, node:tls, node:http, node:https, node:http2, node:dgram or fetch is on the node's stack, and so are servers that it starts. Programs that it starts, too, if Node runs them. Sockets with a path stay with the kernel. Programs that Node does not run keep the kernel's sockets: those of this host, or, in a lab with namespaces, those in the namespace of the node. The command warns if COMMAND is one, but not of children that a program starts; putnext socks is for them. The exit code is the program's own.",
   arguments: [NODE],
   passThrough: 'COMMAND...',
   examples: [

@@ -29,7 +29,7 @@ import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './
 import { ElectionPeers } from './peers.ts'
 import { type RuleName, ruleOf } from './rules.ts'
 import { ELECTION_PORT, PATIENCE_MS } from './settings.ts'
-import { type StepReport, stepsBetween } from './telling.ts'
+import { type StepReport, stepsBetween } from './step-reports.ts'
 import { NOBODY, readVote, writeVote } from './votes.ts'
 
 export interface ElectionOptions {

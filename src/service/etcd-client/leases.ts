@@ -10,7 +10,7 @@ import {
   type LeasesTold,
   type LeaseTold,
 } from '../../store/protocol/store-types.ts'
-import { reportedKeys } from '../../store/server/keys-told.ts'
+import { reportedKeys } from '../../store/server/reported-keys.ts'
 import { kvMethods, putRequest } from '../etcd/messages/kv.ts'
 import {
   leaseGrantRequest,

@@ -28,7 +28,7 @@ const settings = v.strictObject({
   ),
   maxRequestBytes: v.pipe(
     v.optional(size(1_024, 2 ** 24), REQUEST_BYTES_MAX),
-    v.description('Of a change (1536KiB)'),
+    v.description('Largest request (1536KiB)'),
   ),
   maxTxnOps: v.pipe(
     v.optional(v.pipe(v.number(COUNT), v.integer(COUNT), v.minValue(1, COUNT)), TXN_OPERATIONS_MAX),

@@ -9,7 +9,7 @@ import {
   type Prepare,
   type StorePlace,
 } from '../protocol/store-types.ts'
-import { type ReportedKeys, reportedKeys } from '../server/keys-told.ts'
+import { type ReportedKeys, reportedKeys } from '../server/reported-keys.ts'
 import type { Store } from '../server/store.ts'
 import { accessOf } from '../state/locks.ts'
 import type { Coordinator } from './coordinator.ts'
@@ -48,7 +48,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     to: readonly StorePlace[],
   ): OpenTxn => ({
     ...{ id, stage: OpenStage.TELLING, isCommitted, coordinator: own, ageMs: ageMs(atMs) },
-    ...{ keys: [], keyCount: 0, evidence: `not heard by ${to.map(nameOf).join(', ')}`.slice(0, 1_000) },
+    ...{ keys: [], keyCount: 0, evidence: `not confirmed by ${to.map(nameOf).join(', ')}`.slice(0, 1_000) },
   })
   const { joint } = store
   return [

@@ -2,7 +2,7 @@
  * How a leader goes on with a quorum device (src/store/device), if only half of the voters are there: half of them and the device are a majority.
  *
  * A members entry names the *holders*, who are those that are there. Half of the voters, all of them holders, may commit as soon as the device knows the
- * holders. Any two such halves have a member in common, so the device votes for nobody who lacks what was committed.
+ * holders. Any two such halves have a member in common, so the device never votes for one that lacks a commit.
  * The index of the members entry is the subterm: the device needs to hear of each only once, and of none while a majority of the voters answers.
  */
 import type { Instant } from '../../base/time.ts'

@@ -270,7 +270,7 @@ export class Arena {
     const { own } = dblk
     if (own.live && own.at !== null) return own.at.holderName
     const view = this.views.find(mp => mp.live && mp.dblk === dblk && mp.at !== null)
-    return view?.at?.holderName ?? 'nobody known'
+    return view?.at?.holderName ?? 'an unknown holder'
   }
 
   /**
@@ -291,7 +291,7 @@ export class Arena {
         counts.set(mp.at, (counts.get(mp.at) ?? 0) + 1)
       }
     }
-    let [name, most] = ['nobody known', scarce.inUse - seen.size]
+    let [name, most] = ['an unknown holder', scarce.inUse - seen.size]
     for (const [holder, count] of counts) if (count > most) [name, most] = [holder.holderName, count]
     return { name, percent: Math.round((100 * most) / Math.max(1, scarce.inUse)) }
   }
