@@ -54,7 +54,7 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   if (config.routes.length > 0 || config.forwarding)
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
   if (servicePlaces(config.services).length > 0)
-    found.push({ path: ['services'], message: 'a switch has no addresses, so nobody could reach them' })
+    found.push({ path: ['services'], message: 'a switch has no addresses, so they would be unreachable' })
   return found
 }
 

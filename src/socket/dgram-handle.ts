@@ -178,7 +178,7 @@ export class UdpHandle {
   /** An IPv6 socket accepts an IPv4 address only in its v4-mapped form, as the kernel's does. */
   private checkFamily(address: string): void {
     if (isIP(address) !== this.family)
-      throw new StackError('ERR_BAD_ADDRESS', `${address} is no address for udp${this.family}`)
+      throw new StackError('ERR_BAD_ADDRESS', `${address} is not an address for udp${this.family}`)
   }
 
   private named(names: unknown): void {

@@ -6,7 +6,7 @@
 import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
 import type { AddressAndPort } from './messages.ts'
-import { fillName, hiddenField, type NameOut, type UdpHandle } from './node-handles.ts'
+import { fillName, hiddenField, type NameOut, type NodeUdpHandle } from './node-handles.ts'
 import type { Ends, SharedServer, TcpPart } from './tcp.ts'
 import type { SharedSocket, UdpPart } from './udp.ts'
 
@@ -109,7 +109,7 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
 
 function receiveHandles(peer: Peer, { tcp, udp }: Sockets): void {
   let nextEnds: Ends | null = null
-  let lastSocket: UdpHandle | null = null
+  let lastSocket: NodeUdpHandle | null = null
   /** Node acknowledges the handle, and makes the program's object of it. */
   const handOn = (envelope: Envelope, handle: object): void =>
     void peer.emit('internalMessage', { ...envelope, cmd: 'NODE_HANDLE' }, handle)

@@ -52,7 +52,7 @@ export interface SendRequest {
   readonly address?: string
 }
 
-export interface UdpHandle extends NodeHandle {
+export interface NodeUdpHandle extends NodeHandle {
   bind(address: string, port: number, flags: number): number
   bind6(address: string, port: number, flags: number): number
   getsockname(out: NameOut): number
@@ -60,7 +60,7 @@ export interface UdpHandle extends NodeHandle {
   /** @param bytes - a negative errno instead of data */
   onmessage?(
     bytes: number,
-    handle: UdpHandle,
+    handle: NodeUdpHandle,
     data?: Buffer,
     from?: { address: string; family: string; port: number; size: number },
   ): void
@@ -115,7 +115,7 @@ interface Bindings {
     readonly constants: { readonly SOCKET: number; readonly SERVER: number }
   }
   readonly spawn_sync: { spawn(options: SpawnOptions): unknown }
-  readonly udp_wrap: { readonly UDP: new () => UdpHandle }
+  readonly udp_wrap: { readonly UDP: new () => NodeUdpHandle }
 }
 
 /** `process.binding` is the only way to the classes that Node's modules use. */

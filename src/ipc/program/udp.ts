@@ -20,7 +20,7 @@ import {
   fillName,
   type NameOut,
   replaceMethods,
-  type UdpHandle,
+  type NodeUdpHandle,
   uvStatus,
 } from './node-handles.ts'
 
@@ -59,9 +59,9 @@ export interface UdpPart {
    * @returns null if it is none of the node's; `done` is to be called when it has arrived, and returns the datagrams that came meanwhile
    */
   share(handle: object): { readonly socket: SharedSocket; done(): readonly ReceivedDatagram[] } | null
-  adopt(socket: SharedSocket): UdpHandle
+  adopt(socket: SharedSocket): NodeUdpHandle
   /** Gives an adopted socket the datagrams that came before it arrived. */
-  receive(handle: UdpHandle, datagrams: readonly ReceivedDatagram[]): void
+  receive(handle: NodeUdpHandle, datagrams: readonly ReceivedDatagram[]): void
 }
 
 /** Linux's default size of both buffers, and the smallest sizes. */
@@ -81,12 +81,12 @@ export function leadUdp(link: RelayLink): UdpPart {
   const { UDP } = bindingOf('udp_wrap')
   const own = UDP.prototype
   const { close, ref, unref } = own
-  const states = new WeakMap<UdpHandle, State>()
-  const handles = new Map<number, UdpHandle>()
+  const states = new WeakMap<NodeUdpHandle, State>()
+  const handles = new Map<number, NodeUdpHandle>()
   /** Until when a socket may send to an address without waiting for the node. */
   const accepted = new Map<string, number>()
 
-  const stateOf = (handle: UdpHandle): State => {
+  const stateOf = (handle: NodeUdpHandle): State => {
     let state = states.get(handle)
     if (state === undefined) {
       const queue = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
@@ -99,7 +99,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     }
     return state
   }
-  const update = (handle: UdpHandle, change: Partial<Pick<State, 'isRefed' | 'isReceiving'>>): State => {
+  const update = (handle: NodeUdpHandle, change: Partial<Pick<State, 'isRefed' | 'isReceiving'>>): State => {
     const state = Object.assign(stateOf(handle), change)
     const holds = state.isRefed && state.isReceiving
     if (holds && !state.holds) link.hold()
@@ -110,7 +110,7 @@ export function leadUdp(link: RelayLink): UdpPart {
   const release = (state: State): void => {
     if (--state.users === 0 && handles.delete(state.id)) link.post({ kind: 'close', id: state.id })
   }
-  const open = (handle: UdpHandle, wanted: DatagramState): number => {
+  const open = (handle: NodeUdpHandle, wanted: DatagramState): number => {
     const state = stateOf(handle)
     if (state.local !== null) return -ERRNO.EINVAL
     const { status, value: port } = link.ask({
@@ -127,14 +127,14 @@ export function leadUdp(link: RelayLink): UdpPart {
   }
   /** Node passes on any value as the port, even the callback of `bind(callback)`; its own handle reads 16 bits of a number. */
   const bind = (
-    handle: UdpHandle,
+    handle: NodeUdpHandle,
     address: string,
     port: unknown,
     flags: number,
     family: FamilyNumber,
   ): number =>
     open(handle, { at: { address, port: Number(port) & 0xffff }, family, flags, peer: null, settings: [] })
-  const join = (handle: UdpHandle, to: AddressAndPort | null): number => {
+  const join = (handle: NodeUdpHandle, to: AddressAndPort | null): number => {
     const state = stateOf(handle)
     const { status, value: local } = link.ask({ kind: 'join', id: state.id, to })
     if (local !== null) Object.assign(state, { local, remote: to })
@@ -155,7 +155,7 @@ export function leadUdp(link: RelayLink): UdpPart {
   /** @param rest - port and address unless it is connected, then whether the program gave a callback */
   const sendUpTo = (most: number) =>
     function (
-      this: UdpHandle,
+      this: NodeUdpHandle,
       _request: unknown,
       list: ArrayBufferView[],
       _count: number,
@@ -172,13 +172,13 @@ export function leadUdp(link: RelayLink): UdpPart {
       return data.length + SENT
     }
   /** As libuv does: a socket that is not bound gets a port for its group. */
-  const bindForGroup = (handle: UdpHandle, args: readonly (string | number)[]): number => {
+  const bindForGroup = (handle: NodeUdpHandle, args: readonly (string | number)[]): number => {
     if (stateOf(handle).local !== null) return 0
     const is6 = args.some(each => String(each).includes(':'))
     return bind(handle, is6 ? '::' : '0.0.0.0', 0, UDP_REUSEADDR, is6 ? 6 : 4)
   }
   const set = (name: UdpOption) =>
-    function (this: UdpHandle, ...args: (string | number)[]): number {
+    function (this: NodeUdpHandle, ...args: (string | number)[]): number {
       accepted.clear()
       const status = GROUPS.has(name) ? bindForGroup(this, args) : 0
       const ask = (args: (string | number)[]): number =>
@@ -188,7 +188,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       const isUnknownZone = result === -ERRNO.EADDRNOTAVAIL && String(args[0]).includes('%')
       return name === 'setMulticastInterface' && isUnknownZone ? ask(['::']) : result
     }
-  const deliver = (handle: UdpHandle): void => {
+  const deliver = (handle: NodeUdpHandle): void => {
     const state = stateOf(handle)
     while (state.isReceiving && state.unread.length > 0) {
       const { data, from } = state.unread.shift()!
@@ -285,7 +285,7 @@ export function leadUdp(link: RelayLink): UdpPart {
 
   return {
     share(handle) {
-      const state = states.get(handle as UdpHandle)
+      const state = states.get(handle as NodeUdpHandle)
       const shared = state?.local ? link.ask({ kind: 'share', id: state.id }).value : null
       if (state === undefined || shared === null) return null
       state.users++
