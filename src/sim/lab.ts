@@ -265,7 +265,8 @@ export class Simulation implements LiveLab {
     const { action, targets, options } = event
     const values = Object.entries(options).map(pair => pair.join('='))
     // A clock or disk without options is as it should be.
-    const end = (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
+    const end =
+      (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${[action, ...targets, ...end].join(' ')}`)
     const player = this.players[action]
     await (player === undefined ? this.lab.play(event) : player(targets[0]!, event))

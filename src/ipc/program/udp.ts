@@ -19,8 +19,8 @@ import {
   bindingOf,
   fillName,
   type NameOut,
-  replaceMethods,
   type NodeUdpHandle,
+  replaceMethods,
   uvStatus,
 } from './node-handles.ts'
 

@@ -14,9 +14,9 @@ import type { GrpcClient } from '../grpc/client.ts'
 import type { GrpcClientCall } from '../grpc/client-call.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
+import { ChangeBatch } from './change-batch.ts'
 import type { EtcdLink } from './link.ts'
 import type { EtcdRange } from './reserved.ts'
-import { ChangeBatch } from './change-batch.ts'
 
 /** Id of the watch that the question is about. Later watches only show its progress. */
 const MAIN = 1n
