@@ -33,4 +33,4 @@ export function parseJson(text: string): unknown {
 
 /** Why {@link parseJson} refused a text, to follow "... is". */
 export const jsonProblem = (error: unknown): string =>
-  error instanceof JsonTooDeep ? error.message : 'no JSON'
+  error instanceof JsonTooDeep ? error.message : 'not JSON'

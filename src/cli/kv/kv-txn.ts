@@ -36,7 +36,7 @@ function plain(word: string): string {
   try {
     return String(JSON.parse(word))
   } catch {
-    throw new UsageError(`${word} is not JSON string`, 'write quotes in it as \\"')
+    throw new UsageError(`${word} is not a JSON string`, 'write quotes in it as \\"')
   }
 }
 

@@ -117,7 +117,7 @@ export const lifeCases: Readonly<Record<string, Check>> = {
     if (info.describe !== undefined)
       assert(
         typeof JSON.stringify(description) === 'string',
-        'describe returns something that is not JSON value',
+        'describe returns something that is not a JSON value',
       )
   },
 }
