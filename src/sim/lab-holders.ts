@@ -71,7 +71,7 @@ export class LeaseHolder implements SimProgram {
     const serve = async ({ signal }: Lease): Promise<void> => {
       say(`${from} is the master`)
       while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
-      if (!this.isOver) say(`${from} is no master any more`)
+      if (!this.isOver) say(`${from} is no longer the master`)
     }
     await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })
   }

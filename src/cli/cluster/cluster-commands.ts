@@ -5,8 +5,8 @@ const options = { port: portOption("the stores' port", '7379') }
 
 const found: CommandSpec = {
   name: 'cluster found',
-  groupSummary: 'What several nodes have together.',
-  summary: 'make one store of nodes that wait for that',
+  groupSummary: 'Stores and work that several nodes share.',
+  summary: 'form one replicated store from waiting nodes',
   description:
     'Their configurations have services: {store: {directory: DIRECTORY, replicated: true}}. The first node founds the store, the others get its log and a vote, one by one. From then on a majority decides: three nodes go on without one of them, five without two.',
   arguments: [

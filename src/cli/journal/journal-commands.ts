@@ -5,7 +5,7 @@ const FOLDER: ArgumentSpec = { name: 'FOLDER', summary: 'the folder of a store o
 
 const verify: CommandSpec = {
   name: 'journal verify',
-  groupSummary: 'What stores have written.',
+  groupSummary: 'The files that stores write.',
   summary: 'check everything that a store has written',
   description:
     'Reads all records and the snapshot, changes nothing, and says what opening it would find. Exit code 3 if data is damaged or missing. ' +

@@ -5,8 +5,8 @@ const options = STORE_OPTIONS
 
 const list: CommandSpec = {
   name: 'lease list',
-  groupSummary: 'Who may do what, for a limited time.',
-  summary: "list leases of a node's store: who has one, who waits",
+  groupSummary: 'Exclusive rights for a limited time.',
+  summary: "list leases of a node's store, with their holders and waiters",
   description: 'Leases without keys are only counted: clients have them to repeat changes safely.',
   arguments: [STORE],
   options,
