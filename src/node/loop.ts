@@ -165,7 +165,8 @@ export class NodeLoop {
     } finally {
       if (this.state === 'running') this.state = 'asleep'
     }
-    // ...and sleep.
+    // ...and sleep. Work that is left continues after the pending events, and their answers leave with it.
+    if (!scheduler.idle) this.tickUntil = 0
     if (!scheduler.idle || (!polls && busyPoll.isWanted)) this.schedule()
     this.deadline.set()
   }
