@@ -1,10 +1,11 @@
 import { defineConfig } from 'vitest/config'
 import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vitest-workers.mjs'
 
-/** Long campaigns: a process that has seen nothing else optimizes best for them, and some measure its heap. */
+/** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 const CAMPAIGNS = [
   'src/sim/{share,soak,script}/*.test.ts',
   'src/inet/tcp/transfer.test.ts',
+  'src/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
   'test/rpc/{at-most-once,hostile,overload}.test.ts',
   'test/store/raft/*.test.ts',
@@ -22,7 +23,7 @@ const LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 }
 /** It takes minutes, and needs nothing that others have. */
 const INSTALL = ['test/interop/install.test.ts']
 
-/** Labs are known by their names on the whole machine, and these tests bring the same ones up. The second line makes this stage as long as the others. */
+/** These bring up labs of the same names, so without networks of their own they run one by one. The second line evens out the stages. */
 const LABS = [
   'test/lab/**/*.test.ts',
   'test/interop/{cluster-faults,etcd-members,jobs,patroni,store-in-etcd}.test.ts',
@@ -41,7 +42,7 @@ export default defineConfig({
     setupFiles: ['scripts/project/native-imports.mjs'],
     server: {
       deps: {
-        external: [/\.m?js$/, /(?<!\.test)\.ts$/],
+        external: [/^(?!.*@oxc-project).*\.m?js$/, /(?<!\.test)\.ts$/],
         // Their tests load them again, or replace what they import. Only vitest can do that.
         inline: [/\/(net-memory|host-port)\.ts$/],
       },

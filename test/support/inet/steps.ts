@@ -11,24 +11,22 @@ interface Coverage {
   }[]
 }
 
+// V8 counts blocks only in functions that it compiles after this. So a file that counts needs a process of its own: see vitest.config.ts.
+const session = new Session()
+session.connect()
+session.post('Profiler.enable')
+session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+
 /** @returns steps that `run` takes in the files whose path has `part` in it */
 export function countSteps(part: string, run: () => void): number {
-  const session = new Session()
-  session.connect()
   let steps = 0
-  try {
-    session.post('Profiler.enable')
-    session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
-    run()
-    session.post('Profiler.takePreciseCoverage', (error, coverage) => {
-      if (error !== null) throw error
-      for (const { url, functions } of (coverage as Coverage).result)
-        if (url.includes(part))
-          for (const { ranges } of functions) for (const { count } of ranges) steps += count
-    })
-    session.post('Profiler.stopPreciseCoverage')
-  } finally {
-    session.disconnect()
-  }
+  // Taking the counts resets them.
+  session.post('Profiler.takePreciseCoverage')
+  run()
+  session.post('Profiler.takePreciseCoverage', (error, coverage) => {
+    if (error !== null) throw error
+    for (const { url, functions } of (coverage as Coverage).result)
+      if (url.includes(part)) for (const { ranges } of functions) for (const { count } of ranges) steps += count
+  })
   return steps
 }
