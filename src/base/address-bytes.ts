@@ -1,4 +1,4 @@
-/** IP addresses as bytes in network order, as netlink and packets have them. */
+/** IP addresses as bytes in network order, as in netlink messages and packets. */
 import { formatV4Word, formatV6Words, parseAddress, parsePrefix } from './address.ts'
 import { i32 } from './bytes.ts'
 import { StackError } from './errors.ts'
@@ -6,12 +6,12 @@ import { StackError } from './errors.ts'
 export interface IpPrefix {
   /** 4 or 16 bytes */
   readonly address: Uint8Array
-  /** bits */
+  /** Prefix length in bits. */
   readonly length: number
 }
 
 /**
- * @param text - without zone or prefix length
+ * @param text - an IP address without zone or prefix length
  * @throws {@link StackError} `ERR_BAD_ADDRESS`
  */
 export function addressBytes(text: string): Uint8Array {
@@ -23,7 +23,7 @@ export function addressBytes(text: string): Uint8Array {
 }
 
 /**
- * @param text - `10.0.0.1/24`; without a length it is a host's: 32 or 128
+ * @param text - a prefix such as `10.0.0.1/24`; the length defaults to 32 (IPv4) or 128 (IPv6)
  * @throws {@link StackError} `ERR_BAD_ADDRESS`
  */
 export function prefixBytes(text: string): IpPrefix {
@@ -35,7 +35,7 @@ export function prefixBytes(text: string): IpPrefix {
   throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} has no prefix length from 0 to ${most}`)
 }
 
-/** Text of 4 or 16 bytes; IPv6 as RFC 5952 recommends. */
+/** Formats an address of 4 or 16 bytes. IPv6 follows RFC 5952. */
 export function addressText(bytes: Uint8Array): string {
   if (bytes.length === 4) return formatV4Word(i32(bytes, 0))
   return formatV6Words(i32(bytes, 0), i32(bytes, 4), i32(bytes, 8), i32(bytes, 12))

@@ -1,18 +1,21 @@
 /**
- * Addresses for people and configuration: text to words and back (RFC 4291 §2.2 in, RFC 5952 out), prefixes, and what
- * kind of address it is. The data path works on the int32 words themselves.
+ * IP addresses for display and configuration: parsing (RFC 4291 §2.2), formatting (RFC 5952), prefixes and
+ * classification. The data path uses the int32 words directly.
  */
 import { hasZone, readZone, zoneName } from './zone.ts'
 
 export type Family = 4 | 6
 
-/** The middle word of an IPv4-mapped address. */
+/** The third word of an IPv4-mapped address (::ffff:a.b.c.d). */
 export const MAPPED_WORD = 0x0000ffff
 
 /** Four int32 words, most significant first. */
 export type AddressWords = readonly [number, number, number, number]
 
-/** An IPv4 address is held v4-mapped (::ffff:a.b.c.d), so that its value is `words[3]`; a link-local one with its zone (`zone.ts`). */
+/**
+ * An IP address. IPv4 is stored v4-mapped (::ffff:a.b.c.d), so its value is `words[3]`. A link-local address includes
+ * its zone (`zone.ts`).
+ */
 export interface IpAddress {
   readonly family: Family
   readonly words: AddressWords
@@ -31,12 +34,12 @@ export const LOOPBACK_V6: IpAddress = { family: 6, words: [0, 0, 0, 1] }
 /** 255.255.255.255 */
 export const LIMITED_BROADCAST = -1
 
-/** The address of an IPv4 word. */
+/** Converts an IPv4 address from an int32 word. */
 export function fromV4Word(word: number): IpAddress {
   return { family: 4, words: [0, 0, MAPPED_WORD, word | 0] }
 }
 
-/** Four words of the given family, as an address. */
+/** Builds an address of the given family from four words. */
 export function fromWords(family: Family, w0: number, w1: number, w2: number, w3: number): IpAddress {
   return family === 4 ? fromV4Word(w3) : { family, words: [w0 | 0, w1 | 0, w2 | 0, w3 | 0] }
 }
@@ -46,9 +49,9 @@ const V6_PART = /^[0-9a-fA-F]{1,4}$/
 const TEXT_MAX = 45
 
 /**
- * Reads an address: four decimal numbers without leading zeros, or RFC 4291 text, with a zone if it is IPv6 (`fe80::1%eth0`,
- * RFC 4007 §11). As everywhere, the zone of an address that is the same on every link means nothing.
- * @returns null if it is none
+ * Parses an address: dotted decimal without leading zeros, or RFC 4291 text. IPv6 may have a zone (`fe80::1%eth0`, RFC
+ * 4007 §11), which is ignored unless the address is scoped to a link.
+ * @returns null if the text is not an address
  */
 export function parseAddress(text: string): IpAddress | null {
   const percent = text.indexOf('%')
@@ -95,7 +98,7 @@ function parseV6(text: string): AddressWords | null {
   return [word(0), word(1), word(2), word(3)]
 }
 
-/** The 16-bit groups of one side of "::"; the last may be an IPv4 address where the text ends. */
+/** Parses the 16-bit groups on one side of "::". If `atEnd` is set, the last group may be an IPv4 address. */
 function hextets(text: string, atEnd: boolean): number[] | null {
   if (text === '') return []
   const parts = text.split(':')
@@ -124,7 +127,7 @@ export function formatV4Word(word: number): string {
 }
 
 export function formatV6Words(w0: number, w1: number, w2: number, w3: number): string {
-  // RFC 5952 §5: a well-known prefix with an embedded IPv4 address shows it.
+  // RFC 5952 §5: print the embedded IPv4 address of a well-known prefix in dotted decimal.
   if (isMapped(w0, w1, w2)) return `::ffff:${formatV4Word(w3)}`
   if (w1 !== 0 && hasZone(w0)) {
     const zone = zoneName(w1)
@@ -138,7 +141,7 @@ export function formatV6Words(w0: number, w1: number, w2: number, w3: number): s
   return `${text(groups.slice(0, gap.start))}::${text(groups.slice(gap.start + gap.length))}`
 }
 
-/** RFC 5952 §4.2: the longest run of zero groups, the first of equally long ones. */
+/** Finds the longest run of zero groups. The first run wins a tie (RFC 5952 §4.2). */
 function longestZeros(groups: readonly number[]): { start: number; length: number } {
   let best = { start: 0, length: 0 }
   for (let start = 0; start < 8; start++) {
@@ -149,10 +152,13 @@ function longestZeros(groups: readonly number[]): { start: number; length: numbe
   return best
 }
 
-/** Bits of an address of that family. */
+/** Address length in bits. */
 export const addressBits = (family: Family): number => (family === 4 ? 32 : 128)
 
-/** Reads `address/length`, without a zone; an address alone is a prefix of all its bits. @returns null if it is none */
+/**
+ * Parses `address/length`, without a zone. The length defaults to the full address.
+ * @returns null if the text is not a prefix
+ */
 export function parsePrefix(text: string): Prefix | null {
   if (text.includes('%')) return null
   const slash = text.indexOf('/')
@@ -172,12 +178,12 @@ export function sameAddress(a: IpAddress, b: IpAddress): boolean {
   return a.family === b.family && a.words.every((word, i) => word === b.words[i])
 }
 
-/** A word whose first `bits` bits are set; 0 or less gives none, 32 or more all. */
+/** A 32-bit mask with the top `bits` bits set. `bits` is clamped to the range 0 to 32. */
 export function maskWord(bits: number): number {
   return bits <= 0 ? 0 : bits >= 32 ? -1 : -1 << (32 - bits)
 }
 
-/** The prefix with its host bits cleared: what a route is for. */
+/** Returns the prefix with its host bits cleared, as in a route's destination. */
 export function network(prefix: Prefix): Prefix {
   const { address } = prefix
   const length = address.family === 4 ? prefix.length + 96 : prefix.length
@@ -243,7 +249,10 @@ export function destinationOf(remote: IpAddress, local: IpAddress | null): IpAdd
   return local?.family === 4 && !isUnspecified(local) ? local : LOOPBACK_V4
 }
 
-/** The address with the zone of another that was read where it was, if both are link-local; `null` takes the zone away, for another machine. */
+/**
+ * Gives `address` the zone of `like`, an address on the same link, if both are link-local. If `like` is null, strips
+ * the zone, for use on another machine.
+ */
 export function rezoned(address: IpAddress, like: IpAddress | null): IpAddress {
   const [w0, w1, w2, w3] = address.words
   const zone = like === null ? 0 : w1 === 0 && like.words[0] === w0 ? like.words[1] : w1

@@ -1,10 +1,10 @@
-/** A broken invariant of our own: never what a peer sent, never what a caller asked. */
+/** An internal invariant was violated. Never thrown for bad input from a peer or a caller. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError'
 }
 
 /**
- * Stops what cannot be. Stays on in production.
+ * Checks an invariant. Enabled in production too.
  * @throws {@link AssertionError} if `condition` is false
  */
 export function assert(condition: boolean, message: string): asserts condition {

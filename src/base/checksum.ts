@@ -16,15 +16,15 @@ export function fold(sum: number): number {
 }
 
 /**
- * Adds the bytes from `start` to `end` to a partial sum; an odd last byte counts as the high half of a word.
- * @param sum - a folded partial sum, 0 to begin with
+ * Adds the bytes from `start` to `end` to a partial sum. An odd last byte counts as the high half of a word.
+ * @param sum - a folded partial sum, initially 0
  * @returns a folded partial sum
  */
 export function sumBytes(bytes: ReadonlyBytes, start: number, end: number, sum = 0): number {
   let i = start
   const even = end - 1
   while (i < even) {
-    // 16,384 words cannot overflow 31 bits on top of a folded sum, so the carries wait until then.
+    // A folded sum plus 16,384 words cannot overflow 31 bits, so fold only once per 16,384 words.
     const stop = Math.min(even, i + 32_768)
     for (; i < stop; i += 2) sum += (bytes[i]! << 8) | bytes[i + 1]!
     sum = fold(sum)
@@ -32,7 +32,7 @@ export function sumBytes(bytes: ReadonlyBytes, start: number, end: number, sum =
   return i < end ? fold(sum + (bytes[i]! << 8)) : sum
 }
 
-/** A partial sum whose bytes began at an odd position of the whole (RFC 1071 §2.B: byte order independence). */
+/** Byte-swaps a partial sum whose data started at an odd offset (RFC 1071 §2.B: byte order independence). */
 export function swapSum(sum: number): number {
   sum = fold(sum)
   return ((sum & 0xff) << 8) | (sum >>> 8)

@@ -1,4 +1,4 @@
-/** CRC32C (Castagnoli), as in RFC 3720 §12.1: eight tables take eight bytes at a step. */
+/** CRC32C (Castagnoli), as in RFC 3720 §12.1. Uses eight tables to process eight bytes per step. */
 
 /** The polynomial, with its bits reversed. */
 const POLYNOMIAL = 0x82f6_3b78
@@ -22,8 +22,8 @@ function makeTables(): Int32Array {
 }
 
 /**
- * @param start - the sum of what stands before these bytes; 0 for nothing
- * @returns as a signed 32-bit integer, which needs no object
+ * @param start - CRC of the preceding bytes; 0 if there are none
+ * @returns the CRC as a signed 32-bit integer, which needs no allocation
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, start = 0): number {
   const t = TABLE

@@ -3,7 +3,7 @@
  * a drop reason with a counter; an impossible state is an assertion.
  */
 
-/** Every code a caller can meet, with the errno name that Node and POSIX programs know for it. */
+/** Every error code a caller can get, mapped to its errno name in Node and POSIX. */
 export const ERROR_CODES = {
   ERR_ACCESS: 'EACCES',
   ERR_ADDR_IN_USE: 'EADDRINUSE',
@@ -52,13 +52,13 @@ export interface StackErrorOptions extends ErrorOptions {
   readonly hint?: string
 }
 
-/** Marks errors of every copy of this package: a module of one's own may have been installed with another copy than the node's. */
+/** Marks errors across copies of this package: a user's module may import a different copy than the node. */
 const MARK = Symbol.for('putnext.StackError')
 
 /** An error with a code from {@link ERROR_CODES}; `errnoName` is what a POSIX program would have seen. */
 export class StackError extends Error {
   override readonly name: string = 'StackError'
-  /** For programs: it stays when the message is put in other words. */
+  /** Error code for programs to match on. It is stable even if the message is reworded. */
   readonly code: ErrorCode
   /** The remedy. Only declared, so that an error without a hint is printed without `hint: undefined`. */
   declare readonly hint: string | undefined
@@ -79,7 +79,7 @@ export class StackError extends Error {
     return true
   }
 
-  /** `ECONNREFUSED` and the like. */
+  /** The POSIX errno name, such as `ECONNREFUSED`. */
   get errnoName(): string {
     return ERROR_CODES[this.code]
   }

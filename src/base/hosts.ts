@@ -1,4 +1,4 @@
-/** Names in a table of hosts: letter case and a final dot do not count (RFC 4343, hosts(5)). */
+/** Host name lookup in a hosts table, ignoring case and a trailing dot (RFC 4343, hosts(5)). */
 
 /** Lower case, without a final dot. */
 export const canonicalName = (name: string): string => name.toLowerCase().replace(/\.$/, '')

@@ -1,10 +1,10 @@
-/** JSON that users and peers wrote. */
+/** Parsing of JSON from users and peers. */
 
-/** Most arrays and objects within each other. `JSON.stringify` and checks of options recurse, and would run out of stack. */
+/** Maximum nesting depth. `JSON.stringify` and option validation recurse, and would overflow the stack. */
 export const JSON_DEPTH_MAX = 256
 
 const [QUOTE, BACKSLASH] = [0x22, 0x5c]
-/** With this bit, `[` and `]` become `{` and `}`. */
+/** Setting this bit turns `[` and `]` into `{` and `}`. */
 const CURLY = 0x20
 const [OPEN, CLOSE] = [0x7b, 0x7d]
 
@@ -31,6 +31,6 @@ export function parseJson(text: string): unknown {
   return value
 }
 
-/** Why {@link parseJson} refused a text, to follow "... is". */
+/** Describes why {@link parseJson} rejected a text. The result completes the sentence "... is". */
 export const jsonProblem = (error: unknown): string =>
   error instanceof JsonTooDeep ? error.message : 'not JSON'

@@ -1,18 +1,18 @@
-/** Hardware addresses of Ethernet: 16 bits and 32, since a number of 48 bits would be allocated wherever it is kept. */
+/** An Ethernet address, split into 16 and 32 bits because storing a 48-bit number would allocate. */
 
 export interface MacAddress {
   /** The first two bytes, 0 to 65,535. */
   readonly high: number
-  /** The other four, as int32. */
+  /** The last four bytes, as int32. */
   readonly low: number
 }
 
-/** To every host on the link. */
+/** The broadcast address, ff:ff:ff:ff:ff:ff. */
 export const MAC_BROADCAST: MacAddress = { high: 0xffff, low: -1 }
 
 const TEXT = /^[0-9a-f]{2}(?::[0-9a-f]{2}){5}$/i
 
-/** @returns null for what is no address as `02:00:5e:10:00:01` */
+/** @returns null unless the text has the form `02:00:5e:10:00:01` */
 export function parseMac(text: string): MacAddress | null {
   if (!TEXT.test(text)) return null
   const digits = text.replaceAll(':', '')
@@ -27,10 +27,10 @@ export function formatMac(high: number, low: number): string {
 /** Whether this is a multicast or broadcast address (IEEE 802: the first bit on the wire). */
 export const isGroupMac = (high: number): boolean => (high & 0x0100) !== 0
 
-/** Whether a host can have the address. */
+/** Whether the address is unicast and non-zero, so that a host can use it. */
 export const isHostMac = ({ high, low }: MacAddress): boolean => !isGroupMac(high) && (high | low) !== 0
 
-/** An address for a name, the same each time: FNV-1a, twice. */
+/** Derives a stable address from a name, using two FNV-1a hashes. */
 export function macOfName(name: string): MacAddress {
   const hash = (seed: number): number => {
     let sum = seed

@@ -1,4 +1,4 @@
-/** Where randomness comes from. Protocol code takes one; it never asks the host. */
+/** Source of randomness. Protocol code is given one and never calls the host's generator. */
 export interface Random {
   /** A uniform signed 32-bit integer. */
   int32(): number
@@ -9,8 +9,8 @@ export interface Random {
 }
 
 /**
- * Seeded generator (sfc32: 128 bits of state, all in int32 arithmetic, so nothing is allocated). Not for
- * secrets: keys and cookies take theirs from the host's CSPRNG.
+ * Seeded generator (sfc32: 128 bits of state, int32 arithmetic only, so it does not allocate). Not for secrets: keys
+ * and cookies use the host's CSPRNG.
  */
 export class Prng implements Random {
   private a: number

@@ -1,4 +1,4 @@
-/** Resets a TCP socket of Node's at any time. */
+/** Resets a Node TCP socket, in any state. */
 
 interface NodeSocket {
   readonly writableEnded: boolean

@@ -5,7 +5,7 @@
 
 /** `a + n`, wrapped. */
 export const seqAdd = (a: number, n: number): number => (a + n) | 0
-/** How far `a` lies behind `b`: `a - b`, negative if it lies before. */
+/** The signed distance `a - b`: positive if `a` comes after `b`, negative if before. */
 export const seqDiff = (a: number, b: number): number => (a - b) | 0
 export const seqLt = (a: number, b: number): boolean => ((a - b) | 0) < 0
 export const seqGt = (a: number, b: number): boolean => ((a - b) | 0) > 0

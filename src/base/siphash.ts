@@ -1,9 +1,9 @@
 /**
- * SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that cannot be foretold without its key, over messages of
- * whole 32-bit words. In int32 arithmetic, a 64-bit word as two halves, so that nothing is allocated.
+ * SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that is unpredictable without the key. Messages are whole
+ * 32-bit words. Each 64-bit word is held as two int32 halves to avoid allocation.
  */
 
-/** One key of 128 bits, and room for the result. */
+/** A hasher with a fixed 128-bit key. */
 export class SipHash {
   private readonly k0: number
   private readonly k1: number
@@ -12,7 +12,7 @@ export class SipHash {
   /** Upper half of the last result; {@link hash} returns the lower. */
   high = 0
 
-  /** @param key - four int32 from `at` on, the least significant first */
+  /** @param key - four int32 words starting at index `at`, least significant first */
   constructor(key: Int32Array, at = 0) {
     this.k0 = key[at]!
     this.k1 = key[at + 1]!
@@ -21,9 +21,9 @@ export class SipHash {
   }
 
   /**
-   * @param message - int32 words, taken as little-endian bytes
-   * @param count - words, from the first
-   * @returns lower 32 bits of the hash; {@link high} has the others
+   * @param message - int32 words, read as little-endian bytes
+   * @param count - number of words to hash
+   * @returns the lower 32 bits of the hash; the upper 32 are in {@link high}
    */
   hash(message: Int32Array, count: number): number {
     const { k0, k1, k2, k3 } = this
@@ -36,7 +36,8 @@ export class SipHash {
     let f = k1 ^ 0x6c796765
     let g = k2 ^ 0x79746573
     let h = k3 ^ 0x74656462
-    // Words of 64 bits, then the last with the length in bytes on top, then four more rounds after 0xff.
+    // Process the 64-bit words, then a last word with the byte length in its top byte, then xor 0xff and run four
+    // rounds.
     const blocks = count >> 1
     for (let block = 0; block <= blocks + 2; block++) {
       let low = 0

@@ -1,10 +1,10 @@
-/** Sizes as people write them. */
+/** Parsing of human-readable sizes. */
 
 const PREFIXES = ['', 'k', 'm', 'g', 't']
 
 /**
- * `64MiB`, `64Mi`, `64M` and `64m` are the same; `64MB` is 64 million, as for GNU's programs.
- * @returns bytes; NaN if it is no size
+ * `64MiB`, `64Mi`, `64M` and `64m` are equal; `64MB` is 64 million, as in GNU tools.
+ * @returns the size in bytes, or NaN if the text is not a size
  */
 export function parseBytes(text: string): number {
   const match = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i?b|i)?|b)?$/i.exec(text)

@@ -1,17 +1,17 @@
-/** Long computations that must not stop a node: they run in steps, and the event loop has a turn between two steps. */
+/** Runs long computations in steps so that they do not block a node. The event loop runs between steps. */
 import { after, type Clock, milliseconds } from './time.ts'
 import { Timer, type Timers } from './timers.ts'
 
 /** A computation that yields wherever it may be interrupted. */
 export type Steps<T> = Generator<void, T, void>
 
-/** Work of one step, in bytes that are read or written: a few milliseconds. */
+/** Work per step, in bytes read or written. Takes a few milliseconds. */
 const STEP_BYTES = 1024 * 1024
-/** Cost of handling one item beside its bytes, in the same unit. */
+/** Fixed cost per item, in bytes of work. */
 export const ITEM_BYTES = 256
-/** A timer that is due at once could run before any packet is read. */
+/** Pause between turns. Not zero, because such a timer could fire before any packet is read. */
 const PAUSE = milliseconds(1)
-/** No further step begins in a turn after this time. */
+/** Time budget per event loop turn. No new step starts once it is spent. */
 const TURN = milliseconds(2)
 
 /** Counts the work of a step. */
@@ -32,11 +32,11 @@ interface Time {
   readonly timers: Timers
 }
 
-/** Runs the computations of one node in turn, so that many together delay it no longer than one does. */
+/** Runs a node's computations round-robin, so that many of them delay the node no longer than one does. */
 export class Pacer {
   private static readonly ofNodes = new WeakMap<Timers, Pacer>()
   private readonly time: Time
-  /** Each does one step, and returns whether more follow. */
+  /** Pending computations. Each call runs one step and returns whether more remain. */
   private readonly tasks = new Set<() => boolean>()
   private readonly timer = new Timer(() => this.turn())
 
@@ -51,7 +51,7 @@ export class Pacer {
   }
 
   /**
-   * Does the first step at once: most computations have no other.
+   * Runs the first step synchronously, since most computations need only one.
    * @param isCancelled - checked before each later step; if true, `finally` blocks run and the promise is rejected
    */
   run<T>(steps: Steps<T>, isCancelled?: () => boolean): T | Promise<T> {
@@ -59,7 +59,7 @@ export class Pacer {
     return first.done === true ? first.value : this.runLater(steps, isCancelled)
   }
 
-  /** As {@link run}, but the first step waits for its turn, too. */
+  /** Like {@link run}, but queues the first step too. */
   runLater<T>(steps: Steps<T>, isCancelled?: () => boolean): Promise<T> {
     return new Promise((resolve, reject) => {
       this.tasks.add(() => {

@@ -21,7 +21,7 @@ export function earlier(a: Instant | null, b: Instant | null): Instant | null {
   return a < b ? a : b
 }
 
-/** Where time comes from: the host's monotonic clock, or a simulation's. */
+/** Source of time: the host's monotonic clock or a simulated one. */
 export interface Clock {
   now(): Instant
 }

@@ -1,15 +1,15 @@
 /**
- * Deadlines: a binary heap of timer objects that their owners make once and arm again and again. Nothing here
- * waits; the host's loop asks {@link Timers.pollAt} and calls {@link Timers.expire}.
+ * Timers in a binary heap. An owner creates a timer once and re-arms it as needed. Nothing here blocks: the host's loop
+ * calls {@link Timers.pollAt} and {@link Timers.expire}.
  */
 import type { Instant } from './time.ts'
 
 export class Timer {
-  /** When it is due; meaningful while armed. */
+  /** Deadline. Valid only while the timer is armed. */
   at = 0 as Instant
   /** Position in the heap, -1 while not armed. */
   index = -1
-  /** Counts armings: of two that are due at once, the one armed first is called first. */
+  /** Arming order. Among timers with the same deadline, the one armed first fires first. */
   sequence = 0
   readonly callback: (now: Instant) => void
 
@@ -26,7 +26,7 @@ export class Timers {
   private readonly heap: Timer[] = []
   private size = 0
   private armed = 0
-  /** Called when the earliest deadline moved forward, so that the host can shorten its wait. */
+  /** Called when the next deadline becomes earlier, so that the host can shorten its wait. */
   private readonly wake: () => void
 
   constructor(wake: () => void) {
@@ -38,7 +38,7 @@ export class Timers {
     return this.size === 0
   }
 
-  /** Whether a deadline has come. @param now - microseconds */
+  /** Whether any timer is due. @param now - microseconds */
   isDue(now: number): boolean {
     return this.size !== 0 && this.heap[0]!.at <= now
   }
@@ -65,7 +65,7 @@ export class Timers {
     if (timer.index === 0) this.wake()
   }
 
-  /** Takes a timer out; harmless if it is not armed. @see quntimeout(9F) */
+  /** Disarms a timer. Does nothing if it is not armed. @see quntimeout(9F) */
   cancel(timer: Timer): void {
     const index = timer.index
     if (index < 0) return
@@ -123,5 +123,5 @@ function isEarlier(a: Timer, b: Timer): boolean {
   return a.at < b.at || (a.at === b.at && ((a.sequence - b.sequence) | 0) < 0)
 }
 
-/** Stands in the unused part of the heap, so that the array keeps one kind of element. */
+/** Placeholder for unused heap slots, so that the array keeps a single element kind. */
 const IDLE = new Timer(() => {})

@@ -1,4 +1,4 @@
-/** Below this, filling costs less than asking for it to be left out. */
+/** Size in bytes below which a zero-filled allocation is cheaper than an uninitialized one. */
 const FILLED_BYTES = 4_096
 
 /** Uninitialized memory: it may contain anything, so its owner must write it before it is read. */

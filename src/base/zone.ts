@@ -8,7 +8,7 @@
 
 /** fe80::/32: the first word of every link-local address that a host may have. */
 export const LINK_LOCAL_WORD = 0xfe800000 | 0
-/** ff02::/32 and ff01::/32: groups of one link, and of one interface. */
+/** ff02::/32 and ff01::/32: link-local and interface-local multicast groups. */
 const LINK_GROUP_WORD = 0xff020000 | 0
 const INTERFACE_GROUP_WORD = 0xff010000 | 0
 
@@ -19,7 +19,7 @@ const INTERFACE_GROUP_WORD = 0xff010000 | 0
 export const ZONE_NAMES_MAX = 4_096
 const NAME = /^[^\s/%]{1,15}$/
 
-/** Names of the links of this process's stacks, each with the number of links that have it. */
+/** Link names in this process by zone number, each with a count of the links that use it. */
 const linked = new Map<number, { readonly name: string; count: number }>()
 const read = new Map<number, string>()
 
@@ -28,14 +28,14 @@ export function hasZone(w0: number): boolean {
   return w0 === LINK_LOCAL_WORD || w0 === LINK_GROUP_WORD || w0 === INTERFACE_GROUP_WORD
 }
 
-/** The number of a link's name: FNV-1a, never 0. */
+/** The zone number for a link name: its FNV-1a hash, never 0. */
 export function zoneNumber(name: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193)
   return hash | 0 || 1
 }
 
-/** The number of a name that was read. @returns 0 if no link can have such a name */
+/** The zone number for a name parsed from text. @returns 0 if it is not a valid link name */
 export function readZone(name: string): number {
   if (!NAME.test(name)) return 0
   const number = zoneNumber(name)
@@ -46,7 +46,7 @@ export function readZone(name: string): number {
   return number
 }
 
-/** A link has come: its name is known for as long as it is there. @returns its number */
+/** Registers a link's name for as long as the link exists. @returns the link's zone number */
 export function linkZone(name: string): number {
   const number = zoneNumber(name)
   const known = linked.get(number)
@@ -63,7 +63,7 @@ export function unlinkZone(number: number): void {
   readZone(known.name)
 }
 
-/** Names of the links of this process's stacks: what a program in another process has to know to print their zones. */
+/** Names of all links in this process. Another process needs them to print their zones. */
 export function linkNames(): string[] {
   return [...linked.values()].map(({ name }) => name)
 }

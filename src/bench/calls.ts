@@ -1,4 +1,4 @@
-/** Remote calls and requests of every kind that is compared: how each is served, and called. */
+/** Servers and clients for each kind of call or request that the benchmarks compare. */
 import http from 'node:http'
 import http2 from 'node:http2'
 import type { Server as NetServer } from 'node:net'
@@ -12,7 +12,7 @@ import { callFrames, serveFrames } from './rpc-frames.ts'
 import { callGrpc, makeGrpcServer, serveGrpc } from './rpc-grpc.ts'
 import { BLOB_BYTES, BLOB_CALL, benchService, NULL_CALL, PORT_RPC } from './rpc-program.ts'
 
-/** - `frames`: an echo over node:net; `local`: a function of the process. */
+/** `frames` is an echo over node:net; `local` is an in-process function call. */
 export type CallKind = 'rpc' | 'grpc' | 'frames' | 'local' | 'http1' | 'http2'
 
 export interface Calls {
@@ -24,11 +24,11 @@ export interface Calls {
 export const PORT_CALLS = 8_080
 const BODY = 'hello\n'
 
-/** Calls of ours need a stack, be it the kernel's. */
+/** Putnext's own calls need a socket host, even if it is the kernel's. */
 export const socketHostOf = (kind: CallKind | undefined, host: SocketHost | null): SocketHost | null =>
   host === null && kind === 'rpc' ? kernelHost() : host
 
-/** @param host - null for Node's own sockets @param address - where it listens on those */
+/** @param host - null for Node's own sockets @param address - listen address when using Node's sockets */
 export async function serveCalls(kind: CallKind, host: SocketHost | null, address: string): Promise<void> {
   switch (kind) {
     case 'local':

@@ -1,6 +1,6 @@
 /**
- * `putnext bench compare`: two runs of the same measurement, of two commits or two machines. Their rounds were not
- * taken in turn, so that nothing can be said by round: ranges decide, and only what is larger than a tolerance counts.
+ * `putnext bench compare`: compares two runs of one benchmark, from two commits or two machines. Their rounds were not
+ * interleaved, so it compares ranges instead of rounds and ignores differences within a tolerance.
  */
 import { StackError } from '../base/errors.ts'
 import { type BenchFigure, type Better, figureInfo, figureName } from './figures.ts'
@@ -18,9 +18,9 @@ interface ComparedRow {
   readonly better: Better
   readonly a: Summary
   readonly b: Summary
-  /** The median of B over that of A; null where A is 0 or below, as noise around 0 is. */
+  /** Median of B divided by median of A. Null if A is 0 or negative, as noise around 0 can be. */
   readonly ratio: number | null
-  /** The smallest and the largest that the rounds allow. */
+  /** The smallest and largest ratio consistent with the rounds. */
   readonly range: readonly [number, number] | null
   readonly change: Trend
 }
@@ -30,16 +30,16 @@ export interface Comparison {
   readonly of: BenchReport['kind']
   readonly a: RunHead
   readonly b: RunHead
-  /** Below it nothing counts as a change: a part of 1. */
+  /** Smallest relative difference that counts as a change, from 0 to 1. */
   readonly tolerance: number
   readonly rows: readonly ComparedRow[]
   /** Verdicts on which the two runs differ. */
   readonly conclusions: readonly { readonly name: string; readonly a: string; readonly b: string }[]
-  /** How many conclusions both runs have, alike or not. */
+  /** Number of conclusions present in both runs, whether or not they agree. */
   readonly concluded: number
   readonly onlyInA: readonly string[]
   readonly onlyInB: readonly string[]
-  /** Why the two may not be comparable. */
+  /** Reasons why the two runs may not be comparable. */
   readonly warnings: readonly string[]
 }
 
@@ -53,15 +53,15 @@ interface RunHead {
 
 interface CompareOptions {
   readonly names: readonly [string, string]
-  /** 0.05 by default. */
+  /** Smallest relative difference that counts as a change. Default: 0.05. */
   readonly tolerance?: number
 }
 
 const TOLERANCE = 0.05
 
 /**
- * @param a - the document of the first run, with its envelope or without
- * @throws StackError `ERR_BAD_ARGUMENT` if one is no report, or they are of different measurements
+ * @param a - the first run's document, with or without its envelope
+ * @throws StackError `ERR_BAD_ARGUMENT` if either document is not a report, or they come from different benchmarks
  */
 export function compareRuns(
   a: unknown,
@@ -132,7 +132,7 @@ function rowOf(
   return { name, better, a, b, ratio, range, change: changeOf(a, b, better, tolerance) }
 }
 
-/** @param tolerance - a part of 1 */
+/** @param tolerance - smallest relative difference that counts, from 0 to 1 */
 export function changeOf(a: Summary, b: Summary, better: Better, tolerance: number): Trend {
   const isCount = a.spread === 0 && b.spread === 0
   if (isCount && a.median === b.median) return 'same'
@@ -174,7 +174,7 @@ function warningsOf(a: BenchReport, b: BenchReport): string[] {
 
 const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
 
-/** @param all - every figure; without it only those that changed */
+/** @param all - show every figure, not only those that changed */
 export function comparisonText(comparison: Comparison, all: boolean): string {
   const { of, a, b, rows, onlyInA, onlyInB, tolerance } = comparison
   const shown = all ? rows : rows.filter(({ change }) => change !== 'same' && change !== 'unclear')

@@ -1,4 +1,4 @@
-/** The arms of `bench copies` as processes: what stands in which, and what it gives for a load. */
+/** Sets up the processes of each `bench copies` arm and collects their figures for a load. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readCalls } from './copies-meter.ts'
@@ -19,7 +19,7 @@ export type Figures = Readonly<Partial<Record<CopiesFigure, number>>>
 /** How an arm moves bytes. */
 export interface ArmTransfer {
   readonly parts: readonly ArmProcess[]
-  /** The only size that it has; any by default. */
+  /** The only message size this arm supports, in bytes. Default: any size. */
   readonly onlyBytes?: number
   /** Transfers known bytes; absent for an arm that is not verified. */
   readonly check?: () => Promise<CopiesCheck>
@@ -29,24 +29,24 @@ export interface ArmTransfer {
 
 /** Resources shared by the arms of one run. */
 export interface CopiesSite {
-  /** Null without root: wires and the loopback then. */
+  /** Null without root, in which case the arms use in-process wires and the loopback. */
   readonly site: BenchSite | null
-  /** For sockets of ports. */
+  /** Directory for the sockets of IPC ports. */
   readonly directory: string
-  /** Path of the module of the arm `own`; null for none. */
+  /** Path of the module for the `own` arm, or null. */
   readonly module: string | null
   readonly moduleOptions?: unknown
-  /** Where the services of an arm are on the loopback, by the port where they would be elsewhere. */
+  /** For each arm, maps a service's usual port to its port on the loopback. */
   readonly ports: Readonly<Partial<Record<CopiesArmId, Readonly<Record<string, number>>>>>
 }
 
 /**
- * Figures of a load from what each process of the arm used.
- * @param all - the program's first: its bytes count
+ * Computes a load's figures from the resource usage of the arm's processes.
+ * @param all - usage per process; the first is the program, which supplies the byte count
  */
 export function figuresOf(all: readonly EndUsed[]): Figures {
   const { bytes, seconds } = all[0]!
-  // Windows of several processes differ by what their timers were late.
+  // Late timers make each process's window slightly different, so scale them to one length.
   const sum = (of: (used: EndUsed) => number): number =>
     all.reduce((total, used) => total + (of(used) / used.seconds) * seconds, 0)
   const copied = (place: string): number => sum(used => used.copied[place] ?? 0) / bytes
@@ -72,7 +72,11 @@ export function figuresOf(all: readonly EndUsed[]): Figures {
   }
 }
 
-/** The program is ours, and answers questions. @param beside - processes whose use counts as well @param peers - that need the device */
+/**
+ * A transfer driven by requests to our own program.
+ * @param beside - other processes whose resource usage counts
+ * @param peers - processes that need the device
+ */
 function asked(
   program: EndProcess,
   beside: readonly EndProcess[],
@@ -94,7 +98,7 @@ function asked(
   }
 }
 
-/** A device, or a wire; and the services of the kernel at its end of the device. */
+/** Sets up the link: a wire, or a device with services on the kernel's side. */
 function linkOf(
   { site }: CopiesSite,
   id: string,
@@ -125,7 +129,7 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   )
 }
 
-/** `a` and `b`: the stack of `g` in a process of its own, the program in another, on the processor of the other end. */
+/** `a` and `b`: the stack of `g` runs in its own process. The program runs in another, on the other end's processor. */
 export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }
@@ -136,7 +140,7 @@ export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
   return asked(end('near', { program }), [daemon], peers)
 }
 
-/** Where the kernel's own sockets meet: two namespaces, or the loopback. */
+/** Where the kernel-socket arms run: in two namespaces, or on the loopback. */
 function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
   const pair = site === null ? null : pairOf(site, `copies${id}`)
   const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
@@ -155,7 +159,7 @@ export function nodeSockets(shared: CopiesSite): ArmTransfer {
   return transfer
 }
 
-/** Processor seconds by second, as nanoseconds. */
+/** Converts processor load (CPU seconds per second) to nanoseconds per byte. */
 const nanosecondsPerByte = (load: number, gbitPerSecond: number): number => (load * 8) / gbitPerSecond
 
 const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures => ({
@@ -164,7 +168,7 @@ const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures =
   p999Us: p999Us!,
 })
 
-/** C at both ends. */
+/** The arm with C programs on kernel sockets at both ends. */
 export function kernelSockets(shared: CopiesSite): ArmTransfer {
   const { left, address, port, peers } = kernelPlace(shared, 'kernel')
   return {
@@ -184,7 +188,7 @@ export function kernelSockets(shared: CopiesSite): ArmTransfer {
   }
 }
 
-/** `tun-tcp` sends to the kernel: the least that the device asks for. */
+/** The arm in which `tun-tcp` sends to the kernel. It shows the minimum cost of the device. */
 export function rawTun(site: BenchSite): ArmTransfer {
   const place = devicePlace(site, 'copiesraw')
   const peer = tunTcp(site, place, HOUR)
@@ -192,13 +196,13 @@ export function rawTun(site: BenchSite): ArmTransfer {
     runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
   return {
     parts: [peer],
-    // It fills super-segments from one buffer: there is no size of a message.
+    // `tun-tcp` fills super-segments from one buffer, so it has no message size to vary.
     onlyBytes: 64 * 1024,
     send: async (_bytes, times) => {
       const before = useOf(peer.pid)
       const gbitPerSecond = (await load('receive', PORT_CHARGEN, times))['gbitPerSecond']!
       const after = useOf(peer.pid)
-      // It cannot be asked at the moments of the window: what it used all the while, at the rate of the window.
+      // The peer cannot be sampled at the window's edges, so scale its total usage to the window.
       const elapsed = after.at - before.at
       const calls = before.calls === null || after.calls === null ? null : after.calls - before.calls
       return {
@@ -211,7 +215,7 @@ export function rawTun(site: BenchSite): ArmTransfer {
   }
 }
 
-/** Seconds, from outside: of the clock, and of the processor (proc_pid_schedstat). */
+/** Reads a process's CPU time (proc_pid_schedstat) and the current time, both in seconds. */
 function useOf(pid: number): { at: number; cpu: number; calls: number | null } {
   const [nanoseconds] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')
   return { at: performance.now() / 1_000, cpu: Number(nanoseconds) * 1e-9, calls: readCalls(pid) }

@@ -1,4 +1,4 @@
-/** Copies by place for each datagram, from the counters of the node: what "zero copy" means here. */
+/** Computes copies per datagram at each place from the node's counters, to verify "zero copy". */
 import { StackError } from '../base/errors.ts'
 import type { CopyPlace } from '../streams/mblk/copy.ts'
 
@@ -7,13 +7,13 @@ interface CopyTotal {
   readonly bytes: number
 }
 
-/** Since the stack began. */
+/** Copy totals per place since the stack started. */
 export type CopiesByPlace = Readonly<Record<CopyPlace, CopyTotal>>
 
 const SAMPLE = /^(putnext_copies_total|putnext_copied_bytes_total)\{place="(\w+)"\} (\S+)$/gm
 
 /**
- * @param metrics - what `GET /metrics` of a node answers
+ * @param metrics - a node's response to `GET /metrics`
  * @throws StackError `ERR_PROTOCOL` if a place is missing
  */
 export function copiesByPlace(metrics: string): CopiesByPlace {
@@ -36,7 +36,7 @@ export function copiesByPlace(metrics: string): CopiesByPlace {
 export interface CopiesPerDatagram {
   readonly datagrams: number
   readonly perDatagram: CopiesByPlace
-  /** In the stack and at its edge, altogether: must be 0. */
+  /** Total copies in the stack and at its edge. Must be 0. */
   readonly userSpaceCalls: number
 }
 

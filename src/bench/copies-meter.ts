@@ -9,29 +9,29 @@ import type { CopyCounts } from '../streams/mblk/copy.ts'
 /** Copied bytes by place. */
 type CopiedBytes = Readonly<Record<string, number>>
 
-/** Between the two moments. */
+/** Resources used during the measurement window. */
 export interface Used {
-  /** By the clock that all processes share, so that a late timer is seen. */
+  /** Actual window length, on the clock all processes share, so that a late timer shows up. */
   readonly seconds: number
   readonly bytes: number
   readonly cpuUs: number
   /** The part of `cpuUs` spent outside the kernel. */
   readonly userUs: number
   readonly copied: CopiedBytes
-  /** Reads and writes that the process asked of the kernel; null if the kernel does not count them. */
+  /** Number of read and write system calls. Null if the kernel does not count them. */
   readonly calls: number | null
   readonly heapBytes: number
   readonly pauses: number
   readonly pauseMaxMs: number
 }
 
-/** When to look, in milliseconds of the system's clock. */
+/** The measurement window. `startAt` is in milliseconds on the system clock. */
 export interface Window {
   readonly startAt: number
   readonly seconds: number
 }
 
-/** How often the heap is looked at: what a collection takes away between two looks is not seen. */
+/** Heap sampling interval in ms. Memory collected between two samples is missed. */
 const LOOK_MS = 20
 /** Delay for the observer, which receives garbage collections one event loop turn late, in ms. */
 const OBSERVER_MS = 25
@@ -49,7 +49,7 @@ export class Meter {
   private readonly pauses: { readonly at: number; readonly ms: number }[] = []
   private readonly observer: PerformanceObserver
 
-  /** @param copies - what the process counts, if it does */
+  /** @param copies - the process's copy counters, if it has any */
   constructor(copies: CopyCounts | null) {
     this.copies = copies
     this.observer = new PerformanceObserver(list => {
@@ -59,13 +59,16 @@ export class Meter {
     this.observer.observe({ entryTypes: ['gc'] })
   }
 
-  /** Waits for the window and measures. @param bytes - delivered so far, asked at both ends of it */
+  /**
+   * Waits for the window, then measures.
+   * @param bytes - returns the bytes delivered so far; called at the start and end of the window
+   */
   async window({ startAt, seconds }: Window, bytes: () => number): Promise<Used> {
     await until(startAt)
     this.pauses.length = 0
     const heap = new HeapLooks()
     const from = this.look(bytes())
-    // A start that came late, since the program had the processor, is the start: the window is as long as it was to be.
+    // A busy program can delay the start. Count from the actual start, so that the window keeps its length.
     await until(from.at + seconds * 1_000)
     const to = this.look(bytes())
     const heapBytes = heap.end()
@@ -108,7 +111,7 @@ async function until(at: number): Promise<void> {
   for (let left = at - clockMs(); left > 0; left = at - clockMs()) await delay(Math.ceil(left))
 }
 
-/** Adds up what the heap grew by between looks. */
+/** Sums the heap's growth between samples. */
 class HeapLooks {
   private last = getHeapStatistics().used_heap_size
   private sum = 0

@@ -1,4 +1,4 @@
-/** How the figures of `bench copies` are taken, in sentences that travel with them. */
+/** Description of how `bench copies` measures, included in its results. */
 export const METHOD: readonly string[] = [
   'A program sends messages of one size over one TCP connection as fast as they are taken. Arms take turns in each round, and the order rotates; figures are medians of the rounds, ratios are taken round by round.',
   'Before anything is timed, (a) to (h) move known bytes in messages of ten sizes; the other end answers with a digest over every byte, in order.',

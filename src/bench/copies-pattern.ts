@@ -1,4 +1,4 @@
-/** The bytes that are moved, and the digest by which both ends agree on them. */
+/** The test data, and the digest that both ends use to verify it. */
 import type { ReadonlyBytes } from '../base/checksum.ts'
 import { Prng } from '../base/prng.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -14,15 +14,15 @@ import {
   SUPER_BLOCK_BYTES,
 } from '../streams/mblk/index.ts'
 
-/** The largest part of a message that lies in one block, by default. */
+/** Default maximum of message bytes per block. */
 const PART_BYTES = 64 * 1024
-/** In blocks of the size of a packet. */
+/** Message bytes per block when blocks are packet-sized. */
 export const FRAME_PART_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
-/** Memory of the blocks that are sent in turn: more than the first caches hold, as data of a real program. */
+/** Total size of the blocks sent in rotation. Exceeds the inner CPU caches, as a real program's data does. */
 const POOL_BYTES = 4 * 1024 * 1024
 const SEED = 4
 
-/** Bytes that no two places of the pool have in common by chance. @param size - a multiple of 4 */
+/** Pseudo-random bytes, so that no two regions of the pool match by chance. @param size - a multiple of 4 */
 export function patternBytes(size: number, seed = SEED): Uint8Array {
   const words = new Int32Array(size >> 2)
   const random = new Prng(seed)
@@ -30,11 +30,11 @@ export function patternBytes(size: number, seed = SEED): Uint8Array {
   return new Uint8Array(words.buffer)
 }
 
-/** Bytes of the block that holds a part. */
+/** Size in bytes of the block needed for `part` bytes of a message. */
 const blockBytes = (part: number): number =>
   [HEADER_BLOCK_BYTES, FRAME_BLOCK_BYTES].find(size => size >= part + HEADROOM_BYTES) ?? SUPER_BLOCK_BYTES
 
-/** Messages of one size, ready in blocks of the arena; each is sent as views, again and again. */
+/** Equal-sized messages prebuilt in arena blocks. Each is sent repeatedly as views. */
 export class MessagePool {
   private readonly blocks: readonly Mblk[]
   private readonly perMessage: number
@@ -46,9 +46,9 @@ export class MessagePool {
   }
 
   /**
-   * @param partBytes - of a block at most
-   * @param most - messages; as many as make up the pool by default, fewer where the arena has not so many blocks
-   * @returns null if there are not even the blocks of one message
+   * @param partBytes - maximum message bytes per block
+   * @param most - maximum number of messages; defaults to a full pool, or fewer if the arena is short of blocks
+   * @returns null if there are too few blocks for even one message
    */
   static fill(
     arena: Arena,
@@ -58,7 +58,7 @@ export class MessagePool {
     most = POOL_BYTES,
   ): MessagePool | null {
     const perMessage = Math.ceil(bytes / partBytes)
-    // Parts of one size: a small one at the end would be copied, as small ones are.
+    // Use equal-sized parts, because a small last part would be copied.
     const part = Math.ceil(bytes / perMessage)
     const messages = Math.max(1, Math.min(most, Math.floor(POOL_BYTES / (blockBytes(part) * perMessage))))
     const blocks: Mblk[] = []
@@ -68,12 +68,12 @@ export class MessagePool {
       if (at + length > pattern.length) at = 0
       const bp = allocb(arena, length, HEADROOM_BYTES)
       if (bp === null) {
-        // Half of what there is: others want blocks, too.
+        // Keep only half of the available blocks: other code needs blocks too.
         const whole = Math.floor(blocks.length / perMessage)
         for (const each of blocks.splice(Math.ceil(whole / 2) * perMessage)) freeb(each)
         break
       }
-      // Before anything is measured, and not on the way of a message: no copy that counts.
+      // This copy happens during setup, off the data path, so it is not counted.
       bp.dblk.bytes.set(pattern.subarray(at, at + length), bp.rptr)
       bp.wptr += length
       at += length
@@ -100,13 +100,13 @@ export class MessagePool {
     return first
   }
 
-  /** Gives the blocks back; those in flight live on until they are acknowledged. */
+  /** Frees the blocks. Blocks in flight stay alive until they are acknowledged. */
   close(): void {
     for (const bp of this.blocks) freeb(bp)
   }
 }
 
-/** Sizes of the messages of the checked transfer: none lies as another, and boundaries of segments fall everywhere. */
+/** Message sizes for the verified transfer, chosen so that alignments and segment boundaries all vary. */
 export const CHECK_SIZES: readonly number[] = [
   1, 63, 512, 1_000, 1_461, 4_096, 16_384, 65_536, 100_001, 1_048_576,
 ]
@@ -114,7 +114,8 @@ export const CHECK_ROUNDS = 4
 export const CHECK_BYTES = CHECK_ROUNDS * CHECK_SIZES.reduce((sum, size) => sum + size, 0)
 
 /**
- * A digest of 64 bits in order of the bytes, as `tcp-load digest` has it: FNV-1a, and a polynomial of 31, each of 32 bits.
+ * An order-sensitive 64-bit digest that matches `tcp-load digest`: a 32-bit FNV-1a and a 32-bit base-31 polynomial
+ * hash.
  */
 export class Digest {
   bytes = 0

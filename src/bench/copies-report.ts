@@ -1,4 +1,4 @@
-/** From what the arms gave, round by round, to the document: medians, steps, the crossover, what was required and why it is not so. */
+/** Builds the report from per-round results: medians, steps, the crossover, the requirements and why any failed. */
 import {
   type ArmOrder,
   COPIES_VERSION,
@@ -32,13 +32,16 @@ import {
 import { roundsOf } from './tables.ts'
 
 export interface CopiesMeasured extends CopiesRun {
-  /** By size of the messages as their scenario, or `turns`. Ways to write at the program's edge are arms, too. */
+  /**
+   * The scenario of each figure is its message size, or `turns`. Each way for the program to write also counts as an
+   * arm.
+   */
   readonly figures: readonly BenchFigure[]
   readonly checks: ReadonlyMap<CopiesArmId, CopiesCheck>
   readonly modules: ModulesReport | null
 }
 
-/** (e) over (c). */
+/** Minimum required gain of arm (e) over arm (c), as a ratio. */
 const CHAINS_GAIN_MIN = 1.25
 
 export function copiesResult(measured: CopiesMeasured): CopiesResult {
@@ -74,7 +77,7 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
 
 const titleOf = (id: CopiesArmId): string => armLabel(id, ARM_TEXTS[id].title)
 
-/** @returns null if a round has not the figure */
+/** @returns null if the figure is missing from a round */
 function samplesOf(
   figures: readonly BenchFigure[],
   size: number | 'turns',
@@ -144,15 +147,16 @@ function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null
 
 // ---- what the rounds say
 
-/** @param ratios - by round, above 1 for faster */
+/** @param ratios - one per round; above 1 means faster */
 export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {
   if (judge(ratios, { atLeast: 1 }, roundsMin) === 'held') return 'faster'
   return judge(ratios, { atMost: 1 }, roundsMin) === 'held' ? 'slower' : 'unclear'
 }
 
 /**
- * Processor time per byte counts, since it is what waiting does not disturb.
- * @param copying - the arm with the copy @returns null if one of the two is not there
+ * Compares processor time per byte, because waiting does not affect it.
+ * @param copying - the arm that copies
+ * @returns null if either arm is missing
  */
 export function crossoverOf(
   figures: readonly BenchFigure[],
@@ -231,7 +235,7 @@ function whyNot({ ratio, user }: CopiesComparison): string {
     : `${rounds}; processor time outside the kernel: ${digits(user.medianOfRatios)} times`
 }
 
-/** Why a figure may be worth less than it looks. */
+/** Lists reasons why the figures may be unreliable. */
 function cautionsOf(
   { machine, rounds, mode, missing }: CopiesMeasured,
   arms: readonly CopiesArm[],

@@ -1,4 +1,4 @@
-/** The result of `putnext bench copies`: one JSON document that the report is drawn from, and that two runs are compared by. */
+/** The result of `putnext bench copies`: one JSON document, used to draw the report and to compare runs. */
 import type { FIGURES } from './figures.ts'
 import type { MachineInfo } from './machine.ts'
 import type { BenchRequirement } from './requirements.ts'
@@ -8,9 +8,13 @@ import type { Ratio, Summary } from './statistics.ts'
 export const COPIES_VERSION = 1
 
 /**
- * One way to move the same bytes. `a` a daemon behind the IPC port, `b` the mapped port; in process: `c` a copy at every layer boundary, `d` each
- * packet made contiguous once, `e` chains, `f` and checksum offload, `p` in packets of 1,500 bytes, `q` as `p` with a copy at every boundary, `g` as `p` with segmentation
- * offload, `h` as `g` with one copy more, `own` as `g` with a module of the user's on the link; beside them C on the kernel's sockets, `node:net`, and C on a raw TUN device. See `copies-steps.ts`.
+ * One way to move the same bytes. See `copies-steps.ts`.
+ * - Separate process: `a` a daemon behind the IPC port, `b` the mapped port.
+ * - In process: `c` copies at every layer boundary, `d` makes each packet contiguous once, `e` uses chains, `f` adds
+ * checksum offload, `p` uses 1,500-byte packets.
+ * - Based on `p`: `q` copies at every boundary, `g` adds segmentation offload.
+ * - Based on `g`: `h` adds one copy, `own` adds the user's module on the link.
+ * - For reference: C on kernel sockets, `node:net`, and C on a raw TUN device.
  */
 export type CopiesArmId = InProcessArm | 'a' | 'b' | 'kernel' | 'nodenet' | 'rawtun'
 
@@ -31,7 +35,7 @@ export interface CopiesCheck {
 export interface CopiesArm {
   readonly id: CopiesArmId
   readonly title: string
-  /** In a sentence: what is different here. */
+  /** One sentence on how this arm differs from the others. */
   readonly what: string
   /** Null for arms outside the experiment, which are not verified. */
   readonly check: CopiesCheck | null
@@ -66,7 +70,7 @@ type CopiesSeriesId =
   | 'edge-cpu-by-size'
   | 'modules'
 
-/** An axis: lines over a common x. */
+/** A set of lines that share an x axis. */
 export interface CopiesSeries {
   readonly id: CopiesSeriesId
   readonly title: string
@@ -75,27 +79,27 @@ export interface CopiesSeries {
   readonly lines: readonly CopiesLine[]
 }
 
-/** Where going without a copy begins to be faster than making one. */
+/** The message size at which avoiding a copy becomes faster than copying. */
 export interface CopiesCrossover {
-  /** The smallest size from which on no round says otherwise; null if there is none among those measured. */
+  /** Smallest size from which no round favours copying. Null if no measured size qualifies. */
   readonly bytes: number | null
-  /** The largest size at which every round says that copying is faster; null if there is none. */
+  /** Largest size at which copying is faster in every round. Null if there is none. */
   readonly copyWinsUpTo: number | null
-  /** By size: time per byte with a copy over time per byte without, above 1 where not copying wins. */
+  /** For each size, time per byte with a copy divided by time without. Above 1, avoiding the copy wins. */
   readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: ArmOrder }[]
 }
 
 /** How one arm compares with another: `unclear` if the rounds contradict each other, or are too few. */
 export type ArmOrder = 'faster' | 'slower' | 'unclear'
 
-/** One step of the experiment: what is different between two arms, and what that is worth. */
+/** One step of the experiment: the difference between two arms, and its effect. */
 export interface CopiesComparison {
   readonly arm: CopiesArmId
   readonly against: CopiesArmId
-  /** In a few words: what `arm` has that `against` has not, or the other way round. */
+  /** Short description of how `arm` differs from `against`. */
   readonly step: string
   readonly figure: 'gbitPerSecond'
-  /** `arm` over `against`, by round. */
+  /** `arm` divided by `against`, per round. */
   readonly ratio: Ratio
   readonly verdict: ArmOrder
   /** Processor time per byte outside the kernel, `arm` over `against`. Helps to explain the verdict. */
@@ -119,7 +123,7 @@ export interface CopiesRun {
   readonly commit: string | null
   /** Commands that repeat the measurement; the first is this run's. */
   readonly commands: readonly string[]
-  /** Over a TUN device with the kernel as the other end, or two stacks of one process over a wire. */
+  /** `tun`: over a TUN device to the kernel. `wire`: between two stacks in one process. */
   readonly mode: 'tun' | 'wire'
   readonly quick: boolean
   /** How each figure was taken, in sentences: what is counted, and what is not. */
@@ -127,7 +131,7 @@ export interface CopiesRun {
   readonly rounds: number
   /** Duration of each measurement in a round. */
   readonly seconds: number
-  /** The whole run. */
+  /** Duration of the whole run. */
   readonly elapsedSeconds: number
   /** Size of the messages in `arms` and `comparisons`. */
   readonly messageBytes: number
@@ -145,7 +149,7 @@ export interface CopiesResult extends CopiesRun {
   readonly crossover: CopiesCrossover | null
   /** Crossover for packets: `d` makes them contiguous, `e` leaves them as chains, which have a cost per piece. */
   readonly chainCrossover: CopiesCrossover | null
-  /** Nanoseconds for each module in the way: the slope of the series `modules`, by round. */
+  /** Cost per module on the path, in nanoseconds: the slope of the `modules` series, per round. */
   readonly moduleSlope: Summary | null
   readonly operations: readonly CopiesOperation[]
   readonly requirements: readonly CopiesRequirement[]

@@ -34,7 +34,7 @@ export interface CopySteps {
   readonly mtu: number
 }
 
-/** The largest of a TUN device that IPv4 can fill with whole words. */
+/** The largest TUN MTU that IPv4 can fill with whole words. */
 const MTU_LARGE = 65_520
 
 const PASS = { head: 'pass', transport: 'pass', link: 'pass' } as const
@@ -57,7 +57,7 @@ export const IN_PROCESS = Object.keys(STEPS) as readonly InProcessArm[]
 /** `LINK_*` bits that the module on the link hides. */
 export function hiddenCapabilities(offload: Offload): number {
   const segmentation = LINK_TSO4 | LINK_TSO6 | LINK_USO
-  // A link that is trusted spares the checksum, too: only the wire is.
+  // A trusted link skips checksums too. Only the wire is trusted.
   if (offload === 'none') return segmentation | LINK_CSUM | LINK_TRUSTED
   return offload === 'checksum' ? segmentation : 0
 }

@@ -1,6 +1,7 @@
 /**
- * `putnext bench copies`: what copies, layers, processes and offload cost, as arms of one experiment (`copies-steps.ts`). With root over TUN
- * devices with the kernel as the other end; without, between two stacks of one process.
+ * `putnext bench copies`: measures the cost of copies, layers, processes and offload as arms of one experiment
+ * (`copies-steps.ts`). As root it runs over TUN devices against the kernel, otherwise between two stacks in one
+ * process.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
@@ -35,11 +36,11 @@ import { BenchSite, requirePrivileges } from './site.ts'
 import { rotated } from './statistics.ts'
 
 export interface CopiesBenchOptions {
-  /** 5 by default; fewer decide nothing. */
+  /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
-  /** Ends within 90 seconds: fewer sizes, shorter loads, processes that live on from round to round. */
+  /** Finish within 90 seconds: use fewer sizes and shorter loads, and reuse processes between rounds. */
   readonly quick?: boolean
-  /** Two stacks in one process, although there are root and devices. */
+  /** Use two stacks in one process, even if root and TUN devices are available. */
   readonly inproc?: boolean
   /** Arms to measure; all by default. */
   readonly only?: readonly CopiesArmId[]
@@ -53,7 +54,7 @@ export interface CopiesBenchOptions {
   readonly onProgress?: OnProgress
 }
 
-/** Sizes, and seconds of everything: how long a run takes is known before it begins. */
+/** Message sizes and all durations, so that a run's length is known in advance. */
 interface CopiesPlan {
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
@@ -66,12 +67,12 @@ interface CopiesPlan {
   readonly turnSeconds: number
   readonly moduleSeconds: number
   readonly heapMessages: number
-  /** In front of each load; and once, when a process has begun. */
+  /** Warm-up before each load. `firstWarmupSeconds` applies once, after a process starts. */
   readonly warmupSeconds: number
   readonly firstWarmupSeconds: number
   /** Whether processes are kept from round to round. */
   readonly keep: boolean
-  /** After so long, on a machine that is slow or busy, only what arms are compared by is measured. */
+  /** After this many seconds, a slow or busy machine measures only the figures needed to compare the arms. */
   readonly extrasUntilSeconds: number
 }
 
@@ -110,8 +111,9 @@ const QUICK: CopiesPlan = {
 }
 
 /**
- * @throws StackError `ERR_HOST` if an arm fails, `ERR_PROTOCOL` if other bytes arrive than were sent, `ERR_BAD_ARGUMENT`; the abort's
- * reason. Nothing stays behind then.
+ * Cleans up on failure.
+ * @throws StackError `ERR_HOST` if an arm fails, `ERR_PROTOCOL` if the received bytes differ from those sent,
+ * `ERR_BAD_ARGUMENT`; or the signal's abort reason
  */
 export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResult> {
   const { rounds = ROUNDS, quick = false, inproc = false, only, signal, onProgress } = options
@@ -180,7 +182,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   }
 }
 
-/** A guess: of an arm in a round. */
+/** Estimated seconds for one arm in one round. */
 function stepSeconds({ sizes, keep, ...plan }: CopiesPlan, rounds: number): number {
   const loads =
     plan.mainSeconds +
@@ -200,7 +202,7 @@ function openSite(warnings: string[]): BenchSite | null {
   }
 }
 
-/** @returns why there are no peers, null if there are */
+/** @returns the reason the peers are unavailable, or null if they were built */
 async function peersOrWhyNot(onProgress: OnProgress | undefined): Promise<string | null> {
   try {
     await buildPeers(onProgress)
@@ -260,7 +262,10 @@ function commandsOf({
 
 type Made = readonly [CopiesArmId, (() => ArmTransfer) | string]
 
-/** Arms by id, or why one cannot be measured here. @param noPeers - why there are no programs in C, null if there are */
+/**
+ * Lists each arm by id, with the reason if it cannot run here.
+ * @param noPeers - the reason the C programs are unavailable, or null
+ */
 function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
   const { site } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
@@ -290,7 +295,7 @@ interface Beside {
   isLate: boolean
 }
 
-/** Its figures are named by line, size of a message (or `turns`) and figure: one run has many of them. */
+/** Builds an arm. One run yields many figures, so their names combine line, message size (or `turns`) and quantity. */
 function armOf(
   id: CopiesArmId,
   transfer: ArmTransfer,
@@ -308,7 +313,7 @@ function armOf(
         `${title}: other bytes arrived (${check.arrived}) than were sent (${check.sent})`,
       )
     if (check !== undefined) beside.checks.set(id, check)
-    // Lets its code be compiled.
+    // Warm up the JIT.
     const times = { seconds: 0.1, warmupSeconds: firstWarmupSeconds, signal: undefined }
     await transfer.send(MESSAGE_BYTES, times)
   }
@@ -338,7 +343,7 @@ function armOf(
           put(line, bytes, await transfer.send(bytes, time(plan.seconds), way))
     return found
   }
-  // A port, or a module, that breaks off takes nothing away from what the others show.
+  // A failing port or module does not invalidate the results of the other arms.
   const failed = (error: StackError): void => {
     const { message } = error
     if (id === 'own' && !beside.checks.has(id)) throw carriesNothing(error)
@@ -348,7 +353,7 @@ function armOf(
   return { name: id, title, parts: transfer.parts, begin, run, ...(mayFail ? { failed } : {}) }
 }
 
-/** The first transfer through a module did not come to its end: there is nothing to measure. */
+/** The error for a module whose first transfer never completed, which leaves nothing to measure. */
 function carriesNothing(cause: StackError): StackError {
   return new StackError(
     'ERR_PROTOCOL',

@@ -1,6 +1,6 @@
 /**
- * Module "copy": what stands at every layer boundary in the arms of `bench copies`. It passes data on as it is, copies it, or makes
- * it contiguous; so all arms have the same modules, and differ in what these do. On a link it can also hide what the device takes over.
+ * The "copy" module, which sits at every layer boundary in `bench copies`. It passes data through, copies it, or makes
+ * it contiguous, so all arms can use the same modules. On a link it can also hide the device's offloads.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import {
@@ -23,8 +23,8 @@ import {
 } from '../streams/index.ts'
 
 /**
- * `pass` touches nothing; `copy` gives the data blocks of its own, as a layer that keeps its own buffers; `linearise` does so only
- * where they are several (pullupmsg(9F) of the whole message).
+ * `pass` leaves the data alone. `copy` copies it into new blocks, like a layer with its own buffers. `linearise` copies
+ * only data that spans several blocks (pullupmsg(9F) of the whole message).
  */
 export type CopyHow = 'pass' | 'copy' | 'linearise'
 
@@ -40,7 +40,7 @@ const COUNTERS = ['copies', 'copied-bytes', 'no-buffers'] as const
 interface CopyState {
   readonly how: CopyHow
   readonly hide: number
-  /** `no-buffers`: went on as they were, since no block was left. */
+  /** `no-buffers` counts messages passed on uncopied because no block was free. */
   readonly counters: Counters<(typeof COUNTERS)[number]>
 }
 
@@ -64,7 +64,7 @@ function put(q: Queue<CopyState>, mp: Mblk): void {
   if (mp.type === M_DATA) {
     if (state.how !== 'pass') mp = copied(state, mp)
   } else if (mp.type === M_PROTO) {
-    // Between IP and a transport the data follows its control block, which every layer makes anew anyway.
+    // Between IP and a transport, data follows a control block. Skip that block: every layer rebuilds it anyway.
     const data = mp.cont
     if (state.how !== 'pass' && data !== null) mp.cont = copied(state, data)
   } else if (state.hide !== 0 && controlCode(mp) === CTL_LINK_INFO) maskLinkCapabilities(mp, state.hide)
@@ -86,7 +86,7 @@ function copied(state: CopyState, mp: Mblk): Mblk {
   return copy
 }
 
-/** One block, or as few as hold it. @param mp - borrowed */
+/** Copies a message into as few blocks as possible. @param mp - borrowed */
 function copyOf(mp: Mblk, size: number): Mblk | null {
   const { arena } = mp.dblk
   let first: Mblk | null = null

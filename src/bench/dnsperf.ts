@@ -1,10 +1,10 @@
-/** dnsperf(1), the load of DNS that people compare servers with. */
+/** Runs dnsperf(1), the standard load generator for DNS servers. */
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import { type LoadTimes, PATIENCE_MS } from './harness.ts'
 import { outputIn, type PeerSite } from './peers.ts'
 
-/** @throws StackError `ERR_NOT_FOUND` that says how to install it */
+/** @throws StackError `ERR_NOT_FOUND`, with installation instructions, if dnsperf is missing */
 export function requireDnsperf(): void {
   if (findProgram(['dnsperf']) !== null) return
   throw new StackError('ERR_NOT_FOUND', 'the queries come from dnsperf(1), which is not installed', {
@@ -12,7 +12,7 @@ export function requireDnsperf(): void {
   })
 }
 
-/** @param queries - path of a file with a name and a type in each line @returns answered queries a second */
+/** @param queries - path of a file with one name and type per line @returns answered queries per second */
 export async function runDnsperf(
   place: PeerSite,
   server: string,
@@ -25,7 +25,7 @@ export async function runDnsperf(
 
 /**
  * @param text - the output of dnsperf
- * @throws StackError `ERR_HOST` if a query got another answer than it asked for, or if that is not what it is
+ * @throws StackError `ERR_HOST` if a query got an unexpected answer, or the text is not dnsperf output
  */
 export function parseDnsperf(text: string): number {
   const perSecond = Number(/^\s*Queries per second:\s+([\d.]+)$/m.exec(text)?.[1])

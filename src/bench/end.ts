@@ -28,22 +28,22 @@ import { quantile } from './statistics.ts'
 export interface EndOptions {
   /** Options of its own stack. Without them it uses the kernel's sockets, or attaches to a port. */
   readonly stack?: StackOptions
-  /** For other processes if there is a stack, else that of another process. */
+  /** IPC port. With `stack`, this process serves it; otherwise it attaches to another process's port. */
   readonly port?: { readonly path: string; readonly isMapped: boolean }
-  /** Calls that it serves or makes. @param address - where it listens on the kernel's sockets; null for a client */
+  /** The kind of calls to serve or make. @param address - listen address on kernel sockets; null for a client */
   readonly calls?: { readonly kind: CallKind; readonly address: string | null }
   /** A program that sends. */
   readonly program?: {
     readonly by: 'messages' | 'sockets'
     /** Address of the other end. */
     readonly peer: string
-    /** Where the services are there, by the port where they would be. */
+    /** Maps each service's usual port to its actual port on the peer. */
     readonly ports?: Readonly<Record<string, number>>
-    /** A module "copy" on each connection; none by default. */
+    /** Mode of a "copy" module pushed on each connection. Default: no module. */
     readonly head?: CopyHow
-    /** Sends one piece of memory again and again: the way is measured, not the caches. */
+    /** Resend the same buffer, to measure the data path instead of the CPU caches. */
     readonly isRepeated?: boolean
-    /** Reads what others send, too. */
+    /** Also receive data from other senders. */
     readonly isServer?: boolean
   }
 }
@@ -69,9 +69,9 @@ export type EndQuestion =
 
 /** Result of a `send` and of a `watch`. */
 export interface EndUsed extends Used {
-  /** Packets that the device read and wrote; null without one. */
+  /** Number of packets the device read and wrote. Null if there is no device. */
   readonly packets: number | null
-  /** Bytes of each connection. */
+  /** Byte count per connection. */
   readonly each: readonly number[]
 }
 
@@ -93,7 +93,7 @@ const meter = new Meter(host?.runtime.arena.copies ?? null)
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
   if (port === undefined) return openStack(given)
-  // As `putnext node run --ipc` does it.
+  // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
   const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
   const { loop, runtime } = opened
@@ -129,7 +129,7 @@ async function openProgram(
     if (head !== undefined) connection.stream.push(copyModule, { how: head })
     return connection
   }
-  // A wire hands the blocks themselves over: in large ones, each segment that waits would hold all of one.
+  // A wire passes blocks by reference, so each queued segment would pin a whole large block.
   const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
   return new MessageProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
 }

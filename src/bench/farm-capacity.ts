@@ -1,6 +1,7 @@
 /**
- * How much a farm serves, by its number of servers, in virtual time: each server has a processor of its own there, which one machine could not
- * give it. Stacks, balancer and calls are the real ones. Clients always ask for more than there is.
+ * Measures a farm's throughput by number of servers. It runs in virtual time, so that each server gets its own
+ * processor, which one real machine could not provide. Stacks, balancer and calls are the real code. Clients always
+ * saturate the farm.
  */
 import { RpcClient } from '../rpc/client.ts'
 import { RpcServer } from '../rpc/server.ts'
@@ -16,11 +17,11 @@ export interface FarmCosts {
   readonly packetUs: number
   /** Rate of the balancer's link in each direction, in bits per second. */
   readonly linkBits: number
-  /** Fits into a packet. */
+  /** Reply size in bytes. Must fit in one packet. */
   readonly answerBytes: number
 }
 
-/** A packet costs a node about 3 µs on Ethernet interfaces of Linux, of which the kernel takes 2. */
+/** On Linux Ethernet interfaces a packet costs a node about 3 µs, 2 of them in the kernel. */
 export const FARM_COSTS: FarmCosts = {
   requestUs: 400,
   packetUs: 3,
@@ -35,9 +36,9 @@ type Part = (typeof PARTS)[number]
 export interface Capacity {
   readonly servers: number
   readonly requestsPerSecond: number
-  /** Shares of the time, from 0 to 1; that of the servers is the mean. */
+  /** Utilization of each part, from 0 to 1. For the servers it is the mean. */
   readonly busy: Readonly<Record<Part, number>>
-  /** Whatever is busiest. */
+  /** The busiest part. */
   readonly bottleneck: Part
 }
 
@@ -45,17 +46,19 @@ export type FarmMode = 'direct' | 'nat'
 
 /** Enough connections that every server gets some. */
 const CONNECTIONS_PER_SERVER = 12
-/** Calls that a connection always waits for. */
+/** Calls kept in flight per connection. */
 const CALLS = 2
-/** In which clients begin, until queues are as long as they become, and in which answers are counted. */
+/** Lengths of the three phases in ms: clients start, queues fill up, replies are counted. */
 const BEGIN_MS = 30
 const FILL_MS = 120
 const COUNT_MS = 40
-/** More than can be under way. */
+/** Queue limit in packets. Larger than the number that can be in flight. */
 const QUEUE_PACKETS = 20_000
 
-/** @param sizes - numbers of servers, ascending, up to 100
- * @throws the abort's reason */
+/**
+ * @param sizes - server counts, ascending, up to 100
+ * @throws the signal's abort reason
+ */
 export async function farmCapacity(
   mode: FarmMode,
   sizes: readonly number[],
@@ -99,7 +102,7 @@ class CapacityFarm {
     farm.world.machine('front').processor.packetUs = costs.packetUs
   }
 
-  /** Adds servers until there are so many. */
+  /** Grows the farm to `servers` servers. */
   async grow(servers: number): Promise<void> {
     const { farm, mode } = this
     const { world } = farm
@@ -142,7 +145,7 @@ class CapacityFarm {
     }
     const connections = CONNECTIONS_PER_SERVER * this.servers.length
     const asking = Array.from({ length: connections }, async (_, i) => {
-      // All at once would overrun the switches.
+      // Stagger the connections: starting all at once would overflow the switches.
       await world.delay((i * BEGIN_MS) / connections)
       const client = await RpcClient.connect(host, { address: VIRTUAL, port: PORT_RPC, transport: 'tcp' })
       await Promise.all(Array.from({ length: CALLS }, () => ask(client)))
@@ -161,7 +164,7 @@ class CapacityFarm {
     return { servers: this.servers.length, requestsPerSecond, busy, bottleneck }
   }
 
-  /** Microseconds that each part has worked. */
+  /** Busy time of each part, in microseconds. */
   private worked(): Record<Part, number> {
     const { world } = this.farm
     const { length } = this.servers

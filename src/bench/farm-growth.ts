@@ -1,4 +1,7 @@
-/** The scenario `capacity` of `putnext bench farm`: whether a farm grows with its servers, and what holds it back where it does not. */
+/**
+ * The `capacity` scenario of `putnext bench farm`: whether throughput scales with the servers, and the bottleneck if
+ * not.
+ */
 
 import { counted } from '../base/counted.ts'
 import {
@@ -18,7 +21,7 @@ export const SIZES = [1, 2, 4, 8, 16, 32, 64, 100] as const
 const MODES: Readonly<Record<FarmMode, string>> = { nat: 'translation', direct: 'direct return' }
 /** Least throughput that counts as linear growth, as a share of what the servers deliver on their own. */
 const LINEAR = 0.95
-/** A part that is busy for so much of the time holds the farm back. */
+/** Utilization at which a part counts as saturated. */
 const FULL = 0.95
 
 const BOTTLENECKS = {
@@ -32,7 +35,7 @@ export interface Growth {
   readonly requirements: readonly BenchRequirement[]
 }
 
-/** One look decides: in virtual time all are the same. @throws the abort's reason */
+/** One round is enough, because virtual time is deterministic. @throws the signal's abort reason */
 export async function measureGrowth(
   signal?: AbortSignal,
   onProgress: OnProgress = () => {},
@@ -53,7 +56,7 @@ export async function measureGrowth(
 const titleOf = ({ requestUs, linkBits, packetUs, answerBytes }: FarmCosts): string =>
   `virtual time; a server works ${requestUs} µs for a request, the balancer ${packetUs} µs for a packet; its link has ${linkBits / 1e9} Gbit/s, an answer ${answerBytes.toLocaleString('en')} bytes`
 
-/** The least share of linear growth of all sizes at which nothing but the servers is full, whatever is busiest. */
+/** The worst fraction of linear scaling, over all farm sizes at which neither link nor balancer is saturated. */
 export function leastGrowth(found: readonly Capacity[]): number {
   const [first] = found
   const each = first!.requestsPerSecond / first!.servers

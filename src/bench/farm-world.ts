@@ -1,10 +1,10 @@
-/** Nodes on one Ethernet in virtual time, which two switches make: a farm, its balancers and its clients. */
+/** A farm, its balancers and its clients in virtual time, on one Ethernet made of two switches. */
 import { checkNodeConfig } from '../node/config.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import type { Node } from '../node/node.ts'
 import { World } from '../sim/world.ts'
 
-/** A node has at most 64 links. */
+/** Nodes per switch. A switch is a node, and a node has at most 64 links. */
 const PER_SWITCH = 60
 
 /** The virtual address. */
@@ -23,7 +23,7 @@ export class FarmWorld {
     return this.world.start(checkNodeConfig(config as unknown as NodeConfigInput))
   }
 
-  /** The two switches, with all their places. */
+  /** Creates the two switches with all their ports. */
   async begin(): Promise<void> {
     const plug = (number: number, place: number) => ({
       ...{ name: `p${place}`, driver: 'wire', wire: `w${number}.${place}`, ethernet: true },
@@ -35,7 +35,7 @@ export class FarmWorld {
     }
   }
 
-  /** One more node on the Ethernet. */
+  /** Adds a node to the Ethernet. */
   add(name: string, address: string, { link = {}, ...more }: FarmNode = {}): Promise<Node> {
     const number = this.plugged[0]! < PER_SWITCH ? 0 : 1
     const wire = `w${number}.${this.plugged[number]!++}`

@@ -1,6 +1,6 @@
 /**
- * `putnext bench farm`: packets a second through a balancer, against the same node that only forwards them, without a device, which would
- * hide the difference; and what a whole farm serves, in virtual time.
+ * `putnext bench farm`: compares packets per second through a balancer with plain forwarding on the same node. It uses
+ * no device, whose cost would hide the difference. Also measures a whole farm's throughput in virtual time.
  */
 import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
@@ -24,7 +24,7 @@ const SECONDS = 1
 const WARMUP_SECONDS = 0.5
 const ARENA_BYTES = 8 * 1024 * 1024
 const BACKENDS = 100
-/** Clients with some connections each. */
+/** Number of clients. Each has several connections. */
 const CLIENTS = 256
 const CONNECTIONS = 4_096
 const PAYLOAD_BYTES = 24
@@ -32,7 +32,7 @@ const PACKET_BYTES = IPV4_HEADER_SIZE + TCP_HEADER_SIZE + PAYLOAD_BYTES
 const PORT = 80
 const VIRTUAL = '10.0.0.200'
 const VIRTUAL_WORD = 0x0a0000c8
-/** The first backend, which is asked without a balancer. */
+/** Address of the first backend, which is the destination when there is no balancer. */
 const BACKEND_WORD = 0xc0a80701 | 0
 const CLIENT_WORD = 0x0a010000
 const LEAST = 0.9
@@ -102,7 +102,7 @@ class Router {
     return this.stack.counters()['ip']!['packets-forwarded']!
   }
 
-  /** One packet of each connection. */
+  /** Sends one packet per connection through the router. */
   pass(): void {
     const { arena, outside, packets, runtime } = this
     runtime.refresh()
@@ -126,7 +126,7 @@ class Router {
   }
 }
 
-/** Its checksum is not looked at: a router does not. */
+/** Builds a TCP segment. Its checksum does not matter, because routers do not verify it. */
 function segment(connection: number, to: number): Uint8Array {
   const bytes = new Uint8Array(PACKET_BYTES)
   const client = CLIENT_WORD + (connection % CLIENTS) + 1
@@ -182,7 +182,7 @@ function packetsScenario(): Measured {
 
 const SCENARIOS = ['packets', 'capacity'] as const
 
-/** @throws the abort's reason; StackError `ERR_BAD_ARGUMENT` */
+/** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   const { rounds = ROUNDS, seconds = SECONDS, warmupSeconds = WARMUP_SECONDS, only = SCENARIOS } = options
   if (!(rounds >= 1) || !(seconds > 0))

@@ -18,7 +18,9 @@ interface FigureInfo {
   readonly better: Better
 }
 
-/** A gigabyte is 10^9 bytes, a megabyte 10^6. A delivered byte is one that the program's peer was sent, headers apart. */
+/**
+ * A gigabyte is 10^9 bytes, a megabyte 10^6. Delivered bytes are those sent to the program's peer, excluding headers.
+ */
 export const FIGURES = {
   gbitPerSecond: { title: 'throughput', unit: 'Gbit/s', better: 'more' },
   cpuNsPerByte: { title: 'processor time per byte', unit: 'ns', better: 'less' },
@@ -43,7 +45,7 @@ export const FIGURES = {
   pingpongP999Us: { title: 'round trip p99.9', unit: 'µs', better: 'less' },
 } as const satisfies Readonly<Record<string, FigureInfo>>
 
-/** Nothing but its name says which way such a figure should go. */
+/** Infers from a figure's name whether more or less is better. */
 function betterOf(name: string): Better {
   if (/^(their|heap|lost|SYNs sent)|^busy/.test(name)) return null
   return /[a-z]\/s\b|index|^held/i.test(name) ? 'more' : 'less'
@@ -56,7 +58,7 @@ export const figureInfo = (figure: string): FigureInfo =>
     better: betterOf(figure),
   }
 
-/** With its unit. */
+/** The figure's title with its unit. */
 export function figureName(figure: string): string {
   const { title, unit } = figureInfo(figure)
   return unit === '' ? title : `${title}, ${unit}`

@@ -1,10 +1,10 @@
-/** Runs scenarios: their arms in turn each round, each started anew, measured and ended. Every benchmark goes through here. */
+/** Runs the scenarios of every benchmark. Each round starts, measures and stops the arms one after another. */
 import { StackError } from '../base/errors.ts'
 import type { BenchFigure } from './figures.ts'
 import { BenchProgress, type OnProgress } from './progress.ts'
 import { rotated } from './statistics.ts'
 
-/** How long a load of a round runs; its warm-up comes first and does not count. */
+/** Duration of a load in one round. The warm-up runs first and is not counted. */
 export interface LoadTimes {
   readonly seconds: number
   readonly warmupSeconds: number
@@ -22,21 +22,21 @@ export function limitMsOf({ seconds, warmupSeconds }: Omit<LoadTimes, 'signal'>)
 /** A process of an arm. */
 export interface ArmProcess {
   start(): Promise<void>
-  /** Harmless if it was not started. */
+  /** Does nothing if the process was not started. */
   stop(): Promise<unknown>
 }
 
-/** One candidate. */
+/** One of the candidates that a scenario compares. */
 export interface Arm {
   readonly name: string
   readonly title: string
-  /** Started in this order, ended in the other one. */
+  /** The arm's processes. Started in this order, stopped in reverse. */
   readonly parts: readonly ArmProcess[]
-  /** Once they have started: what no figure is taken of. */
+  /** Unmeasured setup that runs after the processes have started. */
   readonly begin?: () => Promise<void>
   /** @returns figures by name */
   run(times: LoadTimes, round: number): Promise<Readonly<Record<string, number>>>
-  /** Called when it breaks off; the others go on without it. Without this the whole measurement fails. */
+  /** Called if the arm fails; the other arms then continue. If unset, a failure aborts the whole measurement. */
   readonly failed?: (error: StackError) => void
 }
 
@@ -51,12 +51,12 @@ export interface MeasureOptions extends LoadTimes {
   readonly rounds: number
   /** Approximate duration of one arm in one round, used to estimate the remaining time. */
   readonly stepSeconds: number
-  /** Processes live on from round to round. */
+  /** Reuse processes between rounds. */
   readonly keep?: boolean
   readonly onProgress: OnProgress | undefined
 }
 
-/** @throws what an arm throws; the abort's reason. No process stays behind. */
+/** Leaves no process running. @throws any error from an arm, or the signal's abort reason */
 export async function measure(scenarios: readonly ArmsOf[], options: MeasureOptions): Promise<BenchFigure[]> {
   const { rounds, signal, stepSeconds, keep = false } = options
   const steps = scenarios.reduce((sum, { arms }) => sum + arms.length * rounds, 0)
@@ -68,7 +68,7 @@ export async function measure(scenarios: readonly ArmsOf[], options: MeasureOpti
     for (const part of [...arm.parts].reverse()) await part.stop()
     running.delete(arm)
   }
-  /** So that whatever waits for them fails; they are waited for at the end. */
+  /** Stops all processes, so that pending waits on them fail. Their exit is awaited at the end. */
   const interrupt = (): void => {
     for (const { parts } of running) for (const part of parts) void part.stop()
   }
@@ -104,7 +104,7 @@ export async function measure(scenarios: readonly ArmsOf[], options: MeasureOpti
           try {
             if (!left.has(arm)) await turn(scenario, arm, round)
           } catch (error) {
-            // Ctrl-C reaches the arms as well: that they ended is no error of theirs then.
+            // Ctrl-C also ends the arms' processes. Do not report that as their failure.
             signal?.throwIfAborted()
             if (arm.failed === undefined || !(error instanceof StackError)) throw error
             left.add(arm)

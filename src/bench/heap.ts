@@ -6,10 +6,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-/** A heap that grows by less for a packet stays as it is: what is left is compiled code, and the asking itself. */
+/** Heap growth in bytes per packet that still counts as none. It covers compiled code and the sampling itself. */
 export const HEAP_BYTES_MAX = 0.05
 
-/** One look at the heap of a process. */
+/** One sample of a process's heap. */
 export interface HeapState {
   /** Bytes in use: live objects and garbage that was not collected yet. */
   readonly usedBytes: number
@@ -17,17 +17,17 @@ export interface HeapState {
   readonly collections: number
 }
 
-/** Bytes of the heap by datagram or message. */
+/** Heap growth in bytes per datagram or message. */
 export interface HeapGrowth {
-  /** Live objects that stayed, after a collection: what grows without end. */
+  /** Bytes still live after a collection, that is, unbounded growth. */
   readonly keptPerPacket: number
-  /** All that was allocated, if there was no collection; at least that much otherwise. */
+  /** Bytes allocated. Exact if no collection ran, otherwise a lower bound. */
   readonly allocatedPerPacket: number
   readonly collections: number
   readonly packets: number
 }
 
-/** Watches the heap of this process from the moment it is made. */
+/** Monitors this process's heap, starting at construction. */
 export class HeapWatch {
   private collections = 0
   private readonly observer: PerformanceObserver
@@ -44,7 +44,7 @@ export class HeapWatch {
 
   /** Collects first, so that only live objects are seen. */
   async collected(): Promise<HeapState> {
-    // The second time takes what the first one made free: handles are closed a turn of the event loop later.
+    // Collect twice: handles freed by the first collection close one event loop turn later.
     for (let i = 0; i < 2; i++) {
       this.gc()
       await this.observed()
@@ -52,9 +52,9 @@ export class HeapWatch {
     return this.state()
   }
 
-  /** As it is. */
+  /** Samples the heap without collecting first. */
   async now(): Promise<HeapState> {
-    // Read before waiting: what the wait allocates is not the measured program's.
+    // Sample before waiting, so that the wait's allocations are not counted.
     const { usedBytes } = this.state()
     await this.observed()
     return { usedBytes, collections: this.collections }
@@ -75,9 +75,9 @@ export class HeapWatch {
 }
 
 /**
- * @param before - collected, before the packets
- * @param after - as it is, right after the packets
- * @param rest - collected, after that
+ * @param before - sample before the packets, after a collection
+ * @param after - sample right after the packets, without a collection
+ * @param rest - final sample, after a collection
  */
 export function heapGrowth(
   before: HeapState,
@@ -96,7 +96,7 @@ export function heapGrowth(
 
 const PAGE_BYTES = 4_096
 
-/** Memory of a process. @see proc_pid_statm(5) */
+/** Resident memory of a process, in bytes. @see proc_pid_statm(5) */
 export function residentBytes(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
 }

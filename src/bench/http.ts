@@ -1,6 +1,6 @@
 /**
- * `putnext bench http`: requests of HTTP/1.1 and HTTP/2, and calls of gRPC, to the same server on a node's stack and on the
- * kernel's sockets. The client is on the kernel's. Needs root and a TUN device.
+ * `putnext bench http`: sends HTTP/1.1, HTTP/2 and gRPC requests to the same server on a node's stack and on kernel
+ * sockets. The client uses kernel sockets. Needs root and a TUN device.
  */
 import { type CallKind, PORT_CALLS } from './calls.ts'
 import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
@@ -19,7 +19,7 @@ import type { BenchSite } from './site.ts'
 import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 import { requireWrk, runWrk } from './wrk.ts'
 
-/** One at a time; and many: of HTTP/1.1 on a connection each, else on one connection. */
+/** Requests in flight in the concurrent load. HTTP/1.1 uses a connection for each; the others share one. */
 const MANY = 50
 const ONE_RATE = 'calls/s, one at a time'
 const MANY_RATE = `calls/s, ${MANY} in flight`
@@ -46,7 +46,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
     title,
     parts: kind === 'http1' ? [server] : [server, client],
     run: async times => {
-      // V8 compiles for some ten thousand calls of gRPC, which one at a time takes longer than any warm-up.
+      // Concurrent load first: V8 keeps compiling for some ten thousand gRPC calls, too many for a serial warm-up.
       const many = await load(MANY, times)
       return { [ONE_RATE]: await load(1, times), [MANY_RATE]: many }
     },
@@ -75,7 +75,7 @@ const SCENARIOS: readonly BenchScenario[] = [
 ]
 
 /**
- * @throws StackError `ERR_NOT_FOUND` without wrk where it is needed, `ERR_BAD_ARGUMENT` for a scenario that is not there; see
+ * @throws StackError `ERR_NOT_FOUND` if wrk is needed but missing, `ERR_BAD_ARGUMENT` for an unknown scenario; see
  * {@link runScenarios}
  */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {

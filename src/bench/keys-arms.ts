@@ -1,4 +1,4 @@
-/** A store and etcd with many keys, each alone on a node: what they keep in memory, and how long they need to be there again. */
+/** Measures memory use and restart time of a single-node store and a single-node etcd with many keys. */
 import { join } from 'node:path'
 import type { Arm, ArmProcess } from './harness.ts'
 import { residentBytes } from './heap.ts'
@@ -9,7 +9,7 @@ import type { MembersPlace, StoreQuestion } from './store-end.ts'
 
 export const AGAIN = 'ms until it answers again'
 export const RESIDENT = 'MB resident'
-/** Until all keys are there, or are read again. */
+/** Timeout in ms for writing all keys, or for reloading them. */
 const LONG_MS = 600_000
 
 interface Kept extends ArmProcess {

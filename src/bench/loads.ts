@@ -1,4 +1,4 @@
-/** How calls are timed: one at a time, and several in flight, whatever carries them. */
+/** Load generators that time calls over any transport, one at a time or several in flight. */
 import { quantile } from './statistics.ts'
 
 export interface LoadSeconds {
@@ -17,20 +17,20 @@ export interface FlightResult {
   readonly gbitPerSecond: number
 }
 
-/** Makes one call, and is kept with the bytes of its result, or with nothing. */
+/** Makes one call. Resolves with the size of its result in bytes, or with nothing. */
 export type OneCall = () => Promise<unknown>
 
 const SAMPLES_MAX = 1_000_000
-/** Looking at the clock costs as much as a part of a call. */
+/** Calls between two clock reads. Reading the clock is a noticeable fraction of a call's cost. */
 const CALLS_PER_LOOK = 16
 
-/** @throws what a call throws */
+/** Times calls made one at a time. @throws any error from a call */
 export async function turns(call: OneCall, { seconds, warmupSeconds }: LoadSeconds): Promise<TurnsResult> {
   const samples = new Float64Array(SAMPLES_MAX)
   let count = 0
   const begin = performance.now() + warmupSeconds * 1_000
   const end = begin + seconds * 1_000
-  // A call that is slower than the whole time is measured all the same.
+  // Record at least one call, even if it outlasts the whole period.
   for (let at = performance.now(); (at < end && count < SAMPLES_MAX) || count === 0; ) {
     await call()
     const now = performance.now()
@@ -41,7 +41,7 @@ export async function turns(call: OneCall, { seconds, warmupSeconds }: LoadSecon
   return { p50Us: quantile(sorted, 0.5), p99Us: quantile(sorted, 0.99) }
 }
 
-/** Some callers, each of which calls again as soon as it was answered. @throws what a call throws */
+/** Runs `inFlight` callers, each calling again as soon as it gets a reply. @throws any error from a call */
 export async function flight(
   call: OneCall,
   inFlight: number,
@@ -59,7 +59,7 @@ export async function flight(
       if (typeof size === 'number') bytes += size
       else if (calls % CALLS_PER_LOOK !== 0) continue
       now = performance.now()
-      // Calls so slow that the first look after the warm-up is the last one are all counted.
+      // If the first clock read after the warm-up is already past the end, keep the warm-up's calls in the count.
       if (!isWarm && now >= begin && now < end) {
         isWarm = true
         ;[calls, bytes, startedAt] = [0, 0, now]
@@ -71,7 +71,7 @@ export async function flight(
   return { perSecond: calls / took, gbitPerSecond: (bytes * 8e-9) / took }
 }
 
-/** A plain function, called so often that the clock can see it; no compiler may take it away. */
+/** Times a plain function call, in batches long enough for the clock. The JIT must not optimize the call away. */
 export function localTurns({ seconds }: LoadSeconds): TurnsResult {
   const BATCH = 10_000
   const serve = [(value: number) => value + 1, (value: number) => value - 1]

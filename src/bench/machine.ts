@@ -3,7 +3,7 @@ import { cpus, loadavg, release, totalmem } from 'node:os'
 import { VERSION } from '../node/node.ts'
 import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
 
-/** Load per processor, before the measurement, above which something else was running. */
+/** Load average per processor, before the measurement, above which the machine counts as busy. */
 const IDLE_LOAD = 0.5
 
 export interface MachineInfo {
@@ -14,11 +14,11 @@ export interface MachineInfo {
   readonly architecture: string
   readonly node: string
   readonly putnext: string
-  /** Average over the last minute, when the measurement began. */
+  /** One-minute load average at the start of the measurement. */
   readonly load: number
-  /** The load says that others were working, too. */
+  /** Whether the load average shows that other processes were running. */
   readonly busy: boolean
-  /** ISO 8601. */
+  /** Start time in ISO 8601 format. */
   readonly startedAt: string
 }
 
@@ -39,7 +39,7 @@ export function describeMachine(): MachineInfo {
   }
 }
 
-/** Why figures may be worth less than they look. @param figures - by what they are called */
+/** Lists reasons why the figures may be unreliable. @param figures - pairs of name and summary */
 export function warningsOf(
   { busy, load }: MachineInfo,
   rounds: number,

@@ -1,6 +1,6 @@
 /**
- * `putnext bench mapreduce`: nodes of a lab count the words of a file, against programs of the shell on the same processors. Each candidate is a
- * command, timed from its start to its end, and its counts are compared. Needs root.
+ * `putnext bench mapreduce`: compares a word count on lab nodes with shell tools on the same processors. Each candidate
+ * is a command, timed from start to exit, and the counts must match. Needs root.
  */
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -27,7 +27,7 @@ const WORDS = 60_000
 const RATE = 'MiB/s'
 const JOB_RATE = 'MiB/s, without the start of the command'
 
-/** Words as often as in a language: the second one half as often as the first, and so on. */
+/** Writes text with Zipf word frequencies: the second word is half as frequent as the first, and so on. */
 function writeText(path: string): void {
   const random = new Prng(1)
   const letters = (): string => String.fromCharCode(97 + random.below(26))
@@ -127,7 +127,7 @@ function nodesArm(name: string, title: string, place: Place, check: (lines: stri
   }
   return {
     ...{ name, title, parts: [part] },
-    // Threads have started, as on nodes that have had a job before.
+    // Run one job first, so that the threads are already started.
     begin: async () => void (await job()),
     run: async ({ signal }) => {
       const began = performance.now()

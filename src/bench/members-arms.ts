@@ -1,4 +1,4 @@
-/** Three members that have one store, or one etcd, in one namespace, and clients of theirs. */
+/** Arms with a three-member store or etcd cluster and its clients, in one namespace. */
 
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -21,15 +21,15 @@ export const ETCD_PORT = 23_790
 const ETCD_PEER_PORT = 23_800
 /** Leaders stopped per round. Each is stopped `BEFORE_MS` after its clients start, which run for `TRIAL_SECONDS`. */
 const TRIALS = 10
-/** So that five rounds have two hundred. */
+/** Failover trials per round, so that five rounds give 200. */
 const QUICK_TRIALS = 40
 const BEFORE_MS = 200
 const TRIAL_SECONDS = 1.5
 export const MEAN = 'ms until the first success, mean'
 export const WORST = 'ms until the first success, worst'
-/** Under load, before anything is measured. */
+/** Seconds of warm-up under load before measuring. */
 const START_SECONDS = 6
-/** Until three processes have elected a leader. */
+/** Timeout in ms for the three members to elect a leader. */
 const READY_MS = 20_000
 
 export const commitsBy = (clients: number): string => `commits/s, ${counted(clients, 'client')}`
@@ -45,7 +45,7 @@ export const stackOf = ({ namespace }: PeerSite, number: number): StackOptions =
 export function memberSite(site: BenchSite, label: string): PeerSite {
   const place = site.namespace(label)
   setSysctl(place.shim, place.namespace, 'net.ipv4.ip_forward', 1)
-  // The kernel says for a node that has gone that it is not there, once a second by default: here one ends every other second.
+  // Lift the limit of one ICMP unreachable per second: this benchmark stops a node every other second.
   setSysctl(place.shim, place.namespace, 'net.ipv4.icmp_ratelimit', 0)
   return place
 }
@@ -63,7 +63,7 @@ async function measured(
     const patience = limitMsOf(times) + READY_MS
     return (await caller.ask<FlightResult>({ ...kind, clients, ...times }, patience)).perSecond
   }
-  // Members run for weeks, and V8 compiles what they do in their first seconds.
+  // Warm up: real members run for weeks, and V8 is still compiling in the first seconds.
   await perSecond(CLIENTS.at(-1)!, { seconds: START_SECONDS, warmupSeconds: 0 })
   const figures: Record<string, number> = {}
   for (const clients of CLIENTS)
@@ -96,7 +96,7 @@ const SLOW_SYNC_MS = 2
 export const slowMembersArm = (site: BenchSite): Arm =>
   storesArm(site, 'slow', `with ${SLOW_SYNC_MS} ms more for each sync`, 'members', { syncMs: SLOW_SYNC_MS })
 
-/** The same members, asked as etcd is. */
+/** The arm that uses our members through etcd's gRPC API. */
 export const grpcArm = (site: BenchSite): Arm =>
   storesArm(site, 'grpc', 'Putnext stores, by the interface of etcd', 'grpc')
 
@@ -112,11 +112,11 @@ function storesArm(
   return { name, title, parts: [...members, caller], run }
 }
 
-/** Ends the leader again and again. */
+/** The arm that repeatedly stops the leader. */
 export const failoverArm = (site: BenchSite, name: string, title: string): Arm =>
   endingLeaders(storesOf(site, `lost${name}`), name, title)
 
-/** The same, more often. @param electionMs - as in `services.store` */
+/** Like `failoverArm`, with more trials. @param electionMs - as in `services.store` */
 export const quickFailoverArm = (site: BenchSite, name: string, title: string, electionMs: number): Arm =>
   endingLeaders(storesOf(site, `lost${name}`, { electionMs }), name, title, QUICK_TRIALS)
 
@@ -153,7 +153,7 @@ export class EtcdProcess implements ArmProcess {
   private readonly count: number
   private child: ChildProcess | null = null
 
-  /** @param count - of all members */
+  /** @param count - number of members in the cluster */
   constructor(place: PeerSite, number: number, folder: string, count = MEMBERS) {
     this.count = count
     this.place = place
@@ -190,11 +190,11 @@ export class EtcdProcess implements ArmProcess {
   }
 }
 
-/** Debian's etcd on the kernel's loopback, asked by a client of gRPC that is faster than it. */
+/** Debian's etcd on the kernel's loopback, driven by a gRPC client fast enough to saturate it. */
 function etcdsOf(site: BenchSite, label: string): Members {
   const place = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
-  // Its files stay from round to round, as those of our stores do.
+  // Keep etcd's files between rounds, as for our stores.
   const members = numbers.map(
     number => new EtcdProcess(place, number, join(site.directory, `${label}${number}`)),
   )

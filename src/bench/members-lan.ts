@@ -1,4 +1,6 @@
-/** Three stores that agree, on Ethernet links as a lab has them and over TUN devices; all next to each other, or one behind a node that routes. */
+/**
+ * Three replicated stores, over lab-style Ethernet links or TUN devices. All are neighbours, or one is behind a router.
+ */
 import { join } from 'node:path'
 import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult } from './loads.ts'
@@ -11,9 +13,9 @@ import { cable } from './wire-arms.ts'
 
 const CLIENTS = 256
 export const LAN_FIGURE = commitsBy(CLIENTS)
-/** Members run for weeks, and V8 compiles what they do in their first seconds. */
+/** Warm-up in seconds. Real members run for weeks, and V8 is still compiling in the first seconds. */
 const WARM_SECONDS = 6
-/** Until three processes have elected a leader. */
+/** Timeout in ms for the three members to elect a leader. */
 const READY_MS = 20_000
 const DEVICE = 'eth0'
 const NEAR_ROUTER = '10.79.1.254'
@@ -43,7 +45,7 @@ function armOf(
 ): Arm {
   return {
     ...{ name, title, parts: [...members, caller] },
-    // Which member leads decides how much passes the router, and elections have no favourite.
+    // Fix the leader: any member could win an election, and the winner determines the traffic through the router.
     begin: () => caller.ask({ ask: 'lead', addresses }, READY_MS),
     run: async times => {
       await commits(caller, addresses, { ...times, seconds: WARM_SECONDS, warmupSeconds: 0 })
@@ -58,7 +60,10 @@ export function tunMembersArm(site: BenchSite): Arm {
   return armOf('tun', 'three stores over TUN devices', members, caller, addresses)
 }
 
-/** The same with what {@link lanMembersArm} has more: one is in a namespace of its own, which a Putnext node joins to the others. */
+/**
+ * The TUN counterpart of {@link lanMembersArm}: one member has its own namespace, routed to the others by a Putnext
+ * node.
+ */
 export function routedTunMembersArm(site: BenchSite): Arm {
   const near = memberSite(site, 'tunnear')
   const behind = memberSite(site, 'tunbehind')
@@ -97,7 +102,7 @@ const tunTo = ({ namespace }: PeerSite, name: string, net: string, beyond: strin
   kernel: { addresses: [`${net}.1/24`], routes: [{ to: beyond, via: `${net}.2` }] },
 })
 
-/** Stacks on one Ethernet segment, which is a bridge of the kernel's. */
+/** An Ethernet segment for stacks, implemented as a kernel bridge. */
 class Segment {
   private readonly site: BenchSite
   private readonly label: string
@@ -110,7 +115,7 @@ class Segment {
     site.control(this.fabric.namespace, control => control.createBridge('lan', { up: true }))
   }
 
-  /** A namespace with an interface on it. */
+  /** Creates a namespace with an interface on this segment. */
   place(name: string): PeerSite {
     const { fabric, label, site } = this
     const place = site.namespace(`${label}${name}`)

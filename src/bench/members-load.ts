@@ -1,4 +1,4 @@
-/** Clients of three members: each puts one key after the other. */
+/** Clients of a three-member store. Each puts keys one at a time. */
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { kernelHost } from '../kernel/index.ts'
@@ -17,17 +17,17 @@ import { putter } from './store-local.ts'
 const VALUE_BYTES = 256
 const VALUE = new Uint8Array(VALUE_BYTES).fill(0x78)
 const KEYS = 10_000
-/** A connection serves so many clients. */
+/** Number of clients that share a connection. */
 const CLIENTS_A_CONNECTION = 100
 const RETRY_MS = 20
 const TRIES_MAX = 20_000
-/** Changes of a transaction that fills a store, and transactions at the same time. */
+/** When filling a store: changes per transaction, and concurrent transactions. */
 const FILLED_AT_ONCE = 100
 const FILLERS = 8
-/** Entries that are on their way to a member that has all. */
+/** A member counts as caught up if it lags by fewer entries than this. */
 const BEHIND_MAX = 1_000
 
-/** @returns which of them leads */
+/** @returns the index of the leader */
 export async function memberLeader(host: SocketHost, addresses: readonly string[]): Promise<number> {
   const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
   const { members } = await group.members()
@@ -35,7 +35,7 @@ export async function memberLeader(host: SocketHost, addresses: readonly string[
   return addresses.indexOf(members.find(({ leads }) => leads)?.address ?? '')
 }
 
-/** Has the first of them lead. */
+/** Makes the first member the leader. */
 export async function leadByFirst(host: SocketHost, addresses: readonly string[]): Promise<void> {
   await foundMembers(host, addresses)
   const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
@@ -51,7 +51,7 @@ export async function memberPuts(host: SocketHost, addresses: readonly string[])
   return putter(store, KEYS, VALUE_BYTES)
 }
 
-/** Puts so many keys, some in each transaction. */
+/** Puts `keys` keys, several per transaction. */
 export async function fillMembers(
   host: SocketHost,
   addresses: readonly string[],
@@ -80,7 +80,7 @@ export async function hasAll(
   return found !== undefined && found.behind < BEHIND_MAX
 }
 
-/** Makes one store of them, the first time. */
+/** Founds a store with these members, unless it already exists. */
 export async function foundMembers(host: SocketHost, addresses: readonly string[]): Promise<void> {
   const [first, ...others] = addresses.map(address => ({ address, port: STORE_PORT }))
   try {
@@ -124,7 +124,7 @@ export function etcdPutsAnywhere(ports: readonly number[]): OneCall {
   }
 }
 
-/** A member that has no leader keeps its clients waiting. */
+/** Timeout per request in ms, because a member without a leader leaves requests pending. */
 const PATIENCE_MS = 50
 
 async function withinTime<T>(answer: Promise<T>): Promise<T> {
@@ -135,7 +135,7 @@ async function withinTime<T>(answer: Promise<T>): Promise<T> {
   return Promise.race([answer, late]).finally(() => clearTimeout(timer))
 }
 
-/** Puts by gRPC, of a member that leads, which spares etcd a way. */
+/** Puts keys over gRPC directly to the leader, which saves etcd a hop. */
 export async function grpcPuts(
   host: SocketHost,
   members: readonly MemberAddress[],
@@ -156,7 +156,7 @@ const grpcPut = (key: string): RequestOp => ({
   ...{ requestRange: null, requestDeleteRange: null, requestTxn: null },
 })
 
-/** Puts so many keys, some in each transaction. */
+/** Puts `keys` keys, several per transaction. */
 export async function grpcFill(
   host: SocketHost,
   members: readonly MemberAddress[],
@@ -192,7 +192,7 @@ export async function grpcGet(
   if (kvs.length !== 1) throw new Error('a key is missing')
 }
 
-/** Resolves when every member has applied what the others have. */
+/** Resolves when all members have the same applied index. */
 export async function grpcSettled(host: SocketHost, members: readonly MemberAddress[]): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const applied = await Promise.all(members.map(place => appliedAt(host, place)))
@@ -202,7 +202,7 @@ export async function grpcSettled(host: SocketHost, members: readonly MemberAddr
   throw new Error('a member does not catch up')
 }
 
-/** @returns NaN if it does not answer */
+/** @returns the member's applied index, or NaN if it does not answer */
 async function appliedAt(host: SocketHost, place: MemberAddress): Promise<number> {
   try {
     const client = await GrpcClient.connect(host, place)
@@ -226,7 +226,7 @@ export async function grpcLeader(
         client.close()
         if (leader !== 0n && leader === header?.memberId) return place
       } catch {
-        // It is starting.
+        // The member is still starting.
       }
     await delay(RETRY_MS)
   }

@@ -1,4 +1,4 @@
-/** The program of a measurement, over whatever gives it connections as `TcpConnection` has them. */
+/** The sending program of a benchmark. Works with any connection that has the `TcpConnection` interface. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import type { TcpConnection } from '../socket/tcp-endpoint.ts'
@@ -26,7 +26,7 @@ type ProgramConnection = Pick<
   | 'onClosed'
 >
 
-/** How the program gives its bytes away: as messages, by a call that copies them, or as its own memory. */
+/** How the program sends: as messages, by a copying write, or by handing over its own memory. */
 export type Way = 'messages' | 'write' | 'owned'
 
 export interface MessageSender {
@@ -37,21 +37,21 @@ export interface MessageSender {
 
 /** Operations that a measurement needs from a program. */
 export interface MeasuredProgram {
-  /** Sends messages of one size on some connections, until it is stopped. */
+  /** Sends messages of one size on `connections` connections until stopped. */
   send(bytes: number, way: Way, connections: number): Promise<MessageSender>
   /** Transfers known bytes and has the other end report their digest. */
   check(): Promise<CopiesCheck>
-  /** One byte at a time, there and back. @returns microseconds, ascending */
+  /** Bounces one byte back and forth. @returns round-trip times in microseconds, ascending */
   pingpong(startAt: number, seconds: number): Promise<Float64Array>
 }
 
-/** In front of the first measurement; an arm that is stuck says so. */
+/** Timeout in ms for the check before the first measurement, so that a stuck arm fails with an error. */
 const CHECK_TIMEOUT_MS = 20_000
-/** For a connection: the fourth SYN goes after 7 seconds, and what lets none of them pass lets nothing pass. */
+/** Connect timeout in ms. The fourth SYN is sent after 7 seconds; a path that drops all four is dead. */
 const CONNECT_TIMEOUT_MS = 10_000
-/** Round trips of one measurement that are kept. */
+/** Maximum round-trip samples kept per measurement. */
 const SAMPLES_MAX = 1_000_000
-/** Bytes of the program's own memory that are sent in turn. */
+/** Size in bytes of the program's own buffer, which is sent in rotation. */
 const PATTERN_BYTES = 4 * 1024 * 1024
 const MICROSECONDS = 1_000
 
@@ -64,9 +64,9 @@ export class MessageProgram implements MeasuredProgram {
   private readonly bulk: ProgramConnection[] = []
 
   /**
-   * @param connect - opens a connection to a port of the other end; what is written before it is there waits
-   * @param partBytes - of each block of a message at most
-   * @param messagesMax - that are sent in turn; as many as no cache holds by default
+   * @param connect - opens a connection to a port on the peer; writes are queued until it is established
+   * @param partBytes - maximum message bytes per block
+   * @param messagesMax - number of messages sent in rotation; by default more than fit in the CPU caches
    */
   constructor(
     arena: Arena,
@@ -95,7 +95,7 @@ export class MessageProgram implements MeasuredProgram {
       for (const connection of used) connection.onWritable = null
       for (const source of sources) source.close()
     }
-    // The buffer grows meanwhile, and differs from stream to stream.
+    // Exclude buffered bytes: the send buffer grows during the load and differs between streams.
     const arrived = (connection: ProgramConnection): number => {
       const info = connection.info()
       return connection.bytesWritten - (info === null ? 0 : info.unackedBytes + info.notSentBytes)
@@ -123,7 +123,7 @@ export class MessageProgram implements MeasuredProgram {
     return { more, close }
   }
 
-  /** Waits for blocks that are still on their way with what was sent before. */
+  /** Builds a message pool, waiting if earlier messages still hold the blocks. */
   private async pool(bytes: number): Promise<MessagePool> {
     for (const end = performance.now() + CHECK_TIMEOUT_MS; ; ) {
       const pool = MessagePool.fill(this.arena, bytes, this.pattern, this.partBytes, this.messagesMax)
@@ -196,9 +196,9 @@ export class MessageProgram implements MeasuredProgram {
     return { bytes: digest.bytes, sent: digest.text(), arrived: text }
   }
 
-  /** A message of the first of `sizes`, counted in. @returns null if there are no blocks for it now */
+  /** Builds a message of size `sizes[0]` and adds it to the digest. @returns null if no blocks are free */
   private checkedMessage(sizes: readonly number[], digest: Digest): Mblk | null {
-    // Each begins elsewhere, so that one in the place of another is seen.
+    // Start each message at a different offset, so that swapped messages are detected.
     const from = this.pattern.subarray((sizes.length * 997) & ~3)
     const pool = MessagePool.fill(this.arena, sizes[0]!, from, this.partBytes, 1)
     if (pool === null) return null

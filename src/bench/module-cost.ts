@@ -3,7 +3,7 @@ import type { CopiesResult } from './copies-result.ts'
 import { digits, rangeText } from './numbers.ts'
 import { compareCommon, type Ratio, ROUNDS_MIN } from './statistics.ts'
 
-/** @returns null for a run without one */
+/** @returns null if the run had no user module */
 export function moduleCost({ arms, comparisons, mode }: CopiesResult): string | null {
   const found = comparisons.find(({ arm, against }) => arm === 'own' && against === 'g')
   if (found === undefined) return null

@@ -1,6 +1,6 @@
 /**
- * `putnext bench modules`: what a module in the way of a message costs, and the calls on messages. In process, without
- * a device: streams with 0 to 16 modules that do nothing, and the slope of the price over their number.
+ * `putnext bench modules`: measures the cost of a module on a message's path, and of message operations. Runs in
+ * process without a device, on streams with 0 to 16 no-op modules, and fits the cost per module.
  */
 import { StackError } from '../base/errors.ts'
 import { discardDriver } from '../driver/null.ts'
@@ -21,11 +21,11 @@ import { type BenchRequirement, byMedian, overRounds } from './requirements.ts'
 import { fitLine, type Summary, summarizeSamples } from './statistics.ts'
 
 export interface ModulesBenchOptions {
-  /** 7 by default, fewer than 5 decide nothing. */
+  /** Number of rounds. Default: 7. Fewer than 5 are inconclusive. */
   readonly rounds?: number
   /** Duration of each point in a round; 0.2 by default. */
   readonly seconds?: number
-  /** Messages around which the heap is looked at in each round; 1,000,000 by default. */
+  /** Messages sent between the two heap samples of each round. Default: 1,000,000. */
   readonly heapMessages?: number
   readonly signal?: AbortSignal
   readonly onProgress?: OnProgress
@@ -36,14 +36,16 @@ export interface ModulesReport {
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
-  /** Nanoseconds for a message from the head through so many modules to a driver that frees it, with its allocation. */
+  /**
+   * Nanoseconds to allocate a message and pass it from the head through `modules` modules to a driver that frees it.
+   */
   readonly points: readonly { readonly modules: number; readonly nanoseconds: Summary }[]
-  /** Nanoseconds for each module: the slope of a straight line through the points, by round. */
+  /** Nanoseconds per module: the slope of a line fitted to `points`, per round. */
   readonly slope: Summary
   readonly operations: readonly { readonly name: string; readonly nanoseconds: Summary }[]
   /** The code that copies bytes: the shim from 256 bytes on, or portable code. */
   readonly memory: 'shim' | 'portable'
-  /** Through all 16 modules, by round. */
+  /** Heap growth with all 16 modules, per round. */
   readonly heap: readonly HeapGrowth[]
   readonly requirements: readonly BenchRequirement[]
   readonly warnings: readonly string[]
@@ -55,15 +57,15 @@ const MODULE_COUNTS = [0, 1, 2, 4, 8, 16] as const
 const PAYLOAD_BYTES = 64
 const ARENA_BYTES = 8 * 1024 * 1024
 const MODULE_NANOSECONDS_MAX = 10
-/** A measurement between two looks at the clock takes about that long. */
+/** Target time between two clock reads, in ms. */
 const SLICE_MS = 4
-/** Before anything counts, or as long as a point if that is shorter. */
+/** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
 const HEAP_MESSAGES = 1_000_000
 
 type Repeated = (count: number) => void
 
-/** @throws the abort's reason; StackError `ERR_BAD_ARGUMENT` */
+/** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
 export async function run(options: ModulesBenchOptions = {}): Promise<ModulesReport> {
   const { rounds = ROUNDS, seconds = SECONDS, heapMessages = HEAP_MESSAGES, signal, onProgress } = options
   if (!(rounds >= 1) || !(seconds > 0))
@@ -98,7 +100,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       },
     }
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
-    // Twice, since the code for the first stream is made before the call sites have met the others.
+    // Warm up twice: V8 compiles for the first stream before the call sites have seen the other streams.
     const warmUp = { ...times, rounds: 2, seconds: Math.min(WARMUP_SECONDS, seconds) }
     await measure([{ name: 'warm-up', arms }], warmUp)
     longest(heapMessages)
@@ -163,7 +165,7 @@ const sender =
     }
   }
 
-/** Something that is done many times, and its nanoseconds each time; the event loop has its turn between the slices. */
+/** An arm that repeats an operation and reports nanoseconds per repetition. Yields to the event loop between slices. */
 function priced(name: string, repeat: Repeated): Arm {
   let count = 64
   const run: Arm['run'] = async ({ seconds, signal }) => {

@@ -22,16 +22,16 @@ export const REPORTED = 'ms to the last watcher'
 const SLOWEST = 'slowest ms'
 
 const WATCHERS = 100
-/** Stores run for weeks, and V8 compiles what both ends do in their first changes. */
+/** Number of warm-up changes. Real stores run for weeks, and V8 is still compiling during the first changes. */
 const WARM_CHANGES = 200
-/** Each takes a moment, and much more on a busy machine. */
+/** Extra timeout in ms for the warm-up changes, which are much slower on a busy machine. */
 const WARM_MS = 60_000
 const SERVICES = 50
 const DOMAIN = 'lan'
 const DEVICE = 'eth0'
 const CLIENT = '10.80.1.1'
 const SERVER = '10.80.1.2'
-/** Until a server answers for all services. */
+/** Timeout in ms for a server to resolve all services. */
 const READY_MS = 20_000
 const RETRY_MS = 100
 

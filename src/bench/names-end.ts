@@ -1,6 +1,6 @@
 /**
- * The watching process of `bench names`: many clients on a stack of ours, each with a connection of its own to the store of names, and one
- * entry that changes. Started by `processes.ts` with its description as the only argument.
+ * The watcher process of `bench names`: many clients on a Putnext stack, each with its own connection to the name
+ * store, watch one changing entry. Started by `processes.ts` with its options as the only argument.
  */
 
 import { setTimeout as delay } from 'node:timers/promises'
@@ -17,10 +17,10 @@ export interface NamesEndOptions {
   readonly watchers: number
 }
 
-/** Changes one after the other, for so long. */
+/** Requests consecutive changes for `seconds`. */
 export interface NamesQuestion {
   readonly seconds: number
-  /** At least so many. */
+  /** Minimum number of changes. */
   readonly changes: number
 }
 
@@ -28,7 +28,7 @@ export interface NamesQuestion {
 export type NotifyTimes = readonly number[]
 
 const SERVICE = 'watched'
-/** Between two changes: services do not change all the time. */
+/** Pause between changes in ms, since real services do not change constantly. */
 const PAUSE_MS = 20
 
 const { address, stack, watchers } = JSON.parse(process.argv[2]!) as NamesEndOptions

@@ -26,10 +26,10 @@ const WRITE = 'MB/s written'
 const READ = 'MB/s read'
 const COPIES = 'user-space copies of a byte read'
 const LEAST = 1.5
-/** For each copy, on a busy machine. */
+/** Timeout per copy in ms, long enough for a busy machine. */
 const PATIENCE_MS = 300_000
 const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs' }
-/** Copied there and back before a round counts: V8 compiles meanwhile, and every server opens what it needs. */
+/** Round-trip copies before measuring, so that V8 compiles and each server opens its resources. */
 const WARM_UP_COPIES = 10
 /** Size of the warm-up file, as a fraction of the measured file. */
 const WARM_UP_PART = 1 / 10
@@ -55,8 +55,8 @@ function processorMs(pid: number | 'self'): { readonly own: number; readonly chi
 }
 
 /**
- * Memory for the next file. A hypervisor takes back what is free, and gives it again page by page, slower than any server writes: so it is held until the copy
- * that needs it begins.
+ * Reserves memory for the next file until its copy starts. A hypervisor reclaims free memory and returns it page by
+ * page, more slowly than any server writes.
  */
 class Reserve {
   private readonly path: string
@@ -75,7 +75,10 @@ class Reserve {
     closeSync(file)
   }
 
-  /** The kernel keeps what is freed for the processor that freed it. @param place - whose processor needs it next */
+  /**
+   * Frees the memory on the processor that needs it next, because the kernel keeps freed pages per processor.
+   * @param place - selects that processor
+   */
   async release(place: PeerSite): Promise<void> {
     await outputIn(place, 'rm', ['-f', this.path], PATIENCE_MS, undefined)
   }
@@ -90,7 +93,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
   ) as [Reserve, Reserve]
   const copy = (from: string, to: string, signal: AbortSignal | undefined): Promise<string> =>
     outputIn(client, 'nfs-cp', [from, to], PATIENCE_MS, signal)
-  /** @param doing - as figures name it */
+  /** @param doing - the operation's name in the figures */
   const timed = async (
     doing: string,
     from: string,
@@ -132,7 +135,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
         const before = await copied?.()
         const read = await timed('read', url('copy'), back, forBack, 'near', times)
         const after = await copied?.()
-        // To a thousandth: the server copies the file's handle out of each call.
+        // Round to a thousandth, to hide the file handle that the server copies from each call.
         const copies =
           before === undefined ? {} : { [COPIES]: Math.round((1_000 * (after! - before)) / bytes) / 1_000 }
         return { ...written, ...read, ...copies }
@@ -219,7 +222,7 @@ const scenario = (bytes: number): BenchScenario => ({
   },
 })
 
-/** @throws StackError `ERR_NOT_FOUND` without the programs that it needs; see {@link runScenarios} */
+/** @throws StackError `ERR_NOT_FOUND` if a required program is missing; see {@link runScenarios} */
 export async function run(options: ScenarioOptions & { readonly bytes?: number } = {}): Promise<TcpReport> {
   const { bytes = BYTES } = options
   for (const [program, packages] of Object.entries(PROGRAMS))

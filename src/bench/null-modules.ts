@@ -1,6 +1,6 @@
 /**
- * Sixteen modules that do nothing, each with code of its own: were they one, V8 would inline it where streams of real
- * modules have a call through a table.
+ * Sixteen no-op modules, each with its own code. V8 would inline shared code, whereas real modules need an indirect
+ * call.
  */
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../streams/module.ts'
@@ -9,7 +9,7 @@ import type { Queue } from '../streams/queue.ts'
 
 type Q = Queue<null>
 
-// Written out on purpose: each arrow is one function to the compiler, where a factory would make one for all.
+// Repeated on purpose: V8 compiles each arrow separately, but closures from a factory would share code.
 const PUTS: readonly PutProcedure<null>[] = [
   (q: Q, mp: Mblk) => putnext(q, mp),
   (q: Q, mp: Mblk) => putnext(q, mp),

@@ -1,8 +1,8 @@
-/** Numbers as reports write them: three digits, so that a column of them can be read down. */
+/** Number formatting for reports: three significant digits, so that columns are easy to scan. */
 
 const DIGITS = 3
 
-/** `0`, `0.0821`, `2.70`, `113`, `3,190`; what is whole stays so, what is no number is `?`. */
+/** Formats as `0`, `0.0821`, `2.70`, `113` or `3,190`. Integers get no decimals; non-finite values become `?`. */
 export function digits(value: number): string {
   if (!Number.isFinite(value)) return '?'
   const size = Math.abs(value)
@@ -13,7 +13,7 @@ export function digits(value: number): string {
   return size < 1e-4 ? value.toExponential(DIGITS - 1) : value.toPrecision(DIGITS)
 }
 
-/** `12.3 to 14.0`, or `12.3` where both ends read alike. */
+/** Formats a range as `12.3 to 14.0`, or as `12.3` if both ends round to the same text. */
 export function rangeText(min: number, max: number): string {
   const [low, high] = [digits(min), digits(max)]
   return readAlike(min, max) ? low : `${low} to ${high}`
@@ -25,7 +25,7 @@ const readAlike = (one: number, other: number): boolean =>
   Number.isFinite(other) &&
   Number(one.toPrecision(DIGITS)) === Number(other.toPrecision(DIGITS))
 
-/** The same for a narrow column: `12.3–14.0`; nothing where both ends read alike. */
+/** Formats a range for a narrow column: `12.3–14.0`. Empty if both ends round to the same text. */
 export function narrowRange(min: number, max: number): string {
   if (readAlike(min, max)) return ''
   return min < 0 ? rangeText(min, max) : rangeText(min, max).replace(' to ', '–')

@@ -1,4 +1,4 @@
-/** The calls on messages that `bench modules` prices, each as a loop over messages that are there already. */
+/** The message operations that `bench modules` times, each as a loop over preallocated messages. */
 import { assert } from '../base/assert.ts'
 import { IPV4_HEADER_SIZE } from '../base/wire.ts'
 import { discardDriver } from '../driver/null.ts'
@@ -21,12 +21,12 @@ import { getq, putq } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 
-/** One thing that is priced. */
+/** An operation to be timed. */
 export interface PricedOperation {
   readonly name: string
-  /** Name of an operation that is done on the way and taken off the price, if there is one. */
+  /** Name of another operation that this one includes. Its cost is subtracted. */
   readonly less?: string
-  /** Does it `count` times. */
+  /** Runs the operation `count` times. */
   readonly run: (count: number) => void
 }
 
@@ -86,7 +86,9 @@ function dupChain(mp: Mblk, count: number): void {
   for (let i = 0; i < count; i++) freemsg(dupmsg(mp)!)
 }
 
-/** As TCP cuts segments off what waits: a view of the rest, and both trimmed; undone by freeing it. */
+/**
+ * Splits a block as TCP splits queued data: makes a view of the rest and trims both. Then frees the view to undo it.
+ */
 function split(mp: Mblk, count: number): void {
   const { wptr } = mp
   const middle = mp.rptr + (PAYLOAD_BYTES >> 1)
@@ -114,7 +116,7 @@ function trim(mp: Mblk, count: number): void {
   }
 }
 
-/** A header of 20 bytes with data behind it. */
+/** Builds a chain of a 20-byte header followed by data. */
 function makeChain(arena: Arena): Mblk {
   const head = filled(arena, IPV4_HEADER_SIZE)
   linkb(head, filled(arena, PAYLOAD_BYTES))

@@ -1,4 +1,4 @@
-/** The measuring peers of `native-shims/bench`, and ping(8): started inside a namespace, their one line of JSON read. */
+/** Runs the peers of `native-shims/bench` and ping(8) inside a namespace, and reads the peers' one-line JSON output. */
 import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -13,14 +13,14 @@ import { type LoadTimes, limitMsOf } from './harness.ts'
 import { type End, onProcessor } from './placement.ts'
 import type { OnProgress } from './progress.ts'
 
-/** The device, and the kernel's side and the far side of it, in every namespace that has only one. */
+/** Device name, kernel address and far address, in every namespace with a single device. */
 export const TUN = 'tun0'
 export const NEAR = '10.77.1.1'
 export const FAR = '10.77.1.2'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const BUILD_SCRIPT = 'scripts/build-peers'
-/** Microseconds that peers in C look for the next packet before they sleep, at least as long as the loop of a node does. */
+/** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
@@ -29,7 +29,10 @@ export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
 
 export const peerPath = (name: PeerProgram): string => `${ROOT}build/peers-bin/${name}`
 
-/** Compiles the peers if a source is newer; says so where that takes long. @throws StackError `ERR_NOT_FOUND` if they are not there and cannot be made */
+/**
+ * Compiles the peers if a source is newer, and reports progress if that will be slow.
+ * @throws StackError `ERR_NOT_FOUND` if the peers are missing and cannot be built
+ */
 export async function buildPeers(onProgress?: OnProgress): Promise<void> {
   if (!PEERS.every(name => existsSync(peerPath(name))))
     onProgress?.('compiling the programs in C that take part: only this once')
@@ -54,10 +57,13 @@ export interface PeerSite {
   readonly end?: End
 }
 
-/** The same place on an end's own processor. */
+/** Returns `place` pinned to the processor of `end`. */
 export const atEnd = (place: PeerSite, end: End): PeerSite => ({ ...place, end })
 
-/** A new process is in the namespace of the thread that makes it. @param place - null for where this process is */
+/**
+ * Spawns a process in a namespace, which it inherits from the spawning thread.
+ * @param place - null for this process's namespace
+ */
 export function spawnIn(
   place: PeerSite | null,
   command: string,
@@ -74,7 +80,7 @@ interface Ended {
   readonly stderr: string
 }
 
-/** Runs a program to its end; it is killed when `signal` is aborted or the time is over. */
+/** Runs a program to completion. Kills it on timeout or when `signal` is aborted. */
 async function runIn(
   place: PeerSite | null,
   command: string,
@@ -107,7 +113,7 @@ async function textOf(stream: NodeJS.ReadableStream): Promise<string> {
   return text
 }
 
-/** Runs a program to its end. @returns what it printed @throws StackError `ERR_HOST` if it failed */
+/** Runs a program to completion. @returns its output @throws StackError `ERR_HOST` if it failed */
 export async function outputIn(
   place: PeerSite,
   command: string,
@@ -149,8 +155,8 @@ export interface PingResult {
 }
 
 /**
- * `ping -f`: each request as soon as the last one is answered.
- * @returns null if there is no ping(8) that floods
+ * Runs `ping -f`, which sends each request as soon as the previous one is answered.
+ * @returns null if no ping(8) with flood mode is available
  */
 export async function floodPing(
   place: PeerSite,
@@ -166,7 +172,7 @@ export async function floodPing(
   return parsed === null ? null : { address, ...parsed }
 }
 
-/** @param text - the output of ping(8) of iputils @returns null if that is not what it is */
+/** @param text - the output of iputils ping(8) @returns null if the text is not in that format */
 export function parsePing(text: string): Omit<PingResult, 'address'> | null {
   const match = /^(\d+) packets transmitted, (\d+) received/m.exec(text)
   if (match === null) return null

@@ -1,12 +1,12 @@
 /**
- * Where the two ends of a measurement run. Left to itself the scheduler moves a woken receiver to its waker's processor or away from it,
- * and rounds differ by up to three times; so each end has a processor of its own, in every arm.
+ * Pins each end of a measurement to its own processor, in every arm. Otherwise the scheduler moves a woken receiver to
+ * or from its waker's processor, and rounds differ by up to a factor of three.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { findProgram } from '../host/privilege.ts'
 
-/** The measuring end, or the left one of two; and the measured end, or the right one. */
+/** `near` is the measuring end, or the left of a pair. `far` is the measured end, or the right. */
 export type End = 'near' | 'far'
 
 interface Placement {
@@ -16,7 +16,7 @@ interface Placement {
 
 let placement: Placement | null | undefined
 
-/** @returns null where there is one processor, or no taskset(1): the scheduler decides then */
+/** @returns null if there is only one processor or no taskset(1), which leaves placement to the scheduler */
 export function placementOf(): Placement | null {
   if (placement === undefined) placement = choose(readFileSync('/proc/self/status', 'utf8'))
   return placement
@@ -38,7 +38,7 @@ export function parseProcessors(status: string): readonly number[] {
   })
 }
 
-/** The command that runs another one on an end's processor. */
+/** Wraps a command so that it runs on the processor of `end`. */
 export function onProcessor(
   end: End | undefined,
   command: string,
@@ -48,13 +48,13 @@ export function onProcessor(
   return chosen === null ? [command, args] : ['taskset', ['-c', String(chosen[end!]), command, ...args]]
 }
 
-/** Moves a process that runs already, with all its threads. */
+/** Pins a running process and all its threads to the processor of `end`. */
 export function moveTo(end: End, pid: number): void {
   const chosen = placementOf()
   if (chosen !== null) execFileSync('taskset', ['-a', '-p', '-c', String(chosen[end]), String(pid)])
 }
 
-/** For the report. */
+/** Describes the processor placement for the report. */
 export function describePlacement(): string {
   const chosen = placementOf()
   return chosen === null

@@ -1,4 +1,4 @@
-/** The processes of a measurement: started in namespaces, asked, and ended. */
+/** Starts, queries and stops the processes of a measurement in their namespaces. */
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -20,7 +20,7 @@ import { type End, moveTo } from './placement.ts'
 import type { StoreEndOptions, StoreQuestion } from './store-end.ts'
 
 const START_TIMEOUT_MS = 15_000
-/** A store reads all that it has before it answers: gigabytes, on a busy machine. */
+/** Start timeout of a store, in ms. It loads all its data first, possibly gigabytes on a busy machine. */
 const STORE_START_TIMEOUT_MS = 300_000
 const END_TIMEOUT_MS = 5_000
 const STDERR_TAIL_BYTES = 2_000
@@ -45,7 +45,7 @@ abstract class Process implements ArmProcess {
     return child
   }
 
-  /** Waits for something of the process. @throws StackError `ERR_HOST` with what it said, if it ends or takes too long */
+  /** Awaits `wanted`. @throws StackError `ERR_HOST` with the process's output if it exits or times out first */
   protected async orEnd<T>(wanted: Promise<T>, timeoutMs = START_TIMEOUT_MS): Promise<T> {
     const controller = new AbortController()
     const { signal } = controller
@@ -64,7 +64,7 @@ abstract class Process implements ArmProcess {
     }
   }
 
-  /** Asks it to end, and ends it if it does not. Harmless if it has ended, or was never there. */
+  /** Asks the process to exit, and kills it if it does not. Does nothing if it is not running. */
   stop(): Promise<unknown> {
     if (this.child !== null) this.ended = endChild(this.child)
     this.child = null
@@ -82,9 +82,9 @@ export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SI
   clearTimeout(timer)
 }
 
-/** One that answers by message. */
+/** A process that answers requests over its message channel. */
 abstract class AskedProcess<Question extends object | string> extends Process {
-  /** @throws StackError `ERR_HOST` with what it said */
+  /** @throws StackError `ERR_HOST` with the process's output */
   async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
     const reported = this.answer(timeoutMs)
     this.child!.send(question)
@@ -107,7 +107,7 @@ class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
   private readonly options: object
   private readonly startTimeoutMs: number
 
-  /** @param place - null for where this process is */
+  /** @param place - null for this process's namespace */
   constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
     super()
     this.place = place
@@ -128,7 +128,7 @@ class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
   }
 }
 
-/** `end.ts`: a stack of ours, or Node on the kernel's sockets. */
+/** Runs `end.ts`: a Putnext stack, or Node on kernel sockets. */
 export class EndProcess extends MeasuringProcess<EndQuestion> {
   constructor(place: PeerSite | null, options: EndOptions) {
     super(place, 'bench/end.js', options)
@@ -149,14 +149,14 @@ export class NamesProcess extends MeasuringProcess<NamesQuestion> {
   }
 }
 
-/** `rpcbind-end.ts`. */
+/** Runs `rpcbind-end.ts`. */
 export class RpcbindProcess extends MeasuringProcess<object> {
   constructor(place: PeerSite) {
     super(place, 'bench/rpcbind-end.js', {})
   }
 }
 
-/** A server of others, which says in a file of its own when it is ready. */
+/** A third-party server that reports readiness in its log file. */
 export class LoggingProcess extends Process {
   private readonly place: PeerSite
   private readonly command: readonly string[]
@@ -192,24 +192,24 @@ export class LoggingProcess extends Process {
 /** The node's counters since it started. */
 interface NodeTotals {
   readonly copies: CopiesByPlace
-  /** Datagrams that came to an endpoint. */
+  /** Number of datagrams delivered to an endpoint. */
   readonly datagramsIn: number
 }
 
-/** Descriptor on which the node says that it is ready; 3 is the channel of the probe. */
+/** File descriptor on which the node reports readiness. Descriptor 3 is the probe's channel. */
 const READY_FD = 4
 
 interface NodeProcessOptions {
   readonly config: NodeConfigInput
-  /** Where its configuration and its control socket go. */
+  /** Directory for the node's configuration and control socket. */
   readonly directory: string
-  /** The file of the command line; this package's own by default. */
+  /** Path of the CLI entry file. Default: this package's. */
   readonly program?: string
   /** The end whose processor it runs on; by default the scheduler decides. */
   readonly end?: End
 }
 
-/** A real `putnext node run`, with a probe in its process and its control port. It is asked for its heap. */
+/** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
 export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   private readonly options: NodeProcessOptions
   private readonly control: ControlClient
@@ -237,7 +237,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
     return this.ask(question)
   }
 
-  /** Asks the control port; the answer itself leaves garbage on the node's heap. */
+  /** Reads the totals from the control port. The reply itself leaves garbage on the node's heap. */
   async totals(): Promise<NodeTotals> {
     const metrics = await this.control.metrics()
     const { udp } = await this.control.counters()
@@ -249,7 +249,10 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   }
 }
 
-/** A peer of `native-shims/bench` that says `{"ready":true}` and runs until it is ended; or another program that says a line. */
+/**
+ * A `native-shims/bench` peer that prints `{"ready":true}` and runs until stopped, or another program that prints a
+ * line.
+ */
 export class PeerProcess extends Process {
   private readonly place: PeerSite | null
   private readonly command: string
@@ -257,7 +260,7 @@ export class PeerProcess extends Process {
   private readonly ready: () => void
   private reported = ''
 
-  /** @param ready - called once it runs: a device that it made is there then */
+  /** @param ready - called once the peer is running and any device it creates exists */
   constructor(
     place: PeerSite | null,
     name: PeerProgram | 'iperf3',
@@ -289,7 +292,7 @@ export class PeerProcess extends Process {
     this.ready()
   }
 
-  /** @returns its last line of JSON, null if it said none */
+  /** @returns the peer's last line of JSON, or null if it printed none */
   override async stop(): Promise<Record<string, unknown> | null> {
     await super.stop()
     const last = this.reported.trim().split('\n').at(-1) ?? ''

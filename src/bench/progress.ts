@@ -11,8 +11,8 @@ export class BenchProgress {
   private done = 0
 
   /**
-   * @param steps - of about the same length
-   * @param plannedMs - a guess for all of them; from the first step on their own time counts
+   * @param steps - number of steps, all of about equal length
+   * @param plannedMs - estimated total time, replaced by measured time after the first step
    */
   constructor(
     steps: number,
@@ -27,21 +27,21 @@ export class BenchProgress {
     this.startedAt = now()
   }
 
-  /** Says what comes next. */
+  /** Reports the next step and the estimated time left. */
   say(text: string): void {
     const spentMs = this.now() - this.startedAt
     const leftMs = Math.max(0, this.plannedMs - spentMs)
     this.onProgress(`[${this.done}/${this.steps}] ${text} (about ${timeText(leftMs)} left)`)
   }
 
-  /** A step is done. */
+  /** Marks a step as done. */
   step(): void {
     this.done++
     this.plannedMs = ((this.now() - this.startedAt) / this.done) * this.steps
   }
 }
 
-/** `8 s`, `2 min 5 s` */
+/** Formats a duration as `8 s` or `2 min 5 s`. */
 export function timeText(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   const minutes = Math.floor(seconds / 60)

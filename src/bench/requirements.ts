@@ -7,12 +7,12 @@ export interface BenchRequirement {
   readonly unit: string
   /** The median of the rounds. */
   readonly measured: number
-  /** Null where one value decides. */
+  /** Minimum and maximum over the rounds. Null if there is only one measurement. */
   readonly range: readonly [number, number] | null
   readonly verdict: Verdict
 }
 
-/** A quantity that has a value each round. */
+/** A requirement on a quantity measured once per round. */
 export function overRounds(
   name: string,
   limit: Limit,
@@ -24,14 +24,14 @@ export function overRounds(
   return { name, limit, unit, measured, range, verdict: judge(samples, limit, ROUNDS_MIN) }
 }
 
-/** A count that one look decides. */
+/** A requirement decided by a single measurement. */
 export function once(name: string, limit: Limit, unit: string, measured: number): BenchRequirement {
   return { name, limit, unit, measured, range: null, verdict: judge([measured], limit, 1) }
 }
 
 /**
- * A quantity whose rounds are disturbed by single events, as a heap is by the compiler: the median decides.
- * @param samples - by round
+ * A requirement decided by the median, for quantities with outliers, such as heap growth during compilation.
+ * @param samples - one per round
  */
 export function byMedian(
   name: string,

@@ -1,4 +1,4 @@
-/** One of three members was away while much changed, and comes back: what the clients of the others notice. */
+/** Measures the effect on clients when one of three members rejoins after missing many changes. */
 import type { Arm } from './harness.ts'
 import type { FlightResult } from './loads.ts'
 import { storesOf } from './members-arms.ts'
@@ -9,13 +9,13 @@ import type { MembersPlace } from './store-end.ts'
 export const SHARE = 'commits/s until it has all, of those before'
 const SECONDS = 's until it has all'
 const CLIENTS = 256
-/** A gigabyte. */
+/** One gigabyte of data. */
 const FILL = { keys: 250_000, valueBytes: 4_096 } as const
-/** Until the store is filled, or a member has all of it. */
+/** Timeout in ms for filling the store, or for a member to catch up. */
 const LONG_MS = 300_000
-/** More than members keep for one that is late. */
+/** Seconds the member is down. Longer than the others keep history for a lagging member. */
 const AWAY_SECONDS = 6
-/** A snapshot slows down one second or the other. */
+/** Seconds of baseline. Several are needed, because a snapshot slows down the occasional second. */
 const BEFORE_SECONDS = 8
 
 export function returnArm(site: BenchSite): Arm {

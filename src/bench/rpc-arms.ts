@@ -11,7 +11,7 @@ import type { BenchSite } from './site.ts'
 import { HOUR, pairArm } from './tcp-arms.ts'
 import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 
-/** One call at a time; null calls in flight on one connection; replies of 1 MiB. */
+/** `turns`: one call at a time. `flight`: concurrent null calls on one connection. `blobs`: 1 MiB replies. */
 export type RpcLoad = 'turns' | 'flight' | 'blobs'
 
 export const P50 = 'p50 µs'
@@ -52,14 +52,14 @@ export function callsArm(
       { ask: load, address, inFlight, seconds, warmupSeconds },
       limitMsOf({ seconds, warmupSeconds }),
     )
-  /** At both ends together. */
+  /** Sums the copies of client and server. */
   const copies = async (): Promise<EndCopies> => {
     const [a, b] = await Promise.all([client, server].map(end => end.ask<EndCopies>({ ask: 'copies' })))
     return { stack: a!.stack + b!.stack, edge: a!.edge + b!.edge }
   }
   const blobs = async (times: LoadTimes): Promise<Figures> => {
     const before = await copies()
-    // A call is few procedures: it takes the compilers some thousand of them, and twice the time.
+    // Double the warm-up: a call runs few procedures, so the JIT needs several thousand calls.
     const one = await ask<FlightResult>(1, { ...times, warmupSeconds: 2 * times.warmupSeconds })
     const several = await ask<FlightResult>(BLOBS_IN_FLIGHT, times)
     const after = await copies()
@@ -83,7 +83,10 @@ export function callsArm(
 /** Whether `rpc-load` could be built. */
 export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
 
-/** A client and a server in C on libtirpc. @param isTogether - both ends on one processor, where no call waits for another one to wake up */
+/**
+ * A C client and server on libtirpc.
+ * @param isTogether - run both on one processor, so that no call waits for a second processor to wake up
+ */
 export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
   const { left, right } = pairOf(site, 'rpc')
   const place = atEnd(right, isTogether ? 'near' : 'far')
@@ -106,7 +109,7 @@ export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false):
   }
 }
 
-/** A stream between the same nodes, without calls: what they can carry. */
+/** A plain TCP stream between the same nodes, to show their capacity without RPC. */
 export function plainTcpArm(site: BenchSite): Arm {
   const pair = pairArm(site, 'rpctcp', 'Putnext TCP, messages, no calls', 'messages')
   const run = async (times: LoadTimes): Promise<Figures> => {

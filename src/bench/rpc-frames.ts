@@ -1,16 +1,16 @@
-/** The least that can be called remote over `node:net`: a length, a number, some bytes, sent back as they came. */
+/** A minimal remote call over `node:net`: echoes frames made of a length, a number and a payload. */
 import { connect, createServer, type Socket } from 'node:net'
 import type { OneCall } from './loads.ts'
 
-/** As long as a null call of ONC RPC, with its mark. */
+/** Frame size in bytes. Equals an ONC RPC null call with its record mark. */
 const FRAME_BYTES = 44
 const LENGTH_BYTES = 4
 
-/** Cuts what comes into frames, and keeps what is not a whole one. */
+/** Splits incoming data into frames and buffers an incomplete one. */
 class FrameReader {
   private rest: Buffer = Buffer.alloc(0)
 
-  /** @returns whole frames, one behind the other */
+  /** @returns the complete frames, concatenated */
   take(chunk: Buffer): Buffer {
     const all = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk])
     let at = 0
@@ -52,7 +52,7 @@ export async function callFrames(address: string, port: number): Promise<{ call:
       resolve()
     }
   })
-  // Calls that are made together leave together.
+  // Batch calls made together into one write.
   let [pending, isDue, next] = [[] as Buffer[], false, 0]
   const flush = (): void => {
     socket.write(pending.length === 1 ? pending[0]! : Buffer.concat(pending))

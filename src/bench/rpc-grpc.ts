@@ -1,4 +1,6 @@
-/** The same calls by `@grpc/grpc-js`, which is there only in a clone: plain bytes, no Protocol Buffers. */
+/**
+ * The benchmark's calls over `@grpc/grpc-js`, which is installed only in a clone. Uses raw bytes, not Protocol Buffers.
+ */
 import type { Server } from '@grpc/grpc-js'
 import { StackError } from '../base/errors.ts'
 import type { OneCall } from './loads.ts'
@@ -38,7 +40,7 @@ export async function makeGrpcServer(): Promise<Server> {
   return server
 }
 
-/** On the kernel's sockets. */
+/** Serves gRPC on kernel sockets. */
 export async function serveGrpc(address: string, port: number): Promise<void> {
   const { ServerCredentials } = await import('@grpc/grpc-js')
   const server = await makeGrpcServer()

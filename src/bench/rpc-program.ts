@@ -1,4 +1,4 @@
-/** The program that `bench rpc` calls, which `native-shims/bench/rpc-load.c` knows too. */
+/** The RPC program that `bench rpc` calls. `native-shims/bench/rpc-load.c` implements it too. */
 import { type RpcProcedure, type RpcService, rpcHandler } from '../rpc/stub-types.ts'
 import { type XdrCodec, XdrOpaque, xdrUint, xdrVoid } from '../rpc/xdr/index.ts'
 
@@ -8,7 +8,7 @@ const PROGRAM = 0x2000_0bee
 const VERSION = 1
 export const BLOB_BYTES = 1024 * 1024
 
-/** The bytes where they came, without a copy; and lent. */
+/** Zero-copy codec: decodes to a view of the received bytes, which is borrowed. */
 const viewXdr: XdrCodec<XdrOpaque> = {
   encode: (xdr, value) => xdr.putOpaque('blob', value),
   decode: xdr => xdr.opaqueView('blob'),
@@ -24,7 +24,7 @@ export const NULL_CALL: RpcProcedure<void, void> = {
   result: xdrVoid,
 }
 
-/** As many bytes as asked for. */
+/** A procedure that returns the requested number of bytes. */
 export const BLOB_CALL: RpcProcedure<number, XdrOpaque> = {
   ...of,
   name: 'BENCH_BLOB',

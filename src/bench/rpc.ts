@@ -1,6 +1,6 @@
 /**
- * `putnext bench rpc`: remote procedure calls from namespace to namespace, ours against libtirpc in C, gRPC, bare frames and a
- * local function. Needs root and a TUN device.
+ * `putnext bench rpc`: compares our RPC between namespaces with libtirpc in C, gRPC, bare frames and a local function
+ * call. Needs root and a TUN device.
  */
 import type { Arm } from './harness.ts'
 import { buildPeers } from './peers.ts'
@@ -28,14 +28,17 @@ import {
 import { type BenchSite, requirePrivileges } from './site.ts'
 
 export interface RpcBenchOptions extends ScenarioOptions {
-  /** Within two minutes: two rounds of shorter loads, which decide nothing. */
+  /** Finish within two minutes: two rounds of shorter loads, with inconclusive results. */
   readonly quick?: boolean
 }
 
 const LONG = { rounds: 5, seconds: 1.5, warmupSeconds: 2.2 }
 const QUICK = { rounds: 2, seconds: 0.6, warmupSeconds: 0.4 }
 
-/** @throws StackError `ERR_NOT_FOUND` without the peers, `ERR_BAD_ARGUMENT` for a scenario that is not there; see {@link runScenarios} */
+/**
+ * @throws StackError `ERR_NOT_FOUND` if the peers are missing, `ERR_BAD_ARGUMENT` for an unknown scenario; see
+ * {@link runScenarios}
+ */
 export async function run(options: RpcBenchOptions = {}): Promise<TcpReport> {
   const chosen = chooseScenarios('rpc', scenarios(await hasGrpc()), options.only)
   requirePrivileges()

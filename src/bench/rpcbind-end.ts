@@ -1,4 +1,4 @@
-/** An rpcbind on the kernel's sockets of its namespace: some servers do not begin without one. */
+/** Runs an rpcbind on the namespace's kernel sockets, because some servers do not start without one. */
 import { kernelHost } from '../kernel/index.ts'
 import { RpcbindServer } from '../rpc/index.ts'
 import { answerQuestions } from './questions.ts'

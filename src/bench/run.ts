@@ -1,4 +1,4 @@
-/** Reports of all benchmarks in one shape: figures by scenario and arm, whatever the document of each looks like. */
+/** Converts the report of any benchmark to a common shape: figures by scenario and arm. */
 import type { CopiesCrossover, CopiesResult } from './copies-result.ts'
 import type { BenchFigure } from './figures.ts'
 import type { MachineInfo } from './machine.ts'
@@ -23,7 +23,7 @@ export interface ScenarioTable {
   readonly columns?: readonly string[]
 }
 
-/** One arm over another. */
+/** The ratio of one arm to another. */
 interface Compared {
   /** Name of the comparison; the requirement's name if it has one. */
   readonly name: string
@@ -54,7 +54,7 @@ export function runOf(report: BenchReport): BenchRun {
   const { kind, machine, rounds, seconds, requirements } = report
   const summary = summaryOf(report)
   const figures = summary.figures
-    // JSON has no word for what could not be measured.
+    // Drop unmeasured values: JSON cannot represent NaN or infinity.
     .map(figure => ({ ...figure, rounds: figure.rounds.filter(Number.isFinite) }))
     .filter(figure => figure.rounds.length > 0)
   return { kind, machine, rounds, seconds, requirements, ...summary, figures }
@@ -105,7 +105,7 @@ function ofScenarios({ scenarios, placement }: TcpReport): RunSummary {
 const MODULES = 'modules'
 const CALLS = 'calls'
 
-/** Modules in the way, and calls on messages: `bench copies` has them, too. */
+/** Figures for module cost and message operations, which `bench copies` reports too. */
 function ofPrices(
   points: readonly { readonly modules: number; readonly nanoseconds: Summary }[],
   slope: Summary | null,
@@ -235,7 +235,7 @@ function ofCopies(result: CopiesResult): RunSummary {
   const byArm = arms.flatMap(({ id, figures }) =>
     Object.entries(figures).map(([name, summary]) => figure(main, id, name, summary)),
   )
-  // An arm has what its line has at this size.
+  // Avoid duplicates: at this size, an arm and its line report the same figures.
   const isShown = (scenario: string, arm: string, name: string): boolean =>
     byArm.some(one => one.scenario === scenario && one.arm === arm && one.figure === name)
   const bySize = series
@@ -276,7 +276,7 @@ function ofCopies(result: CopiesResult): RunSummary {
   }
 }
 
-/** `(e) chains`; those beside the experiment have no letter. */
+/** Formats a label such as `(e) chains`. Reference arms have no letter. */
 export const armLabel = (id: string, title: string): string => (id.length === 1 ? `(${id}) ${title}` : title)
 
 const crossed = (

@@ -44,7 +44,7 @@ const HEAD = {
   requirements: v.array(v.object({ name: text, verdict: text })),
 }
 
-/** `bench tcp`, `rpc`, `http`, `store`, `farm`, `mapreduce`, `names` and `nfs`. */
+/** Schema for `bench tcp`, `rpc`, `http`, `store`, `farm`, `mapreduce`, `names` and `nfs`. */
 const scenarios = v.object({
   ...HEAD,
   scenarios: v.array(v.object({ name: text, arms: v.array(v.object({ name: text, title: text, figures })) })),
@@ -101,9 +101,9 @@ const SHAPES = {
 }
 
 /**
- * @param document - with the envelope of `--json` or without
- * @param name - of its file
- * @throws StackError `ERR_BAD_ARGUMENT` if it is something else, of another version, or a part is missing
+ * @param document - with or without the `--json` envelope
+ * @param name - the document's file name
+ * @throws StackError `ERR_BAD_ARGUMENT` if it is not a report, has another version, or is incomplete
  */
 export function reportIn(document: unknown, name: string): BenchReport {
   const inner = (document as { readonly result?: unknown } | null)?.result

@@ -1,4 +1,6 @@
-/** `bench tcp`, `rpc`, `http` and `store`: scenarios in namespaces, and the report that they and `bench farm` have. */
+/**
+ * Runs the scenarios of `bench tcp`, `rpc`, `http` and `store` in namespaces. `bench farm` shares their report format.
+ */
 import { StackError } from '../base/errors.ts'
 import type { BenchFigure } from './figures.ts'
 import { type Arm, measure } from './harness.ts'
@@ -9,11 +11,11 @@ import { type BenchRequirement, overRounds } from './requirements.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
 import { compare, type Limit, median, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
-/** A limit for one arm's figure, by itself or against another arm's of the same round. */
+/** A limit on an arm's figure, either absolute or relative to another arm in the same round. */
 export interface Demand {
   readonly figure: string
   readonly arm: string
-  /** The arm to compare with; absent for the figure itself. */
+  /** The arm to compare with. If unset, the limit is absolute. */
   readonly against?: string
   readonly limit: Limit
 }
@@ -21,23 +23,23 @@ export interface Demand {
 export interface BenchScenario {
   readonly name: string
   readonly title: string
-  /** Only when it is asked for: it takes long. */
+  /** Run this slow scenario only when it is requested by name. */
   readonly asked?: boolean
-  /** The kernel sends by CUBIC, which it may not be permitted to. */
+  /** The kernel must send with CUBIC, which the system may not permit. */
   readonly needsCubic?: boolean
   /** Duration of each load, if the scenario sets its own. */
   readonly seconds?: number
   readonly demands: readonly Demand[]
-  /** Makes namespaces. */
+  /** Builds the arms and creates their namespaces. */
   arms(site: BenchSite): readonly Arm[]
 }
 
 export interface ScenarioOptions {
-  /** Each round starts every arm anew; 5 by default, fewer decide nothing. */
+  /** Number of rounds, each of which restarts every arm. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
   /** Duration of each load. */
   readonly seconds?: number
-  /** Before each load, and not counted. */
+  /** Unmeasured warm-up before each load, in seconds. */
   readonly warmupSeconds?: number
   /** Names of scenarios; all by default. */
   readonly only?: readonly string[]
@@ -51,7 +53,7 @@ export interface ScenarioReport {
   readonly arms: readonly {
     readonly name: string
     readonly title: string
-    /** By name of the figure, which names its unit. */
+    /** Results keyed by figure name, which includes the unit. */
     readonly figures: Readonly<Record<string, Summary>>
     /** Non-numeric results, by name. */
     readonly words?: Readonly<Record<string, string>>
@@ -69,7 +71,7 @@ export interface TcpReport {
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
-  /** Where the ends ran, in words. */
+  /** Description of which processors the ends ran on. */
   readonly placement: string
   readonly scenarios: readonly ScenarioReport[]
   readonly requirements: readonly BenchRequirement[]
@@ -77,8 +79,8 @@ export interface TcpReport {
 }
 
 /**
- * @param only - names; all that are not for asking alone by default
- * @throws StackError `ERR_BAD_ARGUMENT` for a scenario that is not there
+ * @param only - scenario names; by default all except those that run only on request
+ * @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario
  */
 export function chooseScenarios(
   kind: TcpReport['kind'],
@@ -95,8 +97,9 @@ export function chooseScenarios(
 }
 
 /**
- * @param loads - of an arm in a round, about: for the time that is left
- * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if an arm fails; the abort's reason. Nothing stays behind then.
+ * Cleans up on failure.
+ * @param loads - approximate loads per arm and round, used to estimate the time left
+ * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if an arm fails; or the signal's abort reason
  */
 export async function runScenarios(
   kind: TcpReport['kind'],
@@ -114,7 +117,7 @@ export async function runScenarios(
   }
 }
 
-/** @param placement - where the ends run, in words; @param stepSeconds - of an arm in a round, about */
+/** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */
 export async function reportScenarios(
   kind: TcpReport['kind'],
   scenarios: readonly Measured[],
@@ -155,7 +158,7 @@ function reportOf(
   const figures = all.filter(({ scenario }) => scenario === name)
   const rounds = (arm: string, figure: string): readonly number[] =>
     figures.find(one => one.arm === arm && one.figure === figure)?.rounds ?? []
-  // A demand against an arm that this machine cannot run is left out; a warning says so.
+  // Skip, with a warning, demands that compare with an arm this machine cannot run.
   const isThere = ({ against }: Demand): boolean =>
     against === undefined || arms.some(arm => arm.name === against)
   const met = demands.filter(isThere).map(demand => {

@@ -1,4 +1,4 @@
-/** The services of a measurement where no peer in C is at the other end, and their ports (RFC 862, 863, 864). */
+/** Services and their ports (RFC 862, 863, 864), for measurements without a C peer at the other end. */
 import type * as nodeNet from 'node:net'
 import { StreamServices } from '../service/small/stream-services.ts'
 import { TcpListener } from '../socket/tcp-endpoint.ts'
@@ -10,10 +10,10 @@ import { Digest } from './copies-pattern.ts'
 export const PORT_ECHO = 7
 export const PORT_DISCARD = 9
 export const PORT_CHARGEN = 19
-/** Reads to the end and answers with a digest of what came: no service of any standard. */
+/** Port of a non-standard service that reads to EOF and replies with a digest of the data. */
 export const PORT_DIGEST = 4_007
 
-/** By messages. */
+/** Starts the services on the message interface. */
 export function serveStreams(runtime: Runtime): void {
   new StreamServices(runtime, { echo: PORT_ECHO, discard: PORT_DISCARD, chargen: PORT_CHARGEN })
   const listener = TcpListener.open(runtime, { port: PORT_DIGEST })
@@ -36,10 +36,10 @@ export function serveStreams(runtime: Runtime): void {
   }
 }
 
-/** `node:net`, or the same on a stack of ours. */
+/** `node:net`, or its equivalent on a Putnext stack. */
 export type NetModule = Pick<typeof nodeNet, 'createServer' | 'connect'>
 
-/** Reads and throws away, by `net.Socket`. */
+/** Starts a discard service on `net.Socket`. */
 export async function serveSockets(net: NetModule): Promise<void> {
   const server = net.createServer({ noDelay: true }, socket => {
     socket.on('error', () => socket.destroy())

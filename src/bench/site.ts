@@ -1,4 +1,6 @@
-/** The namespaces and links that a measurement makes, and their end: with it, after a failure, or by the next one. */
+/**
+ * Creates a measurement's namespaces and links. Removes them when it ends or fails, or else in the next measurement.
+ */
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -36,7 +38,9 @@ function isLeftOver(name: string, pattern: RegExp): boolean {
   return pid !== undefined && !existsSync(`/proc/${pid}`)
 }
 
-/** Removes what measurements of processes that are no more have left. @returns the names of namespaces, and the paths of directories */
+/**
+ * Removes leftovers of measurements whose process has exited. @returns the removed namespace names and directory paths
+ */
 export function pruneSites(shim: Shim): string[] {
   const namespaces = listNamespaces().filter(name => isLeftOver(name, NAMESPACE))
   for (const name of namespaces) deleteNamespace(shim, name)
@@ -51,9 +55,9 @@ export function pruneSites(shim: Shim): string[] {
 
 export class BenchSite {
   readonly shim: Shim
-  /** For sockets and configurations. */
+  /** Directory for sockets and configuration files. */
   readonly directory: string
-  /** For what processes map; on a file system in memory. */
+  /** Directory for memory-mapped files, on an in-memory file system. */
   readonly memory: string
   private readonly names: string[] = []
   private closed = false
@@ -93,7 +97,7 @@ export class BenchSite {
     })
   }
 
-  /** Processes must have ended before. Closing twice is harmless. */
+  /** Stop all processes before calling this. Closing twice is harmless. */
   close(): void {
     if (this.closed) return
     this.closed = true

@@ -1,8 +1,8 @@
-/** A disk whose syncs take longer, for what should not depend on them. */
+/** A disk with slower syncs, to check operations that should not depend on sync time. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Disk, DiskFile } from '../machine/disk.ts'
 
-/** @param ms - that each sync takes more; a write that is to be durable has one */
+/** @param ms - extra delay per sync, including the sync of a durable write */
 export function slowDisk(disk: Disk, ms: number): Disk {
   const later = async (done: Promise<void>): Promise<void> => {
     await done

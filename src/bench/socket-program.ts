@@ -1,4 +1,4 @@
-/** The program of a measurement on `net.Socket`, of Node or of ours. */
+/** The sending program of a benchmark, on Node's `net.Socket` or ours. */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -8,7 +8,7 @@ import type { MeasuredProgram, MessageSender } from './message-program.ts'
 import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
 
 const PATTERN_BYTES = 4 * 1024 * 1024
-/** Written before the event loop has its turn, at least. */
+/** Minimum bytes written before yielding to the event loop. */
 const TURN_BYTES = 256 * 1024
 const SAMPLES_MAX = 1_000_000
 const MICROSECONDS = 1_000
@@ -21,8 +21,8 @@ export class SocketProgram implements MeasuredProgram {
   private bulk: Socket | null = null
 
   /**
-   * @param portOf - where a service is, if not at its own port
-   * @param patternSize - bytes that are sent in turn
+   * @param portOf - maps a service's usual port to its actual port
+   * @param patternSize - size in bytes of the buffer that is sent in rotation
    */
   constructor(net: NetModule, host: string, portOf: (port: number) => number, patternSize = PATTERN_BYTES) {
     this.net = net
@@ -31,7 +31,7 @@ export class SocketProgram implements MeasuredProgram {
     this.pattern = Buffer.from(patternBytes(patternSize).buffer)
   }
 
-  /** Whatever the way is called, there is only one. */
+  /** Ignores the `way` argument: a socket has only one way to write. */
   async send(bytes: number): Promise<MessageSender> {
     this.bulk ??= await this.open(PORT_DISCARD)
     const socket = this.bulk
@@ -40,7 +40,7 @@ export class SocketProgram implements MeasuredProgram {
     let next = 0
     let stopped = false
     const more = (): void => {
-      // A reader that keeps up takes every write at once, and the loop would never end.
+      // Bound the loop: if the reader keeps up, every write succeeds at once and it would never end.
       for (let left = TURN_BYTES; !stopped && left > 0; left -= bytes) {
         const taken = socket.write(all[next]!)
         if (++next === parts) next = 0

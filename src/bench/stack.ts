@@ -1,4 +1,7 @@
-/** A stack of ours in a measuring process: on a TUN device, or joined by a wire to another one in the same process that has the services. */
+/**
+ * A Putnext stack in a measuring process, either on a TUN device or wired to a second in-process stack that runs the
+ * services.
+ */
 import { formatMac, macOfName } from '../base/mac.ts'
 import type { BypassOptions } from '../driver/bypass.ts'
 import type { Tun } from '../driver/tun.ts'
@@ -20,24 +23,24 @@ import { serveStreams } from './services.ts'
 const LINK = 'link0'
 
 export interface StackOptions {
-  /** Path of the namespace of the device; null for a wire. */
+  /** Path of the device's namespace. Null for a wire. */
   readonly namespace: string | null
-  /** `tun0` by default. */
+  /** Device name. Default: `tun0`. */
   readonly device?: string
   /** Addresses of the stack and of its peer: the kernel, or the stack at the other end of the wire. */
   readonly address?: string
   readonly peer?: string
   /** Whether the peer is its default gateway. */
   readonly isRouted?: boolean
-  /** The device is an Ethernet interface that is there and up, and the stack has neighbours. */
+  /** The device is an existing Ethernet interface that is up, and the stack resolves neighbours. */
   readonly isEthernet?: boolean
-  /** Through which large frames pass to the neighbour. */
+  /** Shared memory that carries large frames to the neighbour. */
   readonly memory?: BypassOptions
   /** Modules at the layer boundaries; none by default. */
   readonly steps?: CopySteps
-  /** Path of a module file: what it has stands between IP and link, on a wire at both ends. */
+  /** Path of a module file. Its modules are pushed between IP and link, at both ends of a wire. */
   readonly module?: string
-  /** For what the file has; what its tests open it with by default. */
+  /** Options for those modules. Default: the options their tests use. */
   readonly moduleOptions?: unknown
 }
 
@@ -68,7 +71,7 @@ interface OwnPush {
   readonly options: unknown
 }
 
-/** @param given - options; those that the module's tests open it with by default */
+/** @param given - module options; by default those that the module's tests use */
 async function ownPushes(file: string, given?: unknown): Promise<OwnPush[]> {
   const { loadModuleFile } = await import('../node/module-loader.ts')
   const { modules, exported } = await loadModuleFile(file)
@@ -98,7 +101,7 @@ function buildStack(
   return stack
 }
 
-/** The same each time that the stack starts, so that its neighbours need not learn another one. */
+/** Derives a MAC address that is stable across restarts, so that neighbours need not relearn it. */
 function macOf(address: string, device: string): string {
   const { high, low } = macOfName(JSON.stringify([address, device]))
   return formatMac(high, low)
@@ -150,7 +153,7 @@ function openOnWire(options: StackOptions, arena: Arena, own: readonly OwnPush[]
   const [near, far] = wire.map((driver, i) => {
     const loop = new NodeLoop({ arena })
     const link = Stream.open(loop.runtime, driver, { name: LINK })
-    // The other end sees of the link what the arm sees.
+    // Give the other end the same link capabilities as the arm.
     const other = steps === undefined ? {} : { steps: { ...steps, link: 'pass', transport: 'pass' } as const }
     const stack = buildStack(
       loop.runtime,

@@ -1,9 +1,9 @@
 /** Statistics of samples: medians and ranges, ratios between candidates, slopes, and whether they are conclusive. */
 import { assert } from '../base/assert.ts'
 
-/** Rounds from which a comparison may be decided. */
+/** Minimum number of rounds for a conclusive comparison. */
 export const ROUNDS_MIN = 5
-/** A candidate whose values spread wider than this, against its own median, was disturbed. */
+/** Spread, relative to the median, above which a candidate's values count as disturbed. */
 export const SPREAD_MAX = 0.3
 
 /** Samples of one quantity, a value for each round. */
@@ -16,7 +16,7 @@ export interface Summary {
   readonly samples: readonly number[]
 }
 
-/** @param samples - at least one; left as they are */
+/** @param samples - at least one; not modified */
 export function median(samples: readonly number[]): number {
   assert(samples.length > 0, 'median of nothing')
   const sorted = [...samples].sort((a, b) => a - b)
@@ -33,7 +33,7 @@ export function summarizeSamples(samples: readonly number[]): Summary {
 }
 
 /**
- * The value below which `part` of the samples lie: the sample of that rank, none made up in between.
+ * Returns the sample below which the fraction `part` of the samples lie, without interpolation.
  * @param sorted - ascending, at least one
  * @param part - 0 to 1
  */
@@ -42,18 +42,18 @@ export function quantile(sorted: ArrayLike<number>, part: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))]!
 }
 
-/** One candidate's values over another's, measured in the same rounds. */
+/** One candidate's values divided by another's from the same rounds. */
 export interface Ratio {
   readonly ratioOfMedians: number
   /** The decisive value: conditions vary between rounds, but within a round they are the same for both candidates. */
   readonly medianOfRatios: number
   readonly min: number
   readonly max: number
-  /** By round. */
+  /** The ratio in each round. */
   readonly samples: readonly number[]
 }
 
-/** @param over - as many as `under`, in the same order of rounds */
+/** @param over - numerators, one for each value of `under` and in the same order */
 export function compare(over: readonly number[], under: readonly number[]): Ratio {
   assert(over.length === under.length && over.length > 0, 'ratios need the same rounds')
   const samples = over.map((value, round) => value / under[round]!)
@@ -61,7 +61,7 @@ export function compare(over: readonly number[], under: readonly number[]): Rati
   return { ratioOfMedians: median(over) / median(under), medianOfRatios: median(samples), min, max, samples }
 }
 
-/** The same for candidates of which one has more rounds: what is missing is missing at the end. @param over - at least one, as `under` */
+/** Like `compare`, but ignores trailing rounds that only one candidate has. @param over - non-empty, as is `under` */
 export function compareCommon(over: readonly number[], under: readonly number[]): Ratio {
   const rounds = Math.min(over.length, under.length)
   return compare(over.slice(0, rounds), under.slice(0, rounds))
@@ -70,7 +70,7 @@ export function compareCommon(over: readonly number[], under: readonly number[])
 /** Whether the rounds meet a limit. `unclear`: too few rounds, or they contradict each other. */
 export type Verdict = 'held' | 'missed' | 'unclear'
 
-/** A limit, at least or at most. */
+/** A lower or upper bound. */
 export type Limit = { readonly atLeast: number } | { readonly atMost: number }
 
 /**
@@ -92,7 +92,7 @@ export interface Line {
   readonly intercept: number
 }
 
-/** Least squares. @param ys - as many as `xs`; two different `xs` at least */
+/** Fits a line by least squares. @param ys - one for each of `xs`, which needs at least two distinct values */
 export function fitLine(xs: readonly number[], ys: readonly number[]): Line {
   assert(xs.length === ys.length && xs.length > 1, 'a line needs two points')
   const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0) / values.length
@@ -109,7 +109,7 @@ export function fitLine(xs: readonly number[], ys: readonly number[]): Line {
   return { slope, intercept: meanY - slope * meanX }
 }
 
-/** The order of candidates in a round: each is the first as often as the others. */
+/** Rotates the candidates by round, so that each goes first equally often. */
 export function rotated<T>(candidates: readonly T[], round: number): T[] {
   const at = round % candidates.length
   return [...candidates.slice(at), ...candidates.slice(0, at)]

@@ -26,18 +26,18 @@ export const GET = 'get p50 µs'
 const CLIENTS = 64
 const IN_FLIGHT = 32
 /**
- * V8 compiles what a transaction over two nodes runs after some thousands of them, and there are a few hundred a second until then: its first seconds
- * show the compiler.
+ * Warm-up in seconds for two-node transactions. V8 optimizes them only after several thousand, and until then just a
+ * few hundred run per second.
  */
 const TOGETHER_WARMUP_SECONDS = 15
-/** Until a store of millions of keys has been made, or read. */
+/** Timeout in ms for creating or loading a store with millions of keys. */
 const LONG_MS = 300_000
 
 type Figures = Readonly<Record<string, number>>
 
 const timesOf = ({ seconds, warmupSeconds }: LoadTimes) => ({ seconds, warmupSeconds })
 
-/** Clients in the process that has the store. */
+/** The arm whose clients run in the store's own process. */
 export function commitsArm(site: BenchSite): Arm {
   const store = new StoreProcess(null, { folder: join(site.directory, 'commits') })
   const rate = async (clients: number, times: LoadTimes): Promise<number> => {
@@ -65,7 +65,7 @@ export function sqliteArm(site: BenchSite): Arm {
   return { name: 'sqlite', title: 'SQLite, WAL, synchronous=FULL', parts: [], run }
 }
 
-/** Two nodes with a store each; the left one's program asks the right one's store. */
+/** Two nodes with one store each. The program on the left node calls the store on the right. */
 function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
   const { left, right } = pairOf(site, 'store')
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
@@ -88,7 +88,7 @@ export function renewalsArm(site: BenchSite): Arm {
   return { name: 'store', title: 'lease renewals', parts, run }
 }
 
-/** @param name - `floor` is what the protocol has to wait for, without the protocol */
+/** @param name - `floor` measures only the protocol's unavoidable waits, without the protocol */
 export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
   const { parts, caller } = nodes(site, name)
   const run = async (given: LoadTimes): Promise<Figures> => {
@@ -116,7 +116,7 @@ export function holdArm(site: BenchSite, leases: number): Arm {
   return { name: 'store', title: 'Putnext store', parts: [store], run }
 }
 
-/** A store with so many keys, opened anew each round. @param later - changes since its last snapshot */
+/** A store with `keys` keys, reopened each round. @param later - number of changes since its last snapshot */
 export function sizeArm(site: BenchSite, name: string, title: string, keys: number, later: number): Arm {
   const folder = join(site.directory, `size-${name}`)
   let isFilled = false

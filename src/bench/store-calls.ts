@@ -15,9 +15,9 @@ import {
 import type { OneCall } from './loads.ts'
 import { putOf } from './store-local.ts'
 
-/** Longer than any load. */
+/** Lease TTL in ms. Longer than any load. */
 const TTL_MS = 600_000
-/** As much as the journal writes for a small transaction, into a file that has its size. */
+/** Bytes the journal writes for a small transaction, into a preallocated file. */
 const WRITTEN_BYTES = 400
 const FILE_BYTES = 1024 * 1024
 
@@ -48,7 +48,7 @@ export interface StoreAddresses {
   readonly own: string
 }
 
-/** A transaction that changes a key in each of two stores. @param here - the one that takes part */
+/** A transaction that changes one key in each of two stores. @param here - client of the participant store */
 export async function commitTurn(rpc: RpcClient, here: RpcClient, places: StoreAddresses): Promise<OneCall> {
   const store = new StoreV1Client(rpc)
   const placeOf = async (of: StoreV1Client, address: string): Promise<StorePlace> => {

@@ -1,6 +1,6 @@
 /**
- * The measuring process of `bench store`: a store in a folder, used by this process, or served to others on a stack of ours. Started by
- * `processes.ts` with its description as the only argument.
+ * The measuring process of `bench store`. It opens a store in a folder and either uses it or serves it on a Putnext
+ * stack. Started by `processes.ts` with its options as the only argument.
  */
 
 import { basename } from 'node:path'
@@ -42,42 +42,44 @@ import { holdLeases } from './store-leases.ts'
 import { fill, getter, type LocalStore, openLocal, putter } from './store-local.ts'
 
 export interface StoreEndOptions {
-  /** Where its store is kept. */
+  /** Folder that holds the store. */
   readonly folder: string
-  /** It serves its store there; else it uses it alone. */
+  /** Stack on which to serve the store. If unset, only this process uses the store. */
   readonly stack?: StackOptions
-  /** Others have its store, too. */
+  /** The store is replicated with other members. */
   readonly isMember?: boolean
   readonly electionMs?: number
-  /** Milliseconds that each sync of its disk takes more. */
+  /** Extra delay per disk sync, in ms. */
   readonly syncMs?: number
-  /** It only asks others. */
+  /** The process is only a client and has no store. */
   readonly hasNoStore?: boolean
 }
 
 export type StoreQuestion =
-  /** Transactions of clients in this process, or reads; over so many keys. */
+  /** Runs transactions from clients in this process, or reads over a given number of keys. */
   | ({ readonly ask: 'commits'; readonly clients: number } & LoadSeconds)
   | ({ readonly ask: 'puts' | 'gets'; readonly keys: number } & LoadSeconds)
-  /** Renewals of a lease of the store at an address. */
+  /** Renews a lease on the store at `address`. */
   | ({ readonly ask: 'renewals'; readonly address: string; readonly inFlight: number } & LoadSeconds)
-  /** Transactions over that store and this one; or only what each has to wait for. */
+  /** `together` runs transactions across the remote store and this one. `floor` runs only their unavoidable waits. */
   | ({ readonly ask: 'together' | 'floor' } & StoreAddresses & LoadSeconds)
   | { readonly ask: 'hold'; readonly leases: number }
   | { readonly ask: 'fill'; readonly keys: number; readonly later: number }
   | { readonly ask: 'open' }
-  /** Commits of clients on three members: of ours, at their addresses, or of etcd. */
+  /** Runs client commits on three members: ours at `addresses`, or etcd's. */
   | ({
       readonly ask: 'members'
       readonly addresses: readonly string[]
       readonly clients: number
     } & LoadSeconds)
-  /** Has the first of our members lead. */
+  /** Makes the first of our members the leader. */
   | { readonly ask: 'lead'; readonly addresses: readonly string[] }
-  /** Until all members have the same; which one leads; and the longest time without an answer. */
+  /**
+   * These requests wait until all members are in sync, find the leader, and measure the longest time without a reply.
+   */
   | ({ readonly ask: 'settled' | 'leader' } & MembersPlace)
   | ({ readonly ask: 'pause'; readonly seconds: number } & MembersPlace)
-  /** The same through the interface of etcd that our members have. */
+  /** Runs client commits through our members' etcd API. */
   | ({
       readonly ask: 'grpc'
       readonly addresses: readonly string[]
@@ -85,12 +87,12 @@ export type StoreQuestion =
     } & LoadSeconds)
   | ({ readonly ask: 'fill-members'; readonly keys: number; readonly valueBytes: number } & MembersPlace)
   | ({ readonly ask: 'has-all'; readonly member: number } & MembersPlace)
-  /** The same of one that is filled, and read. */
+  /** These requests fill and read a store through the etcd API. */
   | ({ readonly ask: 'grpc-fill'; readonly keys: number } & MembersPlace)
   | ({ readonly ask: 'grpc-get'; readonly key: number } & MembersPlace)
   | ({ readonly ask: 'etcd'; readonly ports: readonly number[]; readonly clients: number } & LoadSeconds)
 
-/** Three members that have one store, or one etcd. */
+/** Location of three members: addresses for our store, ports for etcd. */
 export type MembersPlace = { readonly addresses: readonly string[] } | { readonly ports: readonly number[] }
 
 /** How long a store takes to open, and the memory that it keeps. */
@@ -104,7 +106,7 @@ const { folder, stack, isMember, electionMs, syncMs, hasNoStore } = JSON.parse(
 ) as StoreEndOptions
 const host = stack === undefined ? null : await serve(stack)
 let opened: LocalStore | null = null
-/** The same as programs have it. */
+/** A client of the store, as programs use it. */
 let program: StoreClient | null = null
 let puts: OneCall | null = null
 
@@ -151,7 +153,7 @@ async function open(): Promise<OpenCost> {
 const addressesOf = (members: MembersPlace): readonly string[] =>
   'addresses' in members ? members.addresses : []
 
-/** Where members have the interface of etcd, and from where they are asked. */
+/** Returns the socket host to call from, and the members' etcd API addresses. */
 async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: MemberAddress[]]> {
   if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
   await foundMembers(host!, members.addresses)

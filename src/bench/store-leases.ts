@@ -1,35 +1,35 @@
-/** Many leases in one store, each with a key that ends with it; and whether each ended when it had to. */
+/** Holds many leases in one store, each with an attached key, and checks that each expires on time. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Grant } from '../store/protocol/store-types.ts'
 import { type LocalStore, putUnder } from './store-local.ts'
 
 export interface HoldResult {
-  /** All at the same time. */
+  /** Number of leases held at the same time. */
   readonly held: number
   /** Memory per lease, including its key. */
   readonly bytes: number
-  /** Ended before its time. */
+  /** Number of leases that expired too early. */
   readonly early: number
-  /** Not ended {@link GRACE_MS} after its time. */
+  /** Number of leases still alive {@link GRACE_MS} after their deadline. */
   readonly missed: number
-  /** The longest time that one lasted beyond its own. */
+  /** Longest time that a lease outlived its deadline, in ms. */
   readonly latestMs: number
 }
 
 const TTL_MS = 60_000
-/** Every lease is renewed so often, in portions. */
+/** Renewal interval of each lease, in ms. Renewals run in batches. */
 const RENEWED_MS = 30_000
 const PORTION_MS = 50
-/** Granted at once. */
+/** Number of leases granted per batch. */
 const GRANTED = 1_000
-/** A lease that lasts longer beyond its time counts as missed. */
+/** A lease that outlives its deadline by more than this many ms counts as missed. */
 const GRACE_MS = 1_000
 
-/** Holds so many leases, renewing all of them; then lets them end. @returns when they should all have ended */
+/** Holds and renews `count` leases, then lets them expire. @returns once all should have expired */
 export async function holdLeases({ store }: LocalStore, count: number): Promise<HoldResult> {
   const before = memory()
   const grants: Grant[] = []
-  /** When each was renewed last, and when its key was removed. */
+  /** Per lease: time of the last renewal, and time its key was removed. */
   const renewedAt = new Float64Array(count)
   const endedAt = new Float64Array(count)
   const unwatch = store.watch({

@@ -10,9 +10,9 @@ import type { OneCall } from './loads.ts'
 
 const filledWith = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x78)
 const VALUE = filledWith(100)
-/** As SQLite has them in `sqlite-load.c`. */
+/** Number of keys, the same as for SQLite in `sqlite-load.c`. */
 const KEYS = 1_000
-/** Changes of a transaction that fills a store. */
+/** Changes per transaction when filling a store. */
 const FILLED_AT_ONCE = 1_000
 
 export interface LocalStore {
@@ -43,7 +43,7 @@ export function putUnder(keys: readonly { readonly key: string; readonly lease: 
 /** The key with this number in a filled store. */
 const keyOf = (number: number): string => `key/${String(number).padStart(9, '0')}`
 
-/** Keys all over a store, each far from the one before. */
+/** Returns a generator of keys scattered across the store, each far from the previous one. */
 function spread(keys: number): () => string {
   const step = Math.max(1, Math.floor(keys * 0.618))
   let at = 0
@@ -69,8 +69,8 @@ export function getter(client: StoreClient, keys: number): OneCall {
 }
 
 /**
- * Makes a store with so many keys and a snapshot of them.
- * @param later - changes of keys after the snapshot
+ * Creates a store with `keys` keys and takes a snapshot.
+ * @param later - number of key changes after the snapshot
  */
 export async function fill(folder: string, keys: number, later: number): Promise<void> {
   const local = await openLocal(folder)

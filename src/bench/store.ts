@@ -1,6 +1,6 @@
 /**
- * `putnext bench store`: durable transactions against SQLite on the same disk, leases, commits over two nodes, and what ten times the data
- * costs. Needs root and a TUN device, and a folder for temporary files on a disk.
+ * `putnext bench store`: measures durable transactions against SQLite on the same disk, leases, two-node commits, and
+ * the cost of ten times the data. Needs root, a TUN device, and a temporary directory on a real disk.
  */
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -67,7 +67,7 @@ const TIMES_MORE = 10
 /** Magic number of tmpfs, the in-memory file system. */
 const TMPFS = 0x0102_1994
 
-/** @throws StackError `ERR_NOT_SUPPORTED` if temporary files are on no disk; see {@link runScenarios} */
+/** @throws StackError `ERR_NOT_SUPPORTED` if the temporary directory is in memory; see {@link runScenarios} */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   const chosen = chooseScenarios('store', SCENARIOS, options.only)
   if (statfsSync(tmpdir()).type === TMPFS)

@@ -30,7 +30,7 @@ export const ratioCell = ({ medianOfRatios, min, max }: Ratio): Cell => ({
   range: narrowRange(min, max),
 })
 
-/** `cannot tell` where the rounds decide nothing. */
+/** Shows an inconclusive verdict as `cannot tell`. */
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
 
 export const roundsOf = (
@@ -41,7 +41,9 @@ export const roundsOf = (
 ): readonly number[] | undefined =>
   figures.find(one => one.scenario === scenario && one.arm === arm && one.figure === figure)?.rounds
 
-/** Arms below each other, their figures side by side. @param only - figures; all that the scenario has by default */
+/**
+ * A table with a row per arm and a column per figure. @param only - figures to show; by default all of the scenario's
+ */
 export function scenarioTable(
   { figures }: Pick<BenchRun, 'figures'>,
   { name, title, arms, columns }: ScenarioTable,
@@ -94,7 +96,7 @@ export const requirementsTable = (requirements: readonly BenchRequirement[]): Re
 const plain = (cell: Cell): string =>
   typeof cell === 'string' ? cell : `${cell.value}${cell.range === '' ? '' : ` (${cell.range})`}`
 
-/** Columns as wide as they must be; the first to the left, the others to the right. */
+/** Renders a table as text with minimal column widths. The first column is left-aligned, the rest right-aligned. */
 export function textTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
   const all = [head, ...rows.map(row => row.map(plain))]
   const widths = head.map((_, i) => Math.max(...all.map(row => row[i]?.length ?? 0)))

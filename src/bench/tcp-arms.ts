@@ -11,19 +11,19 @@ import { LEFT_STACK, pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } 
 export const HOUR = '--seconds=3600'
 const CHUNK_BYTES = 64 * 1024
 
-/** When to look, and until when to wait for the answer. */
+/** Returns the measurement window and the timeout for the reply. */
 export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
   [{ startAt: Date.now() + warmupSeconds * 1_000, seconds }, limitMsOf({ seconds, warmupSeconds })] as const
 
 export const gbitOf = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
 
-/** Streams from a measuring process. */
+/** Makes a measuring process send bulk data. */
 export function sendFrom(end: EndProcess, times: LoadTimes, connections = 1): Promise<EndUsed> {
   const [window, limitMs] = during(times)
   return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, ...window }, limitMs)
 }
 
-/** Bulk both ways and ping-pong from the kernel's sockets to whatever is at the far end. */
+/** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
 async function bulkLoads(
   place: PeerSite,
   address: string,
@@ -42,7 +42,7 @@ async function bulkLoads(
   }
 }
 
-/** `tun-tcp`: the least that an endpoint on the device can do. */
+/** Runs `tun-tcp`, the minimal TCP endpoint on the device. */
 export const tunTcp = (site: BenchSite, place: PeerSite, ...args: readonly string[]): PeerProcess =>
   new PeerProcess(atEnd(place, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
     site.bringUp(place, `${NEAR}/24`),
@@ -96,7 +96,7 @@ export function nodeArm(site: BenchSite, offload: boolean): Arm {
   return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times) }
 }
 
-/** A stack at one end of a device in a process that can be asked for its copies. */
+/** The arm with a stack on a device, in a process that reports its copy counts. */
 export function stackArm(site: BenchSite): Arm {
   const place = devicePlace(site, 'stack')
   const end = new EndProcess(atEnd(place, 'far'), {
@@ -147,7 +147,7 @@ export function pairArm(
   return { name, title, parts: [right, left], run }
 }
 
-/** `tun-tcp` at both ends. */
+/** The arm with `tun-tcp` at both ends. */
 export function ceilingPairArm(site: BenchSite): Arm {
   const { left, right } = pairOf(site, 'cc')
   const linger = `--linger=${LINGER_US}`
@@ -161,7 +161,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
     name: 'ceiling',
     title: 'C to C over two TUN devices (ceiling)',
     parts: [far, near],
-    // Its rate is over all its life, so that the start counts a little: no favour to the others.
+    // Its rate covers its whole lifetime, including startup. That lowers it only slightly.
     run: async ({ seconds, warmupSeconds }) => {
       await delay((seconds + warmupSeconds) * 1_000)
       return { 'Gbit/s': Number((await near.stop())?.['gbitPerSecond']) }
@@ -169,7 +169,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
   }
 }
 
-/** A service of the kernel's sockets. */
+/** A service on kernel sockets. */
 export const service = (place: PeerSite | null, mode: string, address: string, port: number): PeerProcess =>
   new PeerProcess(place, 'tcp-load', [mode, address, String(port), HOUR])
 
@@ -191,7 +191,7 @@ export function kernelArm(site: BenchSite, label: string): Arm {
   }
 }
 
-/** iperf3(1) over a veth pair: what people compare with. Only where it is installed. */
+/** iperf3(1) over a veth pair, as the usual reference. Runs only if it is installed. */
 export function iperf3Arm(site: BenchSite): Arm {
   const { left, right } = pairOf(site, 'iperf')
   return {

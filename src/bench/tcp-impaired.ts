@@ -1,6 +1,6 @@
 /**
- * Goodput and fairness over a link that loses, delays and reorders: the same link, a node of ours that routes between two
- * namespaces, for a stack of ours and for the kernel as the sender. The receiver is always the kernel.
+ * Goodput and fairness over a link with loss, delay and reordering. The link is a Putnext node that routes between two
+ * namespaces. The sender is our stack or the kernel; the receiver is always the kernel.
  */
 import { setSysctl } from '../host/sysctl.ts'
 import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
@@ -10,13 +10,13 @@ import { PORT_DISCARD } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { gbitOf, sendFrom, service } from './tcp-arms.ts'
 
-/** Options of the module "impair", towards the receiver; both ways have the delay. */
+/** Options of the "impair" module in the direction of the receiver. The delay applies in both directions. */
 export type Impairment = Readonly<Record<string, string | number>>
 
 const NEAR_KERNEL = '10.78.1.1'
 const FAR_KERNEL = '10.78.2.1'
 const ONE_WAY = '10ms'
-/** Time for windows to open. */
+/** Warm-up in seconds, to let the TCP windows open. */
 const WARMUP_SECONDS = 3
 
 interface Link {
@@ -31,7 +31,7 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
   for (const { shim, namespace } of [near, far]) {
     setSysctl(shim, namespace, 'net.ipv4.tcp_congestion_control', 'cubic')
     setSysctl(shim, namespace, 'net.ipv4.ip_forward', 1)
-    // Nothing that was learnt in one round helps in the next.
+    // Do not carry cached TCP metrics from one round to the next.
     setSysctl(shim, namespace, 'net.ipv4.tcp_no_metrics_save', 1)
   }
   const link = (
@@ -43,7 +43,7 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
   ) => ({
     name,
     driver: 'tun' as const,
-    // Packets that were merged would be lost, and delayed, as one.
+    // Merged packets would be dropped and delayed as one.
     offload: 'off' as const,
     txqueuelen: 20_000,
     modules: [{ impair: { direction: 'out', delay: ONE_WAY, ...out } }],
@@ -91,7 +91,7 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
   }
 }
 
-/** One stream. */
+/** The arm that measures the goodput of a single stream. */
 export function goodputArm(site: BenchSite, label: string, name: 'stack' | 'kernel', given: Impairment): Arm {
   const { parts, fromStack, fromKernel } = makeLink(site, `${label}${name}`, given)
   return {
@@ -105,7 +105,7 @@ export function goodputArm(site: BenchSite, label: string, name: 'stack' | 'kern
   }
 }
 
-/** Jain's index: 1 if all have the same, 1/n if one has all. */
+/** Jain's fairness index: 1 if all shares are equal, 1/n if one stream gets everything. */
 function jainIndex(shares: readonly number[]): number {
   const squares = shares.reduce((a, b) => a + b * b, 0)
   return squares === 0 ? Number.NaN : sumOf(shares) ** 2 / (shares.length * squares)
@@ -121,7 +121,7 @@ const FAIRNESS = {
   kernel: ['8 streams of Linux', 0, FLOWS],
 } as const
 
-/** Eight streams of ours, by themselves or beside eight of the kernel's; and those by themselves, the yardstick of the same run. */
+/** Runs eight of our streams, alone or beside eight kernel streams. The kernel streams alone are the run's baseline. */
 export function fairnessArm(site: BenchSite, name: keyof typeof FAIRNESS, given: Impairment): Arm {
   const [title, ownFlows, kernelFlows] = FAIRNESS[name]
   const { parts, fromStack, fromKernel } = makeLink(site, `fair${name}`, given)

@@ -1,4 +1,4 @@
-/** Many connections: how fast they come and go, what they weigh while they wait, and what a SYN flood does to them (RFC 4987). */
+/** Many connections: open and close rate, memory use when idle, and behaviour under a SYN flood (RFC 4987). */
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { setSysctl } from '../host/sysctl.ts'
@@ -10,25 +10,25 @@ import type { BenchSite } from './site.ts'
 import { makeNode, NODE, service } from './tcp-arms.ts'
 import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
 
-/** Connections under way at a time. */
+/** Number of concurrent connections. */
 const AT_ONCE = 64
 const HONEST = 16
 const HELD = 100_000
-/** Held by one process of the load, which has a limit of descriptors (20,000 in many containers). */
+/** Connections held per load process, to stay below its descriptor limit (20,000 in many containers). */
 const HELD_BY_ONE = 12_500
-/** A source of the held connections for each process. */
+/** Source addresses for the held connections, one per process. */
 const SOURCES = Array.from({ length: HELD / HELD_BY_ONE }, (_, i) => `10.77.1.${10 + i}`)
-/** For the flood to be on its way before the honest begin, and to last until they have ended. */
+/** Seconds that the flood runs before the legitimate clients start and after they finish. */
 const AROUND_SECONDS = 1
 
-/** Ports of connections that ended a second ago may be used again. */
+/** Lets the kernel reuse the ports of connections that closed a second ago. */
 function manyPorts({ shim, namespace }: PeerSite): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_tw_reuse', 1)
   setSysctl(shim, namespace, 'net.ipv4.tcp_max_tw_buckets', 1_000)
   setSysctl(shim, namespace, 'net.ipv4.ip_local_port_range', '1024 65000')
 }
 
-/** Opening and closing against the node's discard service, or the kernel's. */
+/** Opens and closes connections to the discard service of the node or the kernel. */
 export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
   const churn = (place: PeerSite, address: string): Arm['run'] => {
     manyPorts(place)
@@ -47,7 +47,7 @@ export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
   return { name, title: 'kernel sockets over veth', parts, run: churn(left, RIGHT_KERNEL) }
 }
 
-/** Idle connections: their weight above the empty node, and whether every echo comes. */
+/** Holds idle connections. Measures their memory above an empty node's, and whether every echo returns. */
 export function holdArm(site: BenchSite): Arm {
   const { node, place } = makeNode(site, 'hold')
   manyPorts(place)
@@ -72,7 +72,7 @@ export function holdArm(site: BenchSite): Arm {
           warmupSeconds: 0,
         }),
       )
-      // Opening takes some seconds; in the middle of the echoes is soon enough to look.
+      // Opening takes a few seconds, so sample the heap in the middle of the echo phase.
       const looking = delay(times.seconds * 500 + 15_000).then(() => node.heap('collected'))
       const [full, ...told] = await Promise.all([looking, ...loads])
       const sum = (name: string): number => told.reduce((all, each) => all + each[name]!, 0)
@@ -86,7 +86,7 @@ export function holdArm(site: BenchSite): Arm {
   }
 }
 
-/** SYNs at the device's full rate, and honest clients in the middle of them. */
+/** Floods SYNs at the device's full rate while legitimate clients connect. */
 export function floodArm(site: BenchSite): Arm {
   const { node, place } = makeNode(site, 'flood')
   manyPorts(place)
@@ -98,7 +98,7 @@ export function floodArm(site: BenchSite): Arm {
     run: async ({ seconds, warmupSeconds, signal }) => {
       const flood = (floodSeconds: number) =>
         runPeer(atEnd(place, 'near'), 'syn-flood', args, { seconds: floodSeconds, warmupSeconds: 0, signal })
-      // Memory that any load makes the process touch once is not the flood's.
+      // Warm up first, so that memory any load would touch is not charged to the flood.
       await flood(0.5)
       const before = await look()
       const floodSeconds = seconds + warmupSeconds + 2 * AROUND_SECONDS
@@ -120,5 +120,3 @@ export function floodArm(site: BenchSite): Arm {
     },
   }
 }
-
-/** @see proc_pid_statm(5) */

@@ -19,7 +19,7 @@ const P50 = 'ping-pong p50 µs'
 const P99 = 'ping-pong p99 µs'
 const PAIR = 'Gbit/s'
 
-/** 20 ms there and back, 500 Mbit/s, and room for one such delay. */
+/** A link with 20 ms round-trip time, 500 Mbit/s, and a queue of about one round trip. */
 const WIDE: Impairment = { rate: '500mbit', limit: 1_000 }
 
 const goodput = (name: string, title: string, impairment: Impairment): BenchScenario => ({
@@ -112,7 +112,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'fairness',
     title: '8 streams over 20 ms and 1 Gbit/s',
-    // A window of a flow that has its share comes back after a loss in about six seconds: several must count.
+    // At its fair share, a flow's window takes about six seconds to recover from a loss. Cover several such cycles.
     seconds: 30,
     needsCubic: true,
     demands: [

@@ -7,14 +7,15 @@ import { placementOf } from './placement.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
 
-/** Without pacing, and with windows that are not the limit: both as the peers' description has it. */
+/** Configures the kernel as the peers' description specifies: no pacing, and windows large enough not to limit. */
 export function tuneKernel({ shim, namespace }: PeerSite, congestion: 'reno' | 'cubic' = 'reno'): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_congestion_control', congestion)
 }
 
 /**
- * Has devices that are made in a place from now on hand their packets to the processor of its end, as on a machine of its own. Otherwise the kernel handles them
- * where the sender runs, and frees there what it had to keep until then: the next packets lie in memory that no cache has. Kernels before 6.3 know no such setting.
+ * Makes devices created from now on in this namespace steer packets to the processor of its end, as on a separate
+ * machine. Otherwise the kernel handles packets on the sender's processor and frees retained buffers there, so the next
+ * packets use cache-cold memory. Kernels before 6.3 lack this setting.
  * @see Documentation/networking/scaling.rst, Receive Packet Steering
  */
 export function receiveAtEnd({ shim, namespace, end }: PeerSite): void {
@@ -50,7 +51,7 @@ export function requireCubic(allowed: string = readFileSync(ALLOWED, 'utf8')): v
   )
 }
 
-/** Two namespaces whose kernels pass packets on between a veth pair and a device each. */
+/** Two namespaces joined by a veth pair. Each kernel forwards packets between the veth and a device. */
 export interface Pair {
   readonly left: PeerSite
   readonly right: PeerSite
@@ -88,7 +89,7 @@ export function pairStack({ namespace }: PeerSite, side: 'left' | 'right'): Stac
   return { namespace, address: `${net}.2`, peer: `${net}.1`, isRouted: true }
 }
 
-/** Arms that give the same name share a pair: each starts its ends, and devices, anew. */
+/** Namespace pairs by name. Arms with the same name share a pair, but each recreates its ends and devices. */
 const pairs = new WeakMap<BenchSite, Map<string, Pair>>()
 
 export function pairOf(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {

@@ -1,6 +1,6 @@
 /**
- * `putnext bench tcp`: streams, round trips and connections through a TUN device and between two, against the least that C
- * can do there and against the kernel. Needs root and a TUN device.
+ * `putnext bench tcp`: measures streams, round trips and connections through one TUN device and between two. Compares
+ * with a minimal C program and with the kernel. Needs root and a TUN device.
  */
 import { buildPeers } from './peers.ts'
 import { chooseScenarios, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
@@ -9,8 +9,8 @@ import { SCENARIOS } from './tcp-scenarios.ts'
 import { requireCubic } from './tcp-site.ts'
 
 /**
- * @throws StackError `ERR_PERMISSION` where CUBIC is needed and not permitted, `ERR_NOT_FOUND` without the peers, `ERR_BAD_ARGUMENT` for a
- * scenario that is not there; see {@link runScenarios}
+ * @throws StackError `ERR_PERMISSION` if CUBIC is needed but not permitted, `ERR_NOT_FOUND` if the peers are missing,
+ * `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios}
  */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   const chosen = chooseScenarios('tcp', SCENARIOS, options.only)

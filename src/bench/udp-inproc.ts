@@ -26,7 +26,7 @@ export interface UdpInprocReport {
   readonly bytes: number
   readonly window: number
   readonly family: 4 | 6
-  /** Datagrams there and back. */
+  /** Datagram round trips per second. */
   readonly windowPerSecond: Summary
   readonly pingpongP50Us: Summary
   readonly pingpongP99Us: Summary
@@ -38,7 +38,7 @@ export interface UdpInprocReport {
 
 const ECHO_PORT = 7
 const ARENA_BYTES = 16 * 1024 * 1024
-/** The event loop gets its turn that often. */
+/** Interval in ms between yields to the event loop. */
 const SLICE_MS = 20
 const PINGPONG_SAMPLES_MAX = 1_000_000
 const WARMUP_MS = 1_000
@@ -51,7 +51,7 @@ interface Side {
 
 /** A stack with one link and one endpoint. @param number - 1 or 2, the last part of its addresses */
 function openSide(arena: Arena, link: AnyDriver, number: 1 | 2): Side {
-  // Every turn reads the clock, as in a node: that is part of the price.
+  // Read the clock every turn, as a node does: that is part of the cost.
   const clock = { now: () => instant(performance.now() * 1_000) }
   const random = new Prng(number)
   const runtime = new Runtime({ arena, clock, random, identity: random })
@@ -95,7 +95,7 @@ class Pair {
     }
   }
 
-  /** Sends `count` datagrams and waits until nothing moves any more. */
+  /** Sends `count` datagrams and waits until both stacks are idle. */
   echo(count: number): void {
     for (let i = 0; i < count; i++) {
       const data = allocb(this.arena, this.bytes, HEADROOM_BYTES)!
@@ -189,7 +189,7 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
   }
 }
 
-/** @returns milliseconds that `work` took, without what was between the slices */
+/** @returns milliseconds spent in `work`, excluding the pauses between slices */
 async function forTime(ms: number, signal: AbortSignal | undefined, work: () => void): Promise<number> {
   let spent = 0
   while (spent < ms) {

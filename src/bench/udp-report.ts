@@ -1,4 +1,4 @@
-/** The report of `putnext bench udp`: medians, ratios, what was required, and what to be careful with. */
+/** The report of `putnext bench udp`: medians, ratios, requirements and warnings. */
 import type { CopiesPerDatagram } from './copies-check.ts'
 import type { BenchFigure } from './figures.ts'
 import type { Arm } from './harness.ts'
@@ -38,7 +38,7 @@ interface CandidateReport {
   readonly pingpongP99Us: Summary
   readonly pingpongP999Us: Summary
   readonly pingpongPerSecond: Summary
-  /** Datagrams that never came back, in all rounds, of both loads. */
+  /** Datagrams that never came back, summed over all rounds and both loads. */
   readonly lost: number
   /** Datagrams that arrived after the load had given up on them. */
   readonly late: number
@@ -60,18 +60,18 @@ export interface UdpNamespaceReport {
   readonly window: number
   readonly family: 4 | 6
   readonly candidates: readonly CandidateReport[]
-  /** The node's values over the ceiling's. */
+  /** The node's values divided by those of the ceiling, the minimal C program. */
   readonly ratios: Ratios
-  /** The node's values over those of the C program that lingers. */
+  /** The node's values divided by those of the busy-polling C program. */
   readonly lingeringRatios: Ratios
-  /** The node's own count, by round. */
+  /** The node's own counters, per round. */
   readonly counted: { readonly window: readonly NodeCount[]; readonly pingpong: readonly NodeCount[] }
-  /** Loads in a row on one node: what its heap does in the long run. */
+  /** Counters from consecutive loads on one node, to show long-term heap behaviour. */
   readonly steady: readonly NodeCount[]
-  /** `ping -f`; empty where there is no ping(8) of iputils. */
+  /** Results of `ping -f`. Empty if iputils ping(8) is not installed. */
   readonly pings: readonly PingResult[]
   readonly requirements: readonly BenchRequirement[]
-  /** Why a figure may be worth less than it looks. */
+  /** Reasons why the figures may be unreliable. */
   readonly warnings: readonly string[]
 }
 

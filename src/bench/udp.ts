@@ -1,6 +1,6 @@
 /**
- * `putnext bench udp`: the way of a datagram from a TUN device to an echo service and back, against the least that C can
- * do there. Needs root and a TUN device; without, `inproc` measures two stacks in one process.
+ * `putnext bench udp`: measures a datagram's round trip from a TUN device to an echo service, against a minimal C
+ * program. Needs root and a TUN device, except for `inproc`, which measures two stacks in one process.
  */
 import { StackError } from '../base/errors.ts'
 import { copiesPerDatagram } from './copies-check.ts'
@@ -27,21 +27,21 @@ import { type NodeCount, reportOf, type UdpNamespaceReport, type UdpPlan } from 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
 
 export interface UdpBenchOptions {
-  /** Each round starts every candidate anew; 5 by default, fewer decide nothing. */
+  /** Number of rounds, each of which restarts every candidate. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
   /** Duration of each load; 3 by default. */
   readonly seconds?: number
-  /** Two stacks in this process: no device, no kernel, no ceiling. */
+  /** Measure two stacks in this process, without a device, the kernel or the C baseline. */
   readonly inproc?: boolean
   /** Size of each datagram, 8 to 1,400; 64 by default. */
   readonly bytes?: number
   /** Datagrams in flight, 1 to 1,024; 64 by default. */
   readonly window?: number
-  /** 4 by default. */
+  /** IP version. Default: 4. */
   readonly family?: 4 | 6
-  /** Requests of `ping -f`, in both families; 10,000 by default. */
+  /** Number of `ping -f` requests, for both IPv4 and IPv6. Default: 10,000. */
   readonly pings?: number
-  /** The file of another command line than this package's own. */
+  /** Path of a CLI entry file to run instead of this package's. */
   readonly program?: string
   readonly signal?: AbortSignal
   readonly onProgress?: OnProgress
@@ -54,8 +54,9 @@ const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
 const WARMUP_SECONDS = 0.5
 
 /**
- * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_NOT_FOUND` without the peers, `ERR_HOST` if a candidate does not answer;
- * the abort's reason. Nothing stays behind then.
+ * Cleans up on failure.
+ * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_NOT_FOUND` if the peers are missing, `ERR_HOST` if a
+ * candidate does not answer; or the signal's abort reason
  */
 export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   const plan = planOf(options)
@@ -106,7 +107,9 @@ function within(name: string, value: number, min: number, max: number): void {
   throw new StackError('ERR_BAD_ARGUMENT', `${name} must be ${min} to ${max}, not ${value}`)
 }
 
-/** Our node, as `putnext node run` starts it. @param program - the file of the command line, for a node that is not this package's */
+/**
+ * Our node, as `putnext node run` starts it. @param program - path of a CLI entry file to run instead of this package's
+ */
 function makeNode(site: BenchSite, program: string | undefined): { place: PeerSite; node: NodeProcess } {
   const place = site.namespace('node')
   const link = {
@@ -124,7 +127,10 @@ function makeNode(site: BenchSite, program: string | undefined): { place: PeerSi
   }
 }
 
-/** C on a device of its own, that blocks or looks for packets first; and the kernel's own stack on both ends of a veth pair. */
+/**
+ * The reference arms: C on its own device, blocking or busy-polling, and the kernel's stack on both ends of a veth
+ * pair.
+ */
 function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
   const onDevice = (name: string, title: string, lingerUs: number): Arm => {
     const place = site.namespace(name)
@@ -151,7 +157,7 @@ function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
 
 type Mode = 'window' | 'pingpong'
 
-/** Runs `udp-load` against whatever echoes. */
+/** Runs `udp-load` against an echo service. */
 const loadOf =
   (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
   (mode: Mode, seconds: number, warmupSeconds: number): Promise<Record<string, number>> => {
@@ -164,7 +170,7 @@ interface Inside {
   readonly counted: Readonly<Record<Mode, NodeCount[]>>
 }
 
-/** @param inside - of the node: what it counts itself */
+/** @param inside - the node's internal counters */
 function echoArm(
   name: string,
   title: string,
@@ -175,7 +181,7 @@ function echoArm(
 ): Arm {
   const load = loadOf(place, plan)
   const begin = async (): Promise<void> => {
-    // Enough for the compiler of the node's JavaScript.
+    // Warm up the node's JIT.
     await load('window', 1.5, 0)
     await load('pingpong', 0.5, 0)
     // The first query allocates on the heap, which must not be charged to the datagrams.
@@ -203,7 +209,7 @@ function echoArm(
   return { name, title, parts, begin, run }
 }
 
-/** Runs a load between two looks at what the node counts. */
+/** Runs a load, sampling the node's counters before and after. */
 async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: NodeCount[]): Promise<T> {
   const totals = await node.totals()
   const before = await node.heap('collected')
@@ -219,7 +225,9 @@ async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: No
   return result
 }
 
-/** One more node: the floods of ping(8), then loads in a row on the same process, for what its heap does in the long run. */
+/**
+ * Runs ping(8) floods on one more node, then consecutive loads on the same process to show long-term heap behaviour.
+ */
 function lastNode(
   place: PeerSite,
   node: NodeProcess,

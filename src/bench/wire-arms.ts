@@ -1,4 +1,4 @@
-/** Stacks that Ethernet links join, as in a lab: next to each other, or with a node between them that routes. */
+/** Arms with stacks joined by Ethernet links as in a lab, either directly or through a routing node. */
 import { availableParallelism } from 'node:os'
 import type { BypassOptions } from '../driver/bypass.ts'
 import type { Arm } from './harness.ts'
@@ -10,7 +10,7 @@ import { gbitOf, sendFrom } from './tcp-arms.ts'
 const LEFT = '10.77.4.1'
 const NEXT = '10.77.4.2'
 const BEHIND = '10.77.5.1'
-/** The router's, in the subnet of either end. */
+/** The router's address in each end's subnet. */
 const ROUTERS = ['10.77.4.254', '10.77.5.254'] as const
 const DEVICE = 'eth0'
 
@@ -19,7 +19,10 @@ interface Cable {
   readonly far: BypassOptions
 }
 
-/** Joins two namespaces, as a lab does: a pair of devices, and memory for large frames. @param number - another one for each cable */
+/**
+ * Joins two namespaces as a lab does, with a veth pair and shared memory for large frames.
+ * @param number - unique for each cable
+ */
 export function cable(
   site: BenchSite,
   from: PeerSite,
@@ -35,7 +38,7 @@ export function cable(
   return { near: { folder, out: there, in: back }, far: { folder, out: back, in: there } }
 }
 
-/** @param router - of the way to the peer; none if it is a neighbour */
+/** @param router - gateway to the peer; omit if the peer is a neighbour */
 function endOf(
   place: PeerSite,
   memory: BypassOptions,
@@ -78,7 +81,7 @@ export function routedArm(site: BenchSite): Arm {
     ...{ name: device, driver: 'ethernet' as const, netns: middle.namespace },
     ...{ memory: cables[i]!.far, addresses: [`${ROUTERS[i]!}/24`] },
   }))
-  // Without a third processor it shares the receiver's, which has less to do than the sender's.
+  // With only two processors, the router shares the receiver's, which is less busy than the sender's.
   const end = availableParallelism() > 2 ? undefined : 'far'
   const router = new NodeProcess({
     directory: site.directory,
@@ -90,10 +93,10 @@ export function routedArm(site: BenchSite): Arm {
   return armOf('routed', 'the same through a Putnext node that routes', sender, [router, receiver])
 }
 
-/** Nodes run for weeks, and V8 compiles what they do in their first seconds. */
+/** Warm-up load. Real nodes run for weeks, and V8 is still compiling in the first seconds. */
 const WARM = { seconds: 0.1, warmupSeconds: 3, signal: undefined }
 
-/** The same arm, with processes that have worked for a while before it is measured. */
+/** Returns the arm with a warm-up run before it is measured. */
 export const warmed = (arm: Arm): Arm => ({
   ...arm,
   begin: async () => {

@@ -1,10 +1,10 @@
-/** wrk(1), the load of HTTP/1.1 that people compare servers with. */
+/** Runs wrk(1), the standard load generator for HTTP/1.1 servers. */
 import { StackError } from '../base/errors.ts'
 import { findProgram } from '../host/privilege.ts'
 import { type LoadTimes, PATIENCE_MS } from './harness.ts'
 import { outputIn, type PeerSite } from './peers.ts'
 
-/** @throws StackError `ERR_NOT_FOUND` that says how to install it */
+/** @throws StackError `ERR_NOT_FOUND`, with installation instructions, if wrk is missing */
 export function requireWrk(): void {
   if (findProgram(['wrk']) !== null) return
   throw new StackError('ERR_NOT_FOUND', 'the requests of HTTP/1.1 come from wrk(1), which is not installed', {
@@ -12,7 +12,9 @@ export function requireWrk(): void {
   })
 }
 
-/** Warms up, then measures. @returns answered requests a second @throws StackError `ERR_HOST` if any of them failed */
+/**
+ * Warms up, then measures. @returns answered requests per second @throws StackError `ERR_HOST` if any request failed
+ */
 export async function runWrk(
   place: PeerSite,
   url: string,
@@ -20,7 +22,7 @@ export async function runWrk(
   { seconds, warmupSeconds, signal }: LoadTimes,
 ): Promise<number> {
   const run = async (duration: number): Promise<number> => {
-    // It counts whole seconds.
+    // wrk accepts only whole seconds.
     const whole = Math.max(1, Math.ceil(duration))
     const args = ['-t', '1', '-c', String(connections), '-d', `${whole}s`, url]
     return parseWrk(await outputIn(place, 'wrk', args, whole * 1_000 + PATIENCE_MS, signal))
@@ -29,7 +31,7 @@ export async function runWrk(
   return run(seconds)
 }
 
-/** @param text - the output of wrk @throws StackError `ERR_HOST` if requests failed, or if that is not what it is */
+/** @param text - the output of wrk @throws StackError `ERR_HOST` if requests failed, or the text is not wrk output */
 export function parseWrk(text: string): number {
   const perSecond = Number(/^Requests\/sec:\s+([\d.]+)$/m.exec(text)?.[1])
   const failed = /^\s*(?:Socket errors|Non-2xx or 3xx responses):.*$/m.exec(text)?.[0].trim()

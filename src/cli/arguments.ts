@@ -1,4 +1,4 @@
-/** A command line as its command reads it. */
+/** Typed access to a parsed command line. */
 import { assert } from '../base/assert.ts'
 
 /** The value of an option. */
@@ -21,7 +21,7 @@ export class Arguments {
     this.rest = rest
   }
 
-  /** A positional argument that must be there. @param name - as declared: `NODE` */
+  /** Returns a required positional argument. @param name - as declared, such as `NODE` */
   required(name: string): string {
     const value = this.positionals.get(name)
     assert(typeof value === 'string', `argument ${name} is not a required one`)
@@ -33,7 +33,7 @@ export class Arguments {
     return this.positionals.get(name) as string | undefined
   }
 
-  /** The positional arguments of one that repeats. */
+  /** Returns the values of a repeated positional argument. */
   list(name: string): readonly string[] {
     return (this.positionals.get(name) as readonly string[] | undefined) ?? []
   }

@@ -1,6 +1,6 @@
 /**
- * Starts a command from the few parts of the package that it needs, with what V8 has compiled of them before: single modules take several times as
- * long. `scripts/project/bundle.mjs` makes the parts.
+ * Starts a command from only the bundle parts it needs, using V8's code cache. Loading individual modules takes several
+ * times as long. `scripts/project/bundle.mjs` builds the parts.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -11,7 +11,7 @@ const PLACE = new URL('../bundle/commands/', import.meta.url)
 /** The compiler's settings. */
 const SETTINGS = new URL('../../tsconfig.json', import.meta.url)
 const FIRST = './run-process.cjs'
-/** They load modules of their users, which share this package's code with them. */
+/** Commands that run unbundled, because they load user modules that must share this package's code. */
 const SHARING = new Set(['bench', 'module', 'run', 'sim', 'lab up', 'node run'])
 
 interface Part {
@@ -22,7 +22,7 @@ type Load = (name: string) => unknown
 type Import = (name: string) => Promise<unknown>
 type Run = (load: Load, exports: object, part: Part, importModule: Import, place: string) => void
 
-/** Where V8 of this Node, on this processor, finds what it has compiled of a part. */
+/** Location of a part's V8 code cache for this Node version and processor. */
 export const compiledPlace = (name: string): URL => new URL(`${name}-${cachedDataVersionTag()}.bin`, PLACE)
 
 /** @param opened - called with each part before it runs */
@@ -47,7 +47,7 @@ export function runParts(
   load(FIRST)
 }
 
-/** @returns null for what is no part of this package */
+/** @returns null if `name` is not a bundle part of this package */
 function openPart(name: string): Script | null {
   if (!name.startsWith('./')) return null
   const file = new URL(name, PLACE)
@@ -61,16 +61,16 @@ function openPart(name: string): Script | null {
 }
 
 /**
- * @param words - of the command line
- * @returns false if nothing was started: there are no such parts for this Node, something was compiled after them, or the command needs the single
- * modules
+ * @param words - the command-line arguments
+ * @returns false if nothing was started: there is no bundle for this Node version, the bundle is stale, or the command
+ * must run unbundled
  */
 export function startBundled(words: readonly string[]): boolean {
   const [group = '', command = ''] = words.filter(word => !word.startsWith('-'))
   if (SHARING.has(group) || SHARING.has(`${group} ${command}`)) return false
   let first: Script | null
   try {
-    // Only in a clone something is compiled; an installed package has files of any time.
+    // Check for staleness only in a clone: file times in an installed package are arbitrary.
     const made = new URL(FIRST, PLACE)
     if (existsSync(SETTINGS) && statSync(made).mtimeMs < statSync(new URL(import.meta.url)).mtimeMs)
       return false
@@ -78,7 +78,7 @@ export function startBundled(words: readonly string[]): boolean {
   } catch {
     return false
   }
-  // Undefined: nothing was compiled for this Node.
+  // `cachedDataRejected` is undefined if there is no code cache for this Node version.
   if (first?.cachedDataRejected !== false) return false
   runParts(undefined, first)
   return true

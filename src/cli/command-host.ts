@@ -1,4 +1,4 @@
-/** Where a command line comes from and goes to: the process, or a test. */
+/** The input and output of a command: the real process, or a test's substitute. */
 export interface CommandHost {
   readonly stdin: NodeJS.ReadableStream
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number }

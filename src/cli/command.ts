@@ -8,25 +8,25 @@ import type { CommandHost } from './command-host.ts'
 import type { Output } from './output.ts'
 
 /**
- * How the text of an option's value is read. A duration is `500ms`, `2s` or `1m`, and is given in milliseconds. A size is `8GiB`, `512M`, or a number
- * of MiB, and is given in bytes.
+ * How an option's value is parsed. A duration (`500ms`, `2s`, `1m`) yields milliseconds. A size (`8GiB`, `512M`, or a
+ * bare number of MiB) yields bytes.
  */
 type OptionType = 'flag' | 'string' | 'integer' | 'number' | 'duration' | 'size'
 
 export interface OptionSpec {
   readonly type: OptionType
   readonly summary: string
-  /** One letter. */
+  /** One-letter alias. */
   readonly short?: string
   /** Placeholder for the value in help: `FILE`, `N`. Not for flags. */
   readonly value?: string
   /** May be given several times; read with `Arguments.strings`. Strings only. */
   readonly repeat?: boolean
   readonly choices?: readonly string[]
-  /** Bounds of a number; of a duration in milliseconds, of a size in bytes. */
+  /** Bounds of a numeric value. Durations are in milliseconds, sizes in bytes. */
   readonly min?: number
   readonly max?: number
-  /** For people: what happens without it. */
+  /** Description of the default, shown in help. */
   readonly fallback?: string
 }
 
@@ -34,18 +34,18 @@ export interface OptionSpec {
 export type NamesKind = 'nodes' | 'lab-nodes' | 'labs'
 
 export interface ArgumentSpec {
-  /** Upper case: `NODE`. */
+  /** Name in upper case, such as `NODE`. */
   readonly name: string
   readonly summary: string
   readonly optional?: boolean
-  /** One of them may take all that the others leave; read with `Arguments.list`. */
+  /** Collects all remaining arguments; read them with `Arguments.list`. At most one argument may repeat. */
   readonly repeat?: boolean
   /** The names that completion offers, if this is the first argument; files by default. */
   readonly names?: NamesKind
 }
 
 interface Example {
-  /** Without the `putnext` in front. */
+  /** The command line without the leading `putnext`. */
   readonly command: string
   readonly text: string
 }
@@ -54,14 +54,14 @@ interface Example {
 export interface Invocation {
   readonly args: Arguments
   readonly out: Output
-  /** Aborted by the first SIGINT, SIGTERM or SIGHUP: end in order. The second ends the process. */
+  /** Aborted by the first SIGINT, SIGTERM or SIGHUP, to request a clean shutdown. A second signal ends the process. */
   readonly signal: AbortSignal
   readonly host: CommandHost
 }
 
 /**
- * @returns an exit code (`EXIT_CODES`); nothing means done, or interrupted if `signal` was aborted
- * @throws StackError or UsageError, which become an exit code and a message with its hint
+ * @returns an exit code (`EXIT_CODES`); undefined means success, or interrupted if `signal` was aborted
+ * @throws StackError or UsageError, which become an exit code and a message with a hint
  */
 export type CommandRun = (invocation: Invocation) => Promise<number | undefined> | Promise<void>
 
@@ -82,12 +82,12 @@ export interface CommandSpec {
    * with `Arguments.rest`.
    */
   readonly passThrough?: string
-  /** With `--json` it writes one JSON document a line as it goes, not one at the end. */
+  /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */
   readonly streams?: boolean
   readonly load: () => Promise<CommandRun>
 }
 
-/** A first word with commands behind it. */
+/** A group of commands that share their first word. */
 export interface GroupSpec {
   readonly name: string
   readonly summary: string
@@ -100,14 +100,14 @@ export const NODE: ArgumentSpec = {
   names: 'nodes',
 }
 
-/** In the place of {@link NODE}, for commands that need nothing but the store. */
+/** Replaces {@link NODE} in commands that need only the store. */
 export const STORE: ArgumentSpec = {
   ...NODE,
   summary:
     'a node that has the store; or, from any machine, ADDRESS[:PORT] of members, with commas between them',
 }
 
-/** A port of TCP or UDP. @param fallback - what happens without it */
+/** An option for a TCP or UDP port. @param fallback - description of the default */
 export function portOption(summary: string, fallback?: string): OptionSpec {
   const more = fallback === undefined ? {} : { fallback }
   return { type: 'integer', short: 'p', value: 'PORT', min: 1, max: 65_535, summary, ...more }

@@ -1,4 +1,4 @@
-/** The table of all commands, in the order of help. Data only: nothing here imports what a command does. */
+/** The table of all commands, in help order. Data only: it imports no command implementations. */
 
 import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
@@ -49,7 +49,7 @@ const completion: CommandSpec = {
   },
 }
 
-/** For completion. */
+/** Lists names for shell completion. */
 const names: CommandSpec = {
   name: 'names',
   summary: 'names of the nodes or labs that run',

@@ -1,4 +1,4 @@
-/** Completion scripts for shells, made from the command table: words where they are known, files elsewhere. */
+/** Generates shell completion scripts from the command table. They complete known words, and file names otherwise. */
 import type { CommandSpec } from './command.ts'
 import { allOptions } from './parse.ts'
 
@@ -11,7 +11,7 @@ export function completionScript(shell: Shell, commands: readonly CommandSpec[])
   return shell === 'zsh' ? zsh(commands) : fish(commands)
 }
 
-/** First words in the table's order, each with what is behind it: a command, or several with a second word. */
+/** Groups commands by their first word, in table order. */
 function byFirstWord(commands: readonly CommandSpec[]): Map<string, CommandSpec[]> {
   const found = new Map<string, CommandSpec[]>()
   for (const command of commands) {

@@ -5,9 +5,9 @@ export const EXIT_DONE = 0
 export const EXIT_FAILED = 1
 export const EXIT_USAGE = 2
 export const EXIT_CHECK_FAILED = 3
-/** The number that curl gives it. */
+/** Same exit code as curl uses. */
 export const EXIT_REFUSED_BY_SERVER = 22
-/** The number that curl gives it. */
+/** Same exit code as curl uses. */
 export const EXIT_BAD_CERTIFICATE = 60
 export const EXIT_NOT_PERMITTED = 77
 export const EXIT_BAD_CONFIG = 78
@@ -34,7 +34,7 @@ const BY_ERROR_CODE: Partial<Record<ErrorCode, number>> = {
   ERR_PERMISSION: EXIT_NOT_PERMITTED,
 }
 
-/** The command line was wrong: exit code 2, with a sentence that says how it should be. */
+/** An invalid command line. Causes exit code 2 and a message that explains the correct usage. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
   readonly hint: string | undefined

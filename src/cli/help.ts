@@ -1,18 +1,18 @@
-/** Help from the command table, examples first. */
+/** Generates help text from the command table, with examples first. */
 import { withPackagePaths } from '../host/package-path.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
 
 const GAP = 3
 
-/** Two columns, the second aligned. Paths into the package get their full length first. */
+/** Formats two aligned columns. Expands package paths first, so that the widths are right. */
 function columns(table: readonly (readonly [string, string])[]): string {
   const rows = table.map(([left, right]) => [withPackagePaths(left), right] as const)
   const width = Math.max(...rows.map(([left]) => left.length))
   return rows.map(([left, right]) => `  ${left.padEnd(width + GAP)}${right}`.trimEnd()).join('\n')
 }
 
-/** `putnext ping [options] NODE ADDRESS` */
+/** Formats a usage line such as `putnext ping [options] NODE ADDRESS`. */
 export function usageLine(command: CommandSpec): string {
   const words = (command.arguments ?? []).map(argument => {
     const name = argument.repeat === true ? `${argument.name}...` : argument.name
@@ -22,7 +22,7 @@ export function usageLine(command: CommandSpec): string {
   return ['putnext', command.name, '[options]', ...words, ...rest].join(' ')
 }
 
-/** `-c, --count N` */
+/** Formats an option as `-c, --count N`. */
 export function optionForm(name: string, spec: OptionSpec): string {
   const short = spec.short === undefined ? '    ' : `-${spec.short}, `
   const value = spec.type === 'flag' ? '' : ` ${spec.value ?? 'VALUE'}`
@@ -43,7 +43,6 @@ function optionRows(options: Readonly<Record<string, OptionSpec>>): string {
   )
 }
 
-/** Help of one command. */
 export function commandHelp(command: CommandSpec): string {
   const examples = command.examples.map(({ command: line, text }) => [`putnext ${line}`, text] as const)
   const parts = [
@@ -60,7 +59,7 @@ export function commandHelp(command: CommandSpec): string {
   return parts.join('\n\n')
 }
 
-/** Help of a first word: its commands. */
+/** Help for a command group, listing its commands. */
 export function groupHelp(group: GroupSpec, commands: readonly CommandSpec[]): string {
   const own = commands.filter(({ name }) => name.startsWith(`${group.name} `))
   const examples = own.flatMap(({ examples: list }) => list.slice(0, 1))
@@ -72,7 +71,7 @@ export function groupHelp(group: GroupSpec, commands: readonly CommandSpec[]): s
   ].join('\n\n')
 }
 
-/** Help of the whole. */
+/** Top-level help. */
 export function programHelp(commands: readonly CommandSpec[], version: string): string {
   const examples: [string, string][] = [
     ['putnext doctor', 'check what this machine supports, and how to fix what is missing'],

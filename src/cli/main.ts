@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-/** The `putnext` command. It imports nothing before it knows that this Node can: an older one would print a stack trace. */
+/**
+ * The `putnext` command. It checks the Node version before any import, because an older Node would print a stack trace.
+ */
 
 const OLDEST = [20, 19] as const
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)

@@ -1,4 +1,4 @@
-/** `putnext names`: what completion offers for nodes and labs that run. */
+/** `putnext names`: lists running nodes and labs for shell completion. */
 import { knownLabs, LabDirectory } from '../lab/lab-directory.ts'
 import { isInOneProcess } from '../lab/topology.ts'
 import { knownNodes, stateDirectory } from '../node/state-dir.ts'
@@ -21,7 +21,10 @@ export const names: CommandRun = async ({ args, out, host }) => {
   out.report(found, found.join('\n'))
 }
 
-/** Kernel hosts too, which have no control socket; nodes in one process have neither a namespace nor a log. */
+/**
+ * Lists lab nodes, including kernel hosts, which have no control socket. Single-process labs have no namespaces or
+ * logs.
+ */
 function labNodes(state: string): string[] {
   const all = knownLabs(state).flatMap(lab => {
     const topology = new LabDirectory(lab, state).readTopology()
@@ -38,8 +41,9 @@ function labNodes(state: string): string[] {
 const bareName = (name: string): string => name.slice(name.indexOf('/') + 1)
 
 /**
- * @param full - `n1` and `LAB/n1`; the name alone also does for a lab's node if no other has it
- * @param all - among which it has to be the only one
+ * Adds the bare name of each lab node, if it is unambiguous.
+ * @param full - names such as `n1` and `LAB/n1`
+ * @param all - the names among which a bare name must be unique
  */
 function withBareNames(full: readonly string[], all = full): string[] {
   const times = new Map<string, number>()

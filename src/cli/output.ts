@@ -40,9 +40,9 @@ function wantsColor(
   return stream.isTTY === true && env['TERM'] !== 'dumb'
 }
 
-/** Between two lines about what is going on, where they cannot be drawn over. */
+/** Interval in ms between progress lines when the output cannot be redrawn in place. */
 const PROGRESS_LINE_MS = 20_000
-/** Below this a person does not wonder. */
+/** Show a waiting message only after this many ms. */
 const WAIT_SHOWN_MS = 1_000
 
 export class Output {
@@ -77,7 +77,7 @@ export class Output {
 
   // ---- data
 
-  /** Data for people; nothing with `--json`. */
+  /** Prints a line of human-readable output. Does nothing with `--json`. */
   line(text = ''): void {
     if (this.json) return
     this.clearLive()
@@ -85,9 +85,9 @@ export class Output {
   }
 
   /**
-   * The result of the command.
-   * @param value - the JSON document; what a program reads
-   * @param text - the same for people
+   * Reports the command's result.
+   * @param value - the result as a JSON document
+   * @param text - the result as human-readable text
    */
   report(value: unknown, text?: string | (() => string)): void {
     this.document = { value }
@@ -96,13 +96,13 @@ export class Output {
     if (shown !== '') this.line(shown)
   }
 
-  /** One of many results, of a command that `streams`: a line of JSON, or of text. */
+  /** Prints one result of a command that `streams`, as a line of JSON or text. */
   record(value: unknown, text: string): void {
     if (this.json) this.host.stdout.write(`${JSON.stringify(value)}\n`)
     else this.line(text)
   }
 
-  /** Raw bytes on stdout, as a capture. @returns when there is room for more */
+  /** Writes raw bytes, such as a capture, to stdout. @returns once stdout can accept more */
   bytes(chunk: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       this.host.stdout.write(chunk, error => (error ? reject(error) : resolve()))
@@ -111,12 +111,12 @@ export class Output {
 
   // ---- talk
 
-  /** Something worth knowing, on stderr; nothing with `--quiet`. */
+  /** Prints a note on stderr, unless `--quiet` is set. */
   note(text: string): void {
     if (!this.quiet) this.talk(text)
   }
 
-  /** Only with `--verbose`. */
+  /** Prints a note on stderr, only with `--verbose`. */
   detail(text: string): void {
     if (this.verbose && !this.quiet) this.talk(text)
   }
@@ -163,7 +163,7 @@ export class Output {
     }
   }
 
-  /** {@link waiting} while something is done. */
+  /** Shows a {@link waiting} message until `work` settles. */
   async waitFor<T>(text: string, work: Promise<T>): Promise<T> {
     const done = this.waiting(text)
     try {
@@ -194,19 +194,19 @@ export class Output {
     this.host.stderr.write('\r\x1b[K')
   }
 
-  /** Why a command that has a result ends with another exit code than 0: the JSON document has both. */
+  /** Records why a command exits non-zero despite having a result. The JSON document includes both. */
   failed(error: ErrorDocument): void {
     this.failure = error
   }
 
-  /** The same command runs once more in another process, which writes the JSON document. */
+  /** Suppresses the JSON document, because the command is re-run in another process that writes it. */
   handOver(): void {
     this.handedOver = true
   }
 
   // ---- the end, by the program
 
-  /** Tells an error to people, on stderr. */
+  /** Prints a human-readable error on stderr. */
   error(error: ErrorDocument): void {
     this.talk(`${this.styleTalk('red', 'putnext:')} ${error.message}`)
     if (error.hint !== undefined)
@@ -231,7 +231,7 @@ export class Output {
   }
 }
 
-/** The error of a command that did what it was asked, and ends with another exit code than 0. */
+/** Builds the error for a command that completed but exits non-zero. */
 function endedWith(exitCode: number): ErrorDocument {
   const message = EXIT_CODES.find(([code]) => code === exitCode)?.[1] ?? `exit code ${exitCode}`
   if (exitCode === EXIT_INTERRUPTED) return { code: 'ERR_INTERRUPTED', message }

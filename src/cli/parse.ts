@@ -18,7 +18,7 @@ type Resolved =
 
 /**
  * Finds the command that a command line names.
- * @throws UsageError for a word that is none
+ * @throws UsageError for an unknown command
  */
 export function resolveCommand(
   argv: readonly string[],
@@ -56,15 +56,15 @@ const OTHER_WORDS: Readonly<Record<string, string>> = {
   ...{ list: 'status', ls: 'status', ps: 'status' },
 }
 
-/** Options of a command with those that every command has. */
+/** A command's own options plus the global ones. */
 export function allOptions(command: CommandSpec | null): Readonly<Record<string, OptionSpec>> {
   return { ...command?.options, ...GLOBAL_OPTIONS }
 }
 
 /**
- * Reads what stands behind a command's name.
- * @param command - null for none: global options only
- * @throws UsageError, with what was meant
+ * Parses the arguments after a command's name.
+ * @param command - null to accept only global options
+ * @throws UsageError, with a suggested correction
  */
 export function parseArguments(args: readonly string[], command: CommandSpec | null): Arguments {
   const specs = allOptions(command)
@@ -87,7 +87,7 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
   const numbers = negativeNumbers(args, tokens, specs, command)
   for (const [at, token] of tokens.entries()) {
     if (numbers.has(token.index)) {
-      // parseArgs makes an option of each digit.
+      // parseArgs yields one option token per digit, so add the word only once.
       if (tokens[at - 1]?.index !== token.index) positionals.push(args[token.index]!)
     } else if (token.kind === 'option-terminator') terminated = true
     else if (token.kind === 'positional')
@@ -99,7 +99,9 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
   return new Arguments(named, values, rest)
 }
 
-/** Indexes of words such as `-5` that are arguments: the command has no such option, and has room for them. */
+/**
+ * Indexes of words such as `-5` that count as arguments, because no such option exists and an argument slot is free.
+ */
 function negativeNumbers(
   args: readonly string[],
   tokens: readonly { readonly kind: string; readonly index: number }[],
@@ -165,7 +167,7 @@ function takeOption(
 const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|h)?$/
 const UNIT_MS: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
 
-/** `500ms`, `2s`, `1m`, or seconds without a unit. @returns milliseconds, null if it is none */
+/** Parses `500ms`, `2s`, `1m`, or a bare number of seconds. @returns milliseconds, or null if the text is invalid */
 export function parseDuration(text: string): number | null {
   const match = DURATION.exec(text)
   return match === null ? null : Number(match[1]) * UNIT_MS[match[2] ?? 's']!

@@ -1,4 +1,4 @@
-/** Runs one command line from its words to its exit code; `main.ts` gives it the process, a test something else. */
+/** Runs one command line and returns its exit code. `main.ts` passes in the real process; tests pass a substitute. */
 
 import { readFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
@@ -51,8 +51,8 @@ function codeOf(error: unknown): string {
 }
 
 /**
- * @param argv - without the program's name
- * @param signal - aborted when the user wants it to end
+ * @param argv - arguments without the program's name
+ * @param signal - aborted when the user interrupts
  * @returns the exit code; never throws
  */
 export async function runCli(
@@ -101,7 +101,7 @@ function fail(error: unknown, command: CommandSpec | null, out: Output, signal: 
   return code
 }
 
-/** No command was named: help of the whole or of a group, or the version. */
+/** Handles a command line that names no command: prints top-level help, group help, or the version. */
 function overview(
   program: CliProgram,
   resolved: Extract<ReturnType<typeof resolveCommand>, { kind: 'group' | 'none' }>,

@@ -5,10 +5,10 @@ import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts'
 import { runCli } from './program.ts'
 
 const controller = new AbortController()
-// Each connection of a command ends with it.
+// Each of the command's connections listens on this signal.
 setMaxListeners(0, controller.signal)
 
-// The first signal asks for an orderly end, the second takes it.
+// The first signal requests a clean shutdown. The second exits immediately.
 function interrupted(): void {
   if (controller.signal.aborted) process.exit(EXIT_INTERRUPTED)
   controller.abort(new DOMException('interrupted', 'AbortError'))
@@ -21,7 +21,7 @@ process.on('SIGHUP', interrupted)
 // The reader of our output may stop: `putnext capture n1 -w - | head`. There is then nowhere to report an error.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    // It ends in order already, and a terminal may be gone.
+    // Already shutting down, and the terminal may be gone.
     if (controller.signal.aborted) return
     process.exit(error.code === 'EPIPE' ? 0 : EXIT_FAILED)
   })
@@ -35,7 +35,7 @@ const written = (stream: NodeJS.WriteStream): Promise<void> =>
 async function run(): Promise<void> {
   const program = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
   const code = await runCli(program, process.argv.slice(2), process, controller.signal)
-  // A pipe takes what was written only now; exiting before would cut it off.
+  // Writes to a pipe are asynchronous, so exiting now would truncate the output.
   await Promise.all([written(process.stdout), written(process.stderr)])
   process.exit(code)
 }

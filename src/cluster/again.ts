@@ -1,4 +1,4 @@
-/** Work that is asked for again and again: never done twice at a time, and once more if something changed meanwhile. */
+/** A repeatable task that never runs concurrently with itself. If triggered while running, it runs once more. */
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -11,7 +11,7 @@ export class Again {
   private isAsked = false
   private isOver = false
 
-  /** @param act - throws nothing */
+  /** @param act - must not throw */
   constructor(time: LeaseTime, act: () => Promise<void>) {
     this.time = time
     this.act = act
@@ -22,7 +22,7 @@ export class Again {
     if (!this.isRunning) void this.run()
   }
 
-  /** Unless it is asked for before. */
+  /** Schedules a run in `ms` milliseconds, unless one is triggered sooner. */
   in(ms: number): void {
     if (!this.isOver) this.time.timers.arm(this.later, after(this.time.clock.now(), milliseconds(ms)))
   }
@@ -43,7 +43,7 @@ export class Again {
   }
 }
 
-/** Waits for something, but no longer than that. @param work - throws nothing */
+/** Waits for `work`, for at most `ms` milliseconds. @param work - must not reject */
 export const within = ({ clock, timers }: LeaseTime, ms: number, work: Promise<unknown>): Promise<void> =>
   new Promise(resolve => {
     const late = new Timer(() => resolve())
@@ -54,7 +54,7 @@ export const within = ({ clock, timers }: LeaseTime, ms: number, work: Promise<u
     })
   })
 
-/** @returns when one of them is aborted */
+/** @returns once any of the signals is aborted */
 export async function anyAborted(...signals: readonly AbortSignal[]): Promise<void> {
   const done = new AbortController()
   await new Promise<void>(resolve => {

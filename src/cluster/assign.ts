@@ -1,10 +1,10 @@
 /** Rules that assign pieces of work to members. */
 
-/** A member that takes work. */
+/** A member that accepts work. */
 export interface Taker {
   readonly incarnation: bigint
   readonly name: string
-  /** How much it gets, compared with others; more than 0. */
+  /** The member's relative share of the work. Greater than 0. */
   readonly weight: number
 }
 
@@ -15,16 +15,16 @@ export interface Assigned {
 }
 
 /**
- * Gives each piece to one of `takers`, of which there is at least one. It has to be the same function on all members, and to answer the same for the same
- * arguments. It should leave pieces where they are: each move is a pause.
- * @returns an incarnation for each name; a piece that is missing stays where it is
+ * Assigns each piece to one of `takers`, which is never empty. The function must be deterministic and identical on all
+ * members. It should move few pieces, because each move pauses the work.
+ * @returns the owner's incarnation for each piece name; an omitted piece keeps its owner
  */
 export type AssignmentRule = (
   pieces: readonly Assigned[],
   takers: readonly Taker[],
 ) => ReadonlyMap<string, bigint>
 
-/** Everybody gets as much as its weight says, to the piece, by as few moves as that takes. */
+/** Assigns pieces in proportion to weight, to the nearest piece, with as few moves as possible. */
 export const balanced: AssignmentRule = (pieces, takers) => {
   const held = new Map<bigint, number>(takers.map(({ incarnation }) => [incarnation, 0]))
   for (const { owner } of pieces) if (owner !== null) held.set(owner, (held.get(owner) ?? 0) + 1)
@@ -39,7 +39,7 @@ export const balanced: AssignmentRule = (pieces, takers) => {
       result.set(name, owner!)
     }
   }
-  // In turns, so that what came together is spread.
+  // Assign round-robin, so that pieces added together are spread out.
   let free = takers.filter(({ incarnation }) => quotas.get(incarnation)! > 0)
   for (let at = 0; at < homeless.length; ) {
     for (const { incarnation } of free) {

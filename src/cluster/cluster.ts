@@ -1,4 +1,4 @@
-/** A cluster as its store has it, change by change. All decisions are made of this, and of nothing else. */
+/** A cluster's state in the store, updated change by change. All decisions depend only on this state. */
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { XdrCodec } from '../rpc/xdr/index.ts'
 import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
@@ -14,10 +14,10 @@ import {
 } from './member-types.ts'
 import { type ClusterKeys, textOfKey } from './names.ts'
 
-/** A member that is there, whether it is in the view or not. */
+/** A registered member, whether or not it is in the view. */
 export interface Present extends Presence {
   readonly name: string
-  /** No other member ever has it, nor has this one when it comes again. */
+  /** Unique id of this membership. It is never reused, even when the same member rejoins. */
   readonly incarnation: bigint
 }
 
@@ -28,7 +28,7 @@ export interface KnownPiece extends Piece {
   readonly revision: bigint
 }
 
-/** Members that dropped out and are not counted yet. */
+/** Maximum number of dropouts remembered until they are counted. */
 const GONE_MAX = 1_024
 
 export class Cluster {
@@ -37,12 +37,12 @@ export class Cluster {
   revision = 0n
   view: View | null = null
   viewRevision = 0n
-  /** By name. */
+  /** Registered members by name. */
   readonly present = new Map<string, Present>()
-  /** By GROUP/NAME. */
+  /** Pieces of work by GROUP/NAME. */
   readonly pieces = new Map<string, KnownPiece>()
   readonly drops = new Map<string, Drops & { readonly revision: bigint }>()
-  /** Which incarnations dropped out, by name; not those that left in order. */
+  /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
   readonly gone = new Map<string, bigint>()
   private readonly pulses = new Set<string>()
   private readonly xdr: XdrBytes
@@ -55,7 +55,7 @@ export class Cluster {
     this.onUnreadable = onUnreadable
   }
 
-  /** A member whose heartbeats do not come. It may be well and cut off: nothing is taken from it. */
+  /** Whether a member's heartbeats are missing. It may be healthy but partitioned, so it keeps its work. */
   isSuspect({ name }: Present): boolean {
     return !this.pulses.has(name)
   }
@@ -66,7 +66,7 @@ export class Cluster {
     return null
   }
 
-  /** Everything, as of a revision; nothing if that is older than what is known. */
+  /** Replaces the state with a snapshot at `revision`. Ignores a snapshot older than the current state. */
   load(values: readonly KeyValue[], revision: bigint): void {
     if (revision < this.revision) return
     const found = new Set(values.map(({ key }) => key))
@@ -128,7 +128,7 @@ export class Cluster {
     if (this.gone.size > GONE_MAX) this.gone.delete(oldest!)
   }
 
-  /** `member/CLUSTER/here/n1` is [`here`, `n1`]. */
+  /** Splits a key into folder and name: `member/CLUSTER/here/n1` gives [`here`, `n1`]. */
   private place(key: string): [folder: string, name: string] {
     const rest = textOfKey(key.slice(this.keys.prefix.length))
     const slash = rest.indexOf('/')

@@ -1,4 +1,7 @@
-/** Writes what a member has to decide: as master views and work, as a delegate the work of its groups, and as a successor that it takes over. */
+/**
+ * Writes a member's decisions. A master assigns views and work, a delegate assigns its groups' work, and a successor
+ * takes over.
+ */
 import { between, type Instant } from '../base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
@@ -13,14 +16,14 @@ import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
 import { delegated, hasMaster, nextView, successors } from './views.ts'
 import { changesOfWork, type PieceChange } from './work.ts'
 
-/** The successors after these begin together: then the first ones have died, too. */
+/** Number of successors that take over in turn. If those are dead too, all remaining successors try at once. */
 const TURNS_MAX = 2
-/** How long the store remembers that a member dropped out. */
+/** How long the store remembers a member's dropout, in heartbeats. */
 const DROPS_HEARTBEATS = 120
 
 export interface DeciderPlace {
   readonly cluster: Cluster
-  /** For what outlasts this member. */
+  /** Store client for writes that outlive this member. */
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly xdr: XdrBytes
@@ -33,9 +36,9 @@ export class Decider {
   private readonly seat: MemberSeat
   private readonly again: Again
   private readonly counting: Again
-  /** Since when there is no master. */
+  /** When the master's position became vacant. Null while there is a master. */
   private vacantSince: Instant | null = null
-  /** It gave the place of the master away when the view had this revision. */
+  /** Revision of the view at which this member resigned as master. */
   private resignedAt = -1n
 
   constructor(place: DeciderPlace, seat: MemberSeat) {
@@ -45,7 +48,7 @@ export class Decider {
     this.counting = new Again(place.time, () => this.countDrops().catch(() => {}))
   }
 
-  /** Something has changed. */
+  /** Re-evaluates after a change. */
   look(): void {
     this.again.now()
   }
@@ -83,11 +86,15 @@ export class Decider {
     const { cluster } = this.place
     const next = nextView(cluster, this.seat.incarnation)
     const { view, viewRevision } = cluster
-    // The view in which it gave its place away may come yet, and there is no reason for that any more: only one of the two can be.
+    // Our resignation may still commit although its reason is gone. Write a competing view: only one of the two can
+    // win.
     return next === null && viewRevision === this.resignedAt ? { ...view!, number: view!.number + 1 } : next
   }
 
-  /** Whether it may write the next view. Without a master, the first successor does so at once, and each other one a heartbeat later. */
+  /**
+   * Whether this member may write the next view. Without a master, the first successor may at once, and each later one
+   * a heartbeat later.
+   */
   private isTurn(): boolean {
     const { cluster, time, heartbeatMs } = this.place
     if (hasMaster(cluster)) {
@@ -103,7 +110,7 @@ export class Decider {
     return leftMs <= 0
   }
 
-  /** All of it is done under the view that it was decided in, or nothing. */
+  /** Commits the changes atomically, and only if the view is still the one they were decided in. */
   private async write(next: View | null, changes: readonly PieceChange[]): Promise<boolean> {
     const { cluster, xdr } = this.place
     const { keys, view, viewRevision } = cluster

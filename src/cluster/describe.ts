@@ -1,4 +1,4 @@
-/** A cluster for people and their programs. */
+/** Describes a cluster for display and JSON output. */
 import type { Cluster, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
 
@@ -6,12 +6,12 @@ export interface MemberReport {
   readonly name: string
   readonly address: string
   readonly incarnation: string
-  /** `master`, `silent`, `slow`, `leaving`, `outside`: all that apply. */
+  /** The flags that apply to the member: `master`, `silent`, `slow`, `leaving`, `outside`. */
   readonly is: readonly string[]
   /** Latency of its heartbeats, as last reported; null before the first report. */
   readonly latencyMs: number | null
   readonly heartbeatMs: number
-  /** How often it dropped out lately. */
+  /** Number of recent dropouts. */
   readonly drops: number
   /** Its pieces of work, as GROUP/NAME. */
   readonly work: readonly string[]

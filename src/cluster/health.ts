@@ -1,11 +1,11 @@
-/** Members that are slow but not dead: noticed by how long their heartbeats take. */
+/** Detects slow but live members by their heartbeat latency. */
 import type { Cluster, Present } from './cluster.ts'
 
 /** A member is slow if it takes this many times as long as the median member... */
 const SLOW_TIMES = 4
-/** ...and at least this part of the time between two heartbeats. */
+/** A slow member's latency must also be at least this fraction of the heartbeat interval. */
 const SLOW_SHARE = 0.1
-/** A change of less than this part of a heartbeat is noise. */
+/** Latency changes below this fraction of the heartbeat interval are noise. */
 const NOISE_SHARE = 0.01
 /** Smoothing factor of the moving average, in which later heartbeats count more. */
 const SMOOTHING = 8
@@ -38,7 +38,7 @@ export function measured({ meanUs, toldUs, apart }: Latency, us: number, heartbe
     : { meanUs: mean, toldUs, apart: next }
 }
 
-/** Incarnations that are much slower than the others. If all are slow, the store is, or the way there. */
+/** Incarnations that are much slower than the others. If all are slow, the store or the network is at fault. */
 export function slowOnes({ present }: Cluster): ReadonlySet<bigint> {
   const known = [...present.values()].filter(({ latencyUs }) => latencyUs > 0)
   const sorted = known.map(({ latencyUs }) => latencyUs).sort((a, b) => a - b)

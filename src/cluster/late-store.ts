@@ -1,11 +1,11 @@
-/** A store that may not be there yet: calls wait until it can be reached. */
+/** A client for a store that may not be up yet. Calls wait until it is reachable. */
 import { delay } from '../base/delay.ts'
 import type { SocketHost } from '../rpc/index.ts'
 import { isAway } from '../store/client/away.ts'
 import { type StoreApi, StoreClient } from '../store/client/client.ts'
 import { connectStore, type StoreConnectOptions } from '../store/client/remote.ts'
 
-/** Between two attempts to reach the store. */
+/** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
 
 /** @param onFailed - called once, with the reason why the store could not be reached */

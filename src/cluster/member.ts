@@ -1,4 +1,4 @@
-/** A member of a cluster, as its program has it. It comes back by itself when it dropped out. */
+/** A program's membership in a cluster. It rejoins automatically after dropping out. */
 import { delay } from '../base/delay.ts'
 import { StackError } from '../base/errors.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
@@ -22,23 +22,23 @@ export interface MemberOptions {
   readonly cluster: string
   /** Unique name of this member. */
   readonly name: string
-  /** Where others reach it: for them to read, nothing here uses it. */
+  /** The member's address, published for other members. This library does not use it. */
   readonly address?: string
   /** Interval between heartbeats; 500 by default. A member that misses nine has dropped out. */
   readonly heartbeatMs?: number
   /** The rule that assigns work; the same on all members. By default each gets a share by its weight. */
   readonly assign?: AssignmentRule
-  /** Told of each view, in order, none left out. */
+  /** Called for every view, in order. */
   readonly onView?: (view: View) => void
-  /** Told what a log should have. */
+  /** Called for events that should be logged. */
   readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
 }
 
 const OPTIONS = ['cluster', 'name', 'address', 'heartbeatMs', 'assign', 'onView', 'onEvent'] as const
-/** In one cluster. */
+/** Maximum pieces of work per cluster. */
 const PIECES_MAX = 10_000
 const WEIGHT_MAX = 1_000_000
-/** Attempts of a master to change a view that others change, too. */
+/** Maximum attempts by a master to update a view that others are also changing. */
 const ATTEMPTS_MAX = 10
 
 interface Place {
@@ -57,7 +57,7 @@ export class Member {
   private readonly cluster: Cluster
   private readonly mirror: Mirror
   private readonly programs = new Map<string, Program>()
-  /** Another array after each change. */
+  /** Replaced with a new array on each change. */
   private serves: readonly Served[] = []
   private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
@@ -93,7 +93,7 @@ export class Member {
     void this.live()
   }
 
-  /** The latest one; null before the first. */
+  /** The latest view. Null before the first. */
   get view(): View | null {
     return this.cluster.view
   }
@@ -103,21 +103,22 @@ export class Member {
     return this.place?.seat.incarnation ?? null
   }
 
-  /** Whether it may act as master at this moment. */
+  /** Whether this member may act as master right now. */
   get isMaster(): boolean {
     return this.place?.decider.isMaster ?? false
   }
 
   /**
-   * Aborted when this member may no longer act, before others may act for it. Another one takes its place when it has come back.
-   * @throws StackError `ERR_NOT_CONNECTED` it is out
+   * Aborted when this member may no longer act, before others may take over. A new signal replaces it after a rejoin.
+   * @throws StackError `ERR_NOT_CONNECTED` if the member has dropped out
    */
   get signal(): AbortSignal {
     return this.seat().signal
   }
 
   /**
-   * Call it right before what only a member may do: a program that was stopped and goes on learns here that others act for it.
+   * Checks that the membership is still valid. Call it right before an action that requires it: others may have taken
+   * over while the process was paused.
    * @throws StackError `ERR_TIMED_OUT`, `ERR_NOT_CONNECTED`
    */
   check(): void {
@@ -132,9 +133,10 @@ export class Member {
   }
 
   /**
-   * Does work of this group from now on.
-   * @param program - called for each piece that this member gets. It returns when `piece.signal` is aborted, or when there is nothing left to do
-   * @param options - `weight`: how much it gets, compared with others; 1 by default
+   * Starts accepting work from a group.
+   * @param program - called for each piece assigned to this member. It should return when `piece.signal` is aborted or
+   * the work is done
+   * @param options - `weight`: this member's relative share of the work; 1 by default
    */
   async work(group: string, program: Program, options: { readonly weight?: number } = {}): Promise<void> {
     checkName(group, 'group of work')
@@ -220,7 +222,7 @@ export class Member {
     throw new StackError('ERR_CONFLICT', 'the view changes all the time', { hint: 'try again later' })
   }
 
-  /** Gives its work to others, and goes. */
+  /** Hands this member's work to others and leaves the cluster. */
   leave(): Promise<void> {
     this.leaving ??= this.end()
     return this.leaving
@@ -256,7 +258,7 @@ export class Member {
     this.options.onEvent?.(level, name, text)
   }
 
-  /** Takes a seat, and another one each time that it has lost its own. */
+  /** Joins the cluster, and rejoins whenever the seat is lost. */
   private async live(): Promise<void> {
     while (this.leaving === null) {
       const seat = await this.sit().catch(() => null)
@@ -274,7 +276,7 @@ export class Member {
       this.place = null
       if (this.leaving !== null) return
       this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
-      // Once its programs have returned, others need not wait for the store's clock.
+      // Wait for our programs to return, so that others can take over before the lease expires in the store.
       while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
         await this.changed()
       await seat.release().catch(() => {})
@@ -328,7 +330,7 @@ export class Member {
 
   private async end(): Promise<void> {
     const { place, time, heartbeatMs } = this
-    // If the store is away, its seat ends by itself.
+    // Bound the wait: if the store is unreachable, the seat expires anyway.
     if (place !== null)
       await Promise.race([this.giveUp(place).catch(() => {}), delay(time, heartbeatMs * LIFE_HEARTBEATS)])
     place?.seat.life.lose()

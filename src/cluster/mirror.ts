@@ -8,7 +8,7 @@ import { prefixEnd } from '../store/protocol/bytes.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
 import type { ChangeOfKey, ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
 
-/** A cluster, or what else lies under one prefix. */
+/** State stored under one key prefix, such as a cluster. */
 export interface Mirrored {
   readonly keys: { readonly prefix: string }
   load(values: readonly KeyValue[], revision: bigint): void
@@ -24,9 +24,9 @@ export interface Mirrored {
   onAnswer?(askedAt: Instant, hasChanged: boolean): Promise<void>
 }
 
-/** A question about changes is asked again after this time. */
+/** Long-poll timeout in ms for a request for changes. */
 const WAIT_MS = 5_000
-/** Between two attempts to reach the store. */
+/** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 200
 
 export class Mirror {
@@ -57,7 +57,7 @@ export class Mirror {
     return () => void this.listeners.delete(listener)
   }
 
-  /** Until {@link end}. */
+  /** Follows the store until {@link end} is called. */
   async run(): Promise<void> {
     while (!this.isOver)
       try {

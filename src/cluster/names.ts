@@ -17,7 +17,7 @@ export interface ClusterKeys {
   readonly work: (piece: string) => string
 }
 
-/** All clusters of a store. */
+/** Key prefix of all clusters in a store. */
 export const CLUSTERS = 'member/'
 
 export function clusterKeys(cluster: string): ClusterKeys {
@@ -36,7 +36,7 @@ export function clusterKeys(cluster: string): ClusterKeys {
   }
 }
 
-/** @param key - as the store has it, or a part of that */
+/** @param key - a key in the store's encoding, or part of one */
 export const textOfKey = (key: string): string => new TextDecoder().decode(keyBytes(key))
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */

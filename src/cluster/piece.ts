@@ -6,13 +6,16 @@ import type { MemberSeat } from './seat.ts'
 export class Piece {
   readonly group: string
   readonly name: string
-  /** Larger for each member that has had this piece. Show it to resources that are not in the store, see `Fence` of `putnext/lease`. */
+  /**
+   * Fencing token that grows with each new owner. Pass it to resources outside the store; see `Fence` in
+   * `putnext/lease`.
+   */
   readonly number: bigint
   /** Changes through this client are refused once this member has dropped out. */
   readonly store: StoreClient
   private readonly seat: MemberSeat
   private readonly controller = new AbortController()
-  /** The work is done, not only stopped. */
+  /** Whether the work is complete, not merely stopped. */
   isFinished = false
 
   constructor(seat: MemberSeat, group: string, name: string, number: bigint) {
@@ -31,7 +34,7 @@ export class Piece {
     return this.controller.signal
   }
 
-  /** How long this member may go on if the store does not answer; 0 if it may not. */
+  /** Time in ms that this member may keep working if the store does not answer. 0 if it must stop. */
   get remainingMs(): number {
     return this.signal.aborted ? 0 : this.seat.life.remainingMs
   }
@@ -46,12 +49,12 @@ export class Piece {
     this.signal.throwIfAborted()
   }
 
-  /** There is nothing left to do: the piece is removed when its program returns. */
+  /** Marks the work as complete. The piece is removed when its program returns. */
   finish(): void {
     this.isFinished = true
   }
 
-  /** @param reason - of the member; by default that others are to have this piece */
+  /** @param reason - the member's abort reason; by default an error saying that the piece was reassigned */
   stop(reason?: unknown): void {
     this.controller.abort(
       reason ?? new StackError('ERR_CONFLICT', `another member is to do ${this.group}/${this.name}`),

@@ -15,7 +15,7 @@ import { doIf, madeAt, put, unchanged } from './steps.ts'
 
 /** Missed heartbeats until others suspect a member. A lease is renewed three times while it lasts. */
 const PULSE_HEARTBEATS = 3
-/** Missed heartbeats until it has dropped out. */
+/** Missed heartbeats until a member drops out. */
 export const LIFE_HEARTBEATS = 9
 
 export interface SeatPlace {
@@ -73,7 +73,7 @@ export class MemberSeat {
     return this.life.signal
   }
 
-  /** Shows the pulse, and again if it was lost, as long as it lives. */
+  /** Keeps the pulse lease alive for the life of the seat, and reacquires it if it is lost. */
   private async beat(): Promise<void> {
     const { time, keys, name, store } = this.place
     const { heartbeatMs } = this.presence
@@ -101,7 +101,7 @@ export class MemberSeat {
     if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
   }
 
-  /** Changes what others see of this member. */
+  /** Updates this member's published presence. */
   publish(more: Partial<Presence>): Promise<void> {
     this.presence = { ...this.presence, ...more }
     const { keys, xdr, name } = this.place
@@ -113,10 +113,10 @@ export class MemberSeat {
     return published
   }
 
-  /** Others may have at once what it had. Call it when all that it did has stopped. */
+  /** Releases the seat, so that others can take over its work at once. Call it only after all its work has stopped. */
   async release(): Promise<void> {
     if (!this.signal.aborted) return this.life.release()
-    // By our clock it has ended; the store's may still run.
+    // The lease has expired by our clock, but perhaps not by the store's.
     await this.place.store.api.release(this.life.grant)
   }
 }

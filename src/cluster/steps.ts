@@ -1,4 +1,4 @@
-/** Parts of transactions: what a key has to be, and what it becomes. */
+/** Helpers that build the compares and operations of transactions. */
 import type { StoreClient } from '../store/client/client.ts'
 import {
   type Compare,
@@ -17,7 +17,7 @@ export const unchanged = (key: string, revision: bigint): Compare => ({
   value: NOTHING,
 })
 
-/** It was not removed since. */
+/** True if the key was created at `revision` and not removed since. */
 export const madeAt = (key: string, revision: bigint): Compare => ({
   ...unchanged(key, revision),
   target: CompareTarget.COMPARE_CREATE,
@@ -33,7 +33,7 @@ export const remove = (key: string): Operation => ({
   remove: { key, end: '', previous: false },
 })
 
-/** Done if that key is unchanged, whatever becomes of the rest of its transaction. */
+/** Runs `operation` only if the key is unchanged, independently of the rest of the transaction. */
 export const ifUnchanged = (key: string, revision: bigint, operation: Operation): Operation => ({
   kind: OperationKind.TXN,
   txn: { compares: [unchanged(key, revision)], success: [operation], failure: [] },

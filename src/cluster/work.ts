@@ -1,4 +1,4 @@
-/** Which pieces of work change hands: from what the store has, the changes that a master or its delegate has to make. */
+/** Computes from the store's state which pieces of work a master or its delegate must reassign. */
 import type { Assigned, AssignmentRule, Taker } from './assign.ts'
 import type { Cluster, KnownPiece, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
@@ -12,10 +12,10 @@ export interface PieceChange {
 
 /** Factor on the weight of a slow member. */
 const SLOW_WEIGHT = 0.25
-/** In one transaction. */
+/** Maximum changes per transaction. */
 const CHANGES_MAX = 4_096
 
-/** Changes to all groups that `self` decides about in this view. */
+/** Computes the changes for all groups that `self` is responsible for in this view. */
 export function changesOfWork(
   cluster: Cluster,
   view: View,
@@ -91,7 +91,8 @@ function changesOfGroup(
     }
     const to = wanted.get(before.name)
     if (to === undefined || !takes.has(to)) continue
-    // A living owner stops first, and gives it away itself. Any later number is larger than a revision that is known now.
+    // A live owner must stop first and hand the piece over itself. The current revision is a safe fencing number, since
+    // all later ones are larger.
     if (!isOwned)
       changes.push({ before, now: { owner: to, number: cluster.revision, next: 0n, isOver: false } })
     else if (before.next !== (to === before.owner ? 0n : to))

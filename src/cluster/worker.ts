@@ -1,4 +1,4 @@
-/** Does the pieces of work that a member has: begins them, stops them, and gives them to the next one when they have stopped. */
+/** Runs a member's pieces of work: starts them, stops them, and hands each to its next owner once it has stopped. */
 import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -10,7 +10,7 @@ import { Piece } from './piece.ts'
 import type { MemberSeat } from './seat.ts'
 import { doIf, ifUnchanged, put, remove } from './steps.ts'
 
-/** Does one piece, until it returns: it should when `piece.signal` is aborted. */
+/** Works on one piece. It should return when `piece.signal` is aborted. */
 export type Program = (piece: Piece) => Promise<unknown> | unknown
 
 export interface WorkerContext {
@@ -18,7 +18,7 @@ export interface WorkerContext {
   readonly time: LeaseTime
   readonly xdr: XdrBytes
   readonly heartbeatMs: number
-  /** By group. */
+  /** The program for each group. */
   readonly programs: ReadonlyMap<string, Program>
   /**
    * Runs on this member by GROUP/NAME, including those of former incarnations: a piece starts only after its former run
@@ -37,7 +37,7 @@ export interface PieceRun {
   hasStopped: boolean
 }
 
-/** A program that failed begins again after so many heartbeats, then twice as many, and so on. */
+/** Initial backoff before restarting a failed program, in heartbeats. Doubles after each failure. */
 const FAILED_HEARTBEATS = 2
 const FAILURES_COUNTED = 7
 
@@ -54,7 +54,7 @@ export class PieceWorker {
     seat.signal.addEventListener('abort', () => this.close(seat.signal.reason), { once: true })
   }
 
-  /** Something has changed. */
+  /** Starts and stops pieces after a change. */
   look(): void {
     const { cluster, running } = this.place
     // After a stall, the member may not have been notified yet that its time is over.
@@ -70,7 +70,7 @@ export class PieceWorker {
     this.releases.now()
   }
 
-  /** Whether this member is to go on with a piece. */
+  /** Whether this member should keep working on a piece. */
   private isOurs(key: string): boolean {
     const piece = this.place.cluster.pieces.get(key)
     return piece?.owner === this.seat.incarnation && piece.next === 0n && !piece.isOver
@@ -80,7 +80,7 @@ export class PieceWorker {
     const { running, programs, onStopped } = this.place
     const before = running.get(key)
     if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
-    // It is about to be removed.
+    // A finished piece is about to be removed, so do not restart it.
     if (before?.seat === this.seat && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
@@ -109,19 +109,19 @@ export class PieceWorker {
       }
   }
 
-  /** Stops everything, and begins nothing more. */
+  /** Stops all pieces and starts no new ones. */
   close(reason: unknown): void {
     this.isClosed = true
     this.releases.end()
     for (const { piece, seat } of this.place.running.values()) if (seat === this.seat) piece.stop(reason)
   }
 
-  /** Some program has not returned yet. */
+  /** Whether any program is still running. */
   get isBusy(): boolean {
     return [...this.place.running.values()].some(({ seat, hasStopped }) => seat === this.seat && !hasStopped)
   }
 
-  /** Gives away what has stopped, and removes what is finished. */
+  /** Hands over stopped pieces and removes finished ones. */
   private async release(): Promise<void> {
     const { cluster, running, xdr, heartbeatMs } = this.place
     const operations: Operation[] = []

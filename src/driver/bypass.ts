@@ -27,18 +27,18 @@ import type { Stream } from '../streams/stream.ts'
 import { FILES_MAX, SLOT_BYTES, SLOTS, SLOTS_BYTES, Slots, slotAt } from './slots.ts'
 import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
-/** Below this the kernel's copies cost less than the note. */
+/** Smallest frame, in bytes, sent through shared memory. Below this, the kernel's copies cost less than a note. */
 const LARGE_BYTES = 4_096
 /** Time between two checks for a capture. Each wakes an idle node. */
 const CAPTURE_CHECK = milliseconds(500)
 
 const TYPE = 12
-/** IEEE 802, local experimental. No kernel looks into it. */
+/** High byte of a note's EtherType: IEEE 802 local experimental, which no kernel parses. */
 const NOTE_TYPE_HIGH = 0x88
 const NOTE_TYPE_LOW = 0xb5
 /** Most frames announced by one note. */
 const FRAMES_MAX = 16
-/** Notes taken in one go, if so many wait. */
+/** Maximum notes processed per batch. */
 const NOTES_MAX = 4
 // Fields of each frame's entry, after the note's header: memory and slot, the frame's number, its size.
 const PLACE = 0
@@ -61,12 +61,12 @@ const COUNTERS = [
 export interface BypassOptions {
   /** Folder of the files that the nodes of one network map. */
   readonly folder: string
-  /** The number of the file for what is sent, and of that for what comes; the other end has them the other way round. */
+  /** File numbers for outgoing and incoming frames. The other end has them swapped. */
   readonly out: number
   readonly in: number
 }
 
-/** The files of one folder, by number. */
+/** The mapped files of one folder, by number. */
 class Memories {
   readonly all: (Slots | undefined)[] = []
   /** Frees a slot. `place` is in the form of a block's `cookie`. */
@@ -80,14 +80,14 @@ class Memories {
     this.folder = folder
   }
 
-  /** Maps a file the first time. @throws StackError */
+  /** Returns a file's slots, mapping it on first use. @throws StackError */
   open(number: number): Slots {
     const { all, files, folder } = this
     all[number] ??= new Slots(files.map(`${folder}/${number}`, SLOTS_BYTES), files)
     return all[number]
   }
 
-  /** The same of a node further away. @returns null if there is none */
+  /** Like `open`, for the file of a node that is not a neighbour. @returns null if there is no such file */
   find(number: number): Slots | null {
     if (number < 0 || number >= FILES_MAX) return null
     try {
@@ -140,12 +140,12 @@ function checkOptions(options: unknown): BypassOptions {
   return { folder, out, in: incoming }
 }
 
-/** For the streams of one process that share a runtime, so that they can pass frames on. */
+/** Creates one module for all streams of a runtime, so that they can forward frames to each other. */
 export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null): ModuleInfo<Bypass> {
   const folders = new Map<string, Memories>()
   return {
     name: 'bypass',
-    // All that can come by another such link in one go, for a node that passes it on.
+    // Room for a full burst from another bypass link, for a node that forwards it.
     hiwat: 2 * SLOTS * SLOT_BYTES,
     lowat: SLOTS * SLOT_BYTES,
     open: (q, given) => {
@@ -218,7 +218,7 @@ function sendNote(q: Queue<Bypass>, note: UniqueMblk): void {
   else freemsg(note)
 }
 
-/** An empty note, for the receiver of the frame. @returns null when no block is left */
+/** Allocates an empty note addressed to the frame's receiver. @returns null if no block is free */
 function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
   const note = allocb(q.stream.runtime.arena, NOTE_BYTES_MAX, HEADROOM_BYTES)
   if (note === null) return null
@@ -292,7 +292,7 @@ function placeOf(memories: Memories, mp: Mblk): number {
   return body.rptr - headBytes - VIRTIO_HEADER_SIZE === dblk.base ? dblk.cookie : -1
 }
 
-/** Puts new headers in front of what stays, and leaves the slot to the next node. */
+/** Writes new headers in front of the payload in place, and passes the slot to the next node. */
 function passOn(memories: Memories, place: number, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body

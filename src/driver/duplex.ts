@@ -1,7 +1,7 @@
 /**
- * Driver "duplex": a link over any Duplex of node:stream whose chunks are IP packets, one packet a chunk: the shape of
- * the package tuntap2's `Tun`, of a tunnel's end, of a test's pair. Each packet is copied once at the edge, each way,
- * because a program may keep a chunk for ever.
+ * The "duplex" driver: a link over any node:stream Duplex that carries one IP packet per chunk, such as tuntap2's
+ * `Tun`, a tunnel endpoint or a test pair. Each packet is copied once in each direction, because a program may keep a
+ * chunk indefinitely.
  */
 import type { Duplex } from 'node:stream'
 import { putU16 } from '../base/bytes.ts'
@@ -61,18 +61,18 @@ export interface DuplexLink {
   readonly info: LinkInfo
   readonly headerBytes: number
   readonly counters: Counters<(typeof COUNTERS)[number]>
-  /** The stream said that it has taken enough; `drain` ends that. */
+  /** The duplex's write buffer is full. Cleared by `drain`. */
   waiting: boolean
-  /** Nothing more is taken from the duplex before the read queue has drained. */
+  /** Reading from the duplex is paused until the read queue drains. */
   paused: boolean
   gone: boolean
   readonly detach: () => void
 }
 
 /**
- * Makes a driver over a duplex, which can be opened once and is destroyed when the stream is closed. The duplex's events
- * come from Node's loop, so the runtime's `wake` must lead to a turn.
- * @throws StackError `ERR_BAD_CONFIG` for an MTU out of range or a duplex of objects
+ * Creates a driver over a duplex. It can be opened once, and closing the stream destroys the duplex. The duplex's
+ * events come from Node's event loop, so the runtime's `wake` must schedule a turn.
+ * @throws StackError `ERR_BAD_CONFIG` if the MTU is out of range or the duplex is in object mode
  */
 export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): AnyDriver {
   const { mtu = 1_500, protocolHeader = false } = options
@@ -111,7 +111,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
 }
 
 function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerBytes: number): DuplexLink {
-  // Flowing mode gives chunks as they were written; read() would join those that wait.
+  // Flowing mode preserves chunk boundaries, whereas read() would join buffered chunks.
   const onData = (chunk: unknown): void => receive(q, link, chunk)
   const onDrain = (): void => {
     link.waiting = false
@@ -163,7 +163,7 @@ function readService(q: Queue<DuplexLink>): void {
   link.duplex.resume()
 }
 
-/** Called by Node's loop: a packet waits on the read queue for the run queue; when that is full, the duplex waits. */
+/** Called from Node's event loop. Puts the packet on the read queue, and pauses the duplex if that is full. */
 function receive(q: Queue<DuplexLink>, link: DuplexLink, chunk: unknown): void {
   const { counters, headerBytes, info } = link
   if (!(chunk instanceof Uint8Array)) {

@@ -1,6 +1,6 @@
 /**
- * Captures on the kernel's side of a link, by libpcap through the optional package `cap`; written to the same kind of
- * file as the module "capture" writes.
+ * Captures on the kernel's side of a link with libpcap, through the optional package `cap`. Writes the same file format
+ * as the "capture" module.
  */
 
 import { StackError } from '../base/errors.ts'
@@ -19,24 +19,24 @@ import {
 } from '../module/capture/pcapng.ts'
 
 export interface KernelCaptureOptions {
-  /** Name of the interface, in the namespace in which this is called. */
+  /** Interface name, in the caller's network namespace. */
   readonly interface: string
   readonly sink: CaptureSink
-  /** Words of pcap-filter(7), all of them; empty for everything. */
+  /** Filter in full pcap-filter(7) syntax. Empty captures everything. */
   readonly filter?: string
-  /** Most bytes of a packet, up to 65,535, which is also the default. */
+  /** Maximum bytes captured per packet. Default and upper limit: 65,535. */
   readonly snaplen?: number
-  /** The capture ends after so many packets; 0, the default, for no limit. */
+  /** Stop after this many packets. Default: 0, for no limit. */
   readonly packets?: number
-  /** Memory that libpcap may fill while this process does something else; 10 MiB by default. */
+  /** Size of libpcap's buffer in bytes. Default: 10 MiB. */
   readonly bufferBytes?: number
-  /** How the package is loaded; for tests. */
+  /** Overrides how the package is loaded, for tests. */
   readonly load?: (name: 'cap') => OptionalPackage
 }
 
-/** A capture that runs. */
+/** A running capture. */
 export interface KernelCapture {
-  /** Settled when it has ended, by {@link stop}, by its limit of packets, or with the interface. */
+  /** Settles when the capture ends: on {@link stop}, at its packet limit, or when the interface disappears. */
   readonly done: Promise<CaptureTotals>
   readonly stop: () => CaptureTotals
 }
@@ -152,7 +152,7 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
   } catch (cause) {
     throw refusal(options.interface, cause as Error)
   }
-  // Each packet at once, instead of when many have come.
+  // Deliver each packet immediately instead of in batches.
   socket.setMinBytes?.(0)
   sink.write(sectionBlock())
   sink.write(

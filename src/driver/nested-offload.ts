@@ -41,17 +41,17 @@ import { segmentOf } from '../streams/mblk/segments.ts'
 
 const GRE_BYTES = 4
 const GRE_HAS_CHECKSUM = 0x80
-// Where the checksum lies in a header.
+// Checksum offsets within each header.
 const GRE_CHECKSUM = 4
 const SCTP_CHECKSUM = 8
-/** IP headers of one super-packet. */
+/** Maximum nested IP headers in a super-packet. */
 const LAYERS_MAX = 4
 
 export type NestedDrop = 'virtio-gso-header' | 'virtio-gso-version' | 'rx-no-buffers'
 
 /**
- * Whether a packet has open offload work that the stack cannot pass on.
- * @param linkBytes - in front of the IP header of a packet without VLAN tags
+ * Whether a packet has unfinished offload work that the stack cannot pass on.
+ * @param linkBytes - size of the link header, without VLAN tags
  */
 export function hasNestedOffload(mp: BorrowedMblk, linkBytes: number): boolean {
   const { bytes, csumOffset, offload } = mp
@@ -69,18 +69,18 @@ export function hasNestedOffload(mp: BorrowedMblk, linkBytes: number): boolean {
 
 export class NestedOffload {
   private readonly emit: (mp: Mblk) => void
-  // For each IP header of the packet in hand, from the outermost: where it and its payload begin, and its protocol.
+  // For each IP header of the current packet, outermost first: its offset, its payload's offset, and its protocol.
   private readonly starts = new Int32Array(LAYERS_MAX)
   private readonly payloads = new Int32Array(LAYERS_MAX)
   private readonly protocols = new Int32Array(LAYERS_MAX)
   private layers = 0
 
-  /** @param emit - takes each finished packet, owned */
+  /** @param emit - receives each finished packet, owned */
   constructor(emit: (mp: Mblk) => void) {
     this.emit = emit
   }
 
-  /** @param mp - consumed: a packet of which {@link hasNestedOffload} is true @returns why it was dropped, or null */
+  /** @param mp - consumed: a packet for which {@link hasNestedOffload} is true @returns the drop reason, or null */
   finish(mp: Mblk, linkBytes: number): NestedDrop | null {
     if ((mp.offload & OFFLOAD_GSO) !== 0) {
       const drop = this.cut(mp, linkBytes)
@@ -118,8 +118,8 @@ export class NestedOffload {
   }
 
   /**
-   * Finds the IP headers in front of the transport. Tunnels over UDP use any port, and their own headers have no length
-   * of the packet in them. So these are not parsed: the next IP header is the one whose length reaches the packet's end.
+   * Finds the IP headers before the transport header. UDP tunnels use any port and their headers carry no packet
+   * length, so they are not parsed. Instead, this scans for an IP header whose length reaches the packet's end.
    */
   private findLayers(whole: BorrowedMblk, linkBytes: number, size: number): boolean {
     const { csumStart } = whole
@@ -137,7 +137,7 @@ export class NestedOffload {
     return false
   }
 
-  /** Notes the next layer, if an IP header lies at `start` that covers the rest of the packet. */
+  /** Records the next layer if an IP header at `start` covers the rest of the packet. */
   private readLayer({ bytes, rptr, csumStart }: BorrowedMblk, start: number, size: number): boolean {
     const at = rptr + start
     const version = bytes[at]! >> 4
@@ -159,9 +159,11 @@ export class NestedOffload {
   }
 
   /**
-   * Corrects lengths and checksums from the inside out. An open checksum holds the sum of its pseudo-header, with the
-   * length of the whole super-packet.
-   * @param number - of the segment, from 0 on; @param size - its bytes; @param shorter - by how many bytes than the super-packet
+   * Corrects lengths and checksums, innermost first. An unfinished checksum holds the sum of its pseudo-header,
+   * computed with the whole super-packet's length.
+   * @param number - index of the segment, from 0
+   * @param size - segment size in bytes
+   * @param shorter - super-packet size minus segment size
    */
   private adapt(segment: UniqueMblk, number: number, size: number, shorter: number): void {
     const { bytes } = segment.dblk
@@ -170,7 +172,7 @@ export class NestedOffload {
     const field = transport + segment.csumOffset
     const pseudo = fold(u16(bytes, field) + (0xffff - shorter))
     putU16(bytes, field, pseudo)
-    // The sum of the transport's bytes once their checksum is finished: outer checksums need not read the payload.
+    // This is what the transport's bytes will sum to once checksummed, so outer checksums need not read the payload.
     const transportSum = ~pseudo & 0xffff
     for (let layer = this.layers - 1; layer >= 0; layer--) {
       const at = rptr + this.starts[layer]!
@@ -207,13 +209,20 @@ export class NestedOffload {
 const isExtension = (protocol: number): boolean =>
   protocol === NH_HOP_BY_HOP || protocol === NH_ROUTING || protocol === NH_DESTINATION
 
-/** The checksum of the bytes from `start` to `end`, with its own field cleared. @param sum - of what else it covers */
+/**
+ * Clears the checksum field, then checksums the bytes from `start` to `end`. @param sum - partial sum of other covered
+ * data
+ */
 function checksumOf(bytes: Uint8Array, start: number, field: number, end: number, sum: number): number {
   putU16(bytes, start + field, 0)
   return ~fold(sumBytes(bytes, start, end, sum)) & 0xffff
 }
 
-/** RFC 9260 §6.8: a CRC32c, with its lowest byte first. @param mp - consumed; not shared @returns null when no block is left */
+/**
+ * Writes the SCTP checksum: a little-endian CRC32c (RFC 9260 §6.8).
+ * @param mp - consumed; not shared
+ * @returns null if no block is free
+ */
 function completeSctp(mp: Mblk): Mblk | null {
   const whole = pullupmsg(mp, -1)
   if (whole === null) return null

@@ -1,4 +1,4 @@
-/** The least that a module and a driver can do: to measure the plumbing itself, and to stand in where nothing is needed. */
+/** A minimal module and driver, used as placeholders and to measure the cost of the plumbing itself. */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import {
   type DriverInfo,

@@ -1,9 +1,11 @@
-/** The shim's memmove and checksum behind the arena's {@link Memory}: worth the call for long runs only. */
+/**
+ * Implements the arena's {@link Memory} with the shim's memmove and checksum. Only long runs are worth the native call.
+ */
 import type { ShimMemory } from '../host/shim.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import { type Memory, portableMemory } from '../streams/mblk/copy.ts'
 
-/** Below this, a call into C costs more than it saves. */
+/** Length in bytes below which a call into C costs more than it saves. */
 const NATIVE_BYTES = 256
 
 /**

@@ -8,20 +8,20 @@
 export const FILES_MAX = 65_536
 /** Most frames in transit or held by a receiver. */
 export const SLOTS = 128
-/** A virtio header, and a frame with the largest packet. */
+/** Slot size in bytes: a virtio header plus the largest frame. */
 export const SLOT_BYTES = 68 * 1024
-/** A cache line for each state, since several processes write them. */
+/** Words per cache line. Each slot's state gets its own line, because several processes write them. */
 const WORDS_A_LINE = 16
 const READER = 0
 /** 1 while the reader's end of the link is captured with the kernel's tools. */
 const CAPTURED = 1
 const FIRST_STATE = WORDS_A_LINE
-/** In the line of a state: the number with which the frame was sent. */
+/** Word offset, within a state's cache line, of the number that the frame was sent with. */
 const NUMBER = 1
 const FIRST_SLOT = 12 * 1024
 export const SLOTS_BYTES = FIRST_SLOT + SLOTS * SLOT_BYTES
 
-/** A state; else the frame's number, or minus the number of the process that has taken it. */
+/** State of a free slot. A used slot's state is the frame's number, or the negated id of the process that took it. */
 const FREE = 0
 const NUMBERS = 0x3fff_ffff
 /**
@@ -33,7 +33,7 @@ const LOST_US = 1_000_000
 const stateOf = (slot: number): number => FIRST_STATE + slot * WORDS_A_LINE
 export const slotAt = (slot: number): number => FIRST_SLOT + slot * SLOT_BYTES
 
-/** Processes by their numbers. */
+/** This process's id, and a liveness check for other processes. */
 export interface Processes {
   readonly own: number
   isAlive(process: number): boolean
@@ -53,7 +53,7 @@ export class Slots {
     this.processes = processes
   }
 
-  /** The node at the other end of the link takes frames. */
+  /** Registers this process as the receiver of the link's frames. */
   open(): void {
     Atomics.store(this.words, READER, this.processes.own)
   }
@@ -76,7 +76,7 @@ export class Slots {
     Atomics.store(this.words, CAPTURED, on ? 1 : 0)
   }
 
-  /** The first free slot, so that the memory in use is small and stays in caches. @returns -1 if there is none */
+  /** Finds the first free slot, which keeps the working set small and cached. @returns -1 if there is none */
   free(now: number): number {
     const { words, sentAt } = this
     for (let slot = 0; slot < SLOTS; slot++) {
@@ -93,7 +93,7 @@ export class Slots {
     return Atomics.compareExchange(this.words, stateOf(slot), state, FREE) === state
   }
 
-  /** Frees what processes held that were killed. */
+  /** Frees slots held by dead processes. */
   private sweep(): number {
     let found = -1
     for (let slot = 0; slot < SLOTS; slot++) {

@@ -1,6 +1,6 @@
 /**
- * The two batches of an exchange: packets to write, described by their fragments, and blocks to read into. All
- * arrays are made once; see `src/host/shim.ts` for the layout of the descriptor array.
+ * The two batches of an exchange: fragments of packets to write, and blocks to read into. All arrays are allocated
+ * once. See `src/host/shim.ts` for the layout of the descriptor array.
  */
 import {
   DESC_HEAD_CAPACITY,
@@ -30,18 +30,21 @@ import { blockCount, prepend } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 import { VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
-/** Packets read, and written, in one exchange. */
+/** Maximum packets read, and maximum packets written, per exchange. */
 export const BATCH_PACKETS = 64
-/** Large blocks offered for the ends of long packets: super-segments read in one exchange. */
+/** Number of large blocks offered for the tails of long packets. Limits the super-segments read per exchange. */
 const SPILL_BLOCKS = 32
-/** Packets read from a socket: each has a large block, and a node with several devices offers them anew with every exchange. */
+/**
+ * Maximum packets read from a socket per exchange. Each needs a large block, which a node with several devices offers
+ * again in every exchange.
+ */
 const SOCKET_PACKETS = 16
 const HEAD_CAPACITY = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 const RX_BASE = DESC_WORDS
 const SPILL_BASE = RX_BASE + BATCH_PACKETS
 const TAG_BASE = SPILL_BASE + SPILL_BLOCKS
 const TX_BASE = TAG_BASE + BATCH_PACKETS
-/** Worst case of one packet: the count, and three words for each fragment. */
+/** Maximum descriptor words per packet: the count, plus three for each fragment. */
 const PACKET_WORDS_MAX = 1 + 3 * FRAGMENT_MAX
 const DESC_SIZE = TX_BASE + BATCH_PACKETS * 7 + PACKET_WORDS_MAX
 
@@ -49,7 +52,7 @@ const DESC_SIZE = TX_BASE + BATCH_PACKETS * 7 + PACKET_WORDS_MAX
 class ReadBlocks {
   readonly heads: (Mblk | null)[] = new Array(BATCH_PACKETS).fill(null)
   readonly spills: (Mblk | null)[] = new Array(SPILL_BLOCKS).fill(null)
-  /** Blocks that the last exchange used up: those before these indices are to be replaced. */
+  /** Number of blocks that the last exchange consumed. Blocks below these indices must be replaced. */
   headsUsed = BATCH_PACKETS
   spillsUsed = SPILL_BLOCKS
   /** The batch whose descriptor array has their offsets. */
@@ -90,7 +93,7 @@ export class TunBatch {
   private readonly headsMax: number
   private readonly spillsMax: number
 
-  /** @param isSocket - it moves several packets with one call */
+  /** @param isSocket - the device is a socket, which transfers several packets per call */
   constructor(arena: Arena, shim: Shim, vnet: boolean, isSocket = false) {
     this.arena = arena
     this.shim = shim
@@ -110,7 +113,7 @@ export class TunBatch {
     desc[DESC_SOCKET] = isSocket ? 1 : 0
   }
 
-  /** The port, once it is attached: foreign memory is pinned there. */
+  /** Sets the attached port, on which foreign memory is pinned. */
   use(port: number): void {
     this.port = port
   }
@@ -135,7 +138,7 @@ export class TunBatch {
   }
 
   /**
-   * Adds a packet, behind its virtio header if the device has one.
+   * Adds a packet, prepending a virtio header if the device uses one.
    * @param mp - consumed: kept until `release`, or freed if no block is left
    */
   add(mp: Mblk): boolean {
@@ -219,7 +222,7 @@ export class TunBatch {
 
   // ---- reading
 
-  /** Replaces the blocks that the last exchange used up. @returns packets that can be read */
+  /** Replaces the blocks that the last exchange consumed. @returns the number of packets that can be read */
   fill(): number {
     const { arena, blocks, desc } = this
     const { headsMax, spillsMax } = this
@@ -244,7 +247,7 @@ export class TunBatch {
     if (spills === spillsMax) blocks.spillsUsed = 0
     desc[DESC_SPILL_COUNT] = spills
     this.spillNext = 0
-    // Without a spill block a long packet would be cut: better not to read at all.
+    // Without a spill block a long packet would be truncated, so read nothing.
     return spills === 0 ? 0 : heads
   }
 
@@ -266,8 +269,8 @@ export class TunBatch {
   }
 
   /**
-   * The packet at `index` as a message; to be called for every packet read, in order.
-   * @param size - its `sizeOf`
+   * Returns the packet at `index` as a message. Must be called for every packet read, in order.
+   * @param size - the result of `sizeOf`
    */
   take(index: number, size: number): Mblk {
     const { blocks } = this
@@ -288,7 +291,7 @@ export class TunBatch {
     return mp
   }
 
-  /** Gives all blocks back, those for reading with the last device. */
+  /** Frees this batch's blocks. The shared read blocks are freed when the last device closes. */
   close(): void {
     freeAll(this.sending)
     if (--this.blocks.devices === 0) this.blocks.close()
@@ -296,10 +299,10 @@ export class TunBatch {
 }
 
 /**
- * Puts new blocks in the places of those that were used, and their offsets into the descriptor array.
- * @param used - only places before this one can be empty
- * @param most - places in all
- * @returns blocks ready at the front: fewer than that when the arena has run out
+ * Replaces consumed blocks and writes their offsets into the descriptor array.
+ * @param used - only slots below this index can be empty
+ * @param most - total number of slots
+ * @returns the number of leading slots that are filled; less than `most` if the arena is exhausted
  */
 function refill(
   arena: Arena,
@@ -312,7 +315,7 @@ function refill(
   base: number,
 ): number {
   for (let i = 0; i < used; i++) {
-    // The word may hold the length of a packet that came: the offset is written anew even if the block stayed.
+    // Rewrite the offset even if the block is unchanged: the exchange may have overwritten it with a packet length.
     const mp = list[i] ?? allocb(arena, capacity, headroom)
     if (mp === null) return i
     list[i] = mp

@@ -13,7 +13,7 @@ import {
 } from '../host/tun.ts'
 import { LINK_CSUM, LINK_FRAMES, LINK_TSO4, LINK_TSO6, LINK_USO } from '../streams/link-info.ts'
 
-/** `tun` carries IP packets, `tap` Ethernet frames; `ethernet` is an interface that was there before. */
+/** `tun` carries IP packets and `tap` Ethernet frames. `ethernet` attaches to an existing interface. */
 export type DeviceKind = 'tun' | 'tap' | 'ethernet'
 
 /** Options of `open` for the drivers "tun", "tap" and "ethernet". */
@@ -26,9 +26,9 @@ export interface TunOpenOptions {
   readonly offload?: boolean
   /** Largest packet in bytes, 1500 by default; from 68 (RFC 791) to 65535. */
   mtu: number
-  /** "ethernet" only: the hardware address to receive for; all by default. */
+  /** "ethernet" only: receive frames for this MAC address. Default: all frames. */
   readonly mac?: string
-  /** "tun" and "tap", for a node alone: the open device that a guard has handed back. */
+  /** "tun" and "tap" only, for a node's internal use: an open device handed back by a guard. */
   readonly descriptor?: number
 }
 

@@ -1,8 +1,8 @@
 /**
- * The drivers "tun", "tap" and "ethernet": a device of the kernel's that carries IP packets, or Ethernet frames. The write queue's service procedure is the whole data path to the kernel: one native call
- * writes all packets that wait and reads all that have come. Received packets land in a 2 KiB block; what is longer
- * goes on in a 64 KiB block chained behind it, so that small packets do not pin large memory and a super-segment
- * is never copied.
+ * The "tun", "tap" and "ethernet" drivers, for kernel devices that carry IP packets or Ethernet frames. The write
+ * queue's service procedure is the whole data path: one native call writes all queued packets and reads all received
+ * ones. A received packet lands in a 2 KiB block and overflows into a chained 64 KiB block. So small packets do not pin
+ * large blocks, and a super-segment is never copied.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -35,7 +35,7 @@ import { restoreTag } from './vlan.ts'
 
 const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
-/** A packet up to this size is a question or an answer, or the end of one. */
+/** A packet up to this many bytes is assumed to be a request or reply, or its last part. */
 const SHORT_BYTES = 1_400
 
 /** Services that the driver needs from its process. */
@@ -43,7 +43,7 @@ export interface TunHost {
   readonly shim: Shim
   /** The shim's number for the runtime's arena. */
   readonly arenaId: number
-  /** Called at each readiness, after the queue was enabled: run the stack until it is idle. */
+  /** Called whenever the device is ready, after the queue was enabled. Must run the stack until it is idle. */
   readonly onReady: () => void
 }
 
@@ -85,7 +85,7 @@ export class Tun {
   readonly counters: TunCounters = makeCounters(TUN_COUNTERS)
   readonly port: number
   readonly retry: Timer
-  /** `LINK_*` bits that are on; they shrink if the kernel refuses a super-packet. */
+  /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities: number
   gone = false
   waitingToWrite = false
@@ -109,7 +109,7 @@ export class Tun {
     const hasHeader = this.device.vnetHeaderBytes !== 0
     this.batch = new TunBatch(runtime.arena, host.shim, hasHeader, kind === 'ethernet')
     const { desc } = this.batch
-    // Every exchange leaves the time where the whole stack reads it.
+    // Every exchange updates the stack's cached time.
     const { recent } = runtime
     const port = host.shim.attach(this.device.fd, host.arenaId, desc, recent, status => this.ready(q, status))
     if (port < 0) {
@@ -148,7 +148,7 @@ export class Tun {
     this.host.onReady()
   }
 
-  /** Looks again in a while. */
+  /** Stops polling and retries after a delay. */
   rest(q: Queue<Tun>): void {
     if (this.gone) return
     this.host.shim.pollStop(this.port)
@@ -175,14 +175,14 @@ const nameOf = ({ device, kind }: Tun): string =>
   kind === 'ethernet' ? `interface ${device.name}` : `${kind.toUpperCase()} device ${device.name}`
 
 /**
- * The declaration of a driver for one process and one runtime.
- * @param kind - also its name; what "tap" and "ethernet" carry are frames, for the module "ether"
+ * Creates the driver declaration for one process and one runtime.
+ * @param kind - also the driver's name; "tap" and "ethernet" carry frames and need the "ether" module
  */
 export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<Tun> {
   return {
     name: kind,
     driver: true,
-    // A burst for the device to take in one go; a super-packet of 64 KiB counts whole.
+    // Room for one burst to the device. A 64 KiB super-packet counts in full.
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,
     open: (q, options) => new Tun(q, host, kind, parseTunOptions(options, kind)),
@@ -280,14 +280,14 @@ function expectsOne(q: Queue<Tun>, { batch, kind, sparse }: Tun): boolean {
   return sparse && batch.txCount === 0 && kind !== 'ethernet' && !timers.isDue(recent[0]!)
 }
 
-/** Moves waiting packets into the batch, each behind its virtio header. */
+/** Moves queued packets into the batch, each with its virtio header. */
 function gather(q: Queue<Tun>, tun: Tun): void {
   const { batch, counters } = tun
   batch.begin()
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
-      // The exchange takes a packet without a byte for a mistake in its descriptors.
+      // The exchange would treat an empty packet as a descriptor error.
       counters['tx-empty']++
       freemsg(mp)
     } else if (!batch.vnet && !plain(mp)) {
@@ -322,12 +322,12 @@ function settleWrites(q: Queue<Tun>, tun: Tun): number {
   } else if (errno !== EINTR) {
     dropRefused(q, tun, errno)
   }
-  // The rest goes back in front, last first, so that the order stays.
+  // Requeue unwritten packets at the front, last first, to preserve their order.
   for (let mp = batch.takeLast(); mp !== null; mp = batch.takeLast()) putbq(q, mp)
   return done
 }
 
-/** The packet at which writing stopped cannot be sent. */
+/** Drops the packet that the kernel refused to write. */
 function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   const mp = tun.batch.takeFirst()
   if (mp === null) return
@@ -335,7 +335,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   // This is the only way in which a packet socket learns that its interface was removed.
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
-    // Kernels from 6.10.3 on refuse some super-packets; go on without, and say so once.
+    // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.
     tun.capabilities &= LINK_FRAMES
     q.stream.runtime.event(
       'warn',
@@ -380,7 +380,10 @@ function receive(up: Queue<Tun>, tun: Tun, mp: Mblk, tag: number): void {
   }
 }
 
-/** Such as the kernel's own tunnels on a shared interface: not worth finishing, since "ether" drops them. */
+/**
+ * Whether a frame is for another MAC address, such as kernel tunnel traffic on a shared interface. "ether" drops these,
+ * so skip their offload work.
+ */
 function isForOthers({ mac }: Tun, { bytes, rptr }: Mblk): boolean {
   if (mac === null) return false
   const high = (bytes[rptr]! << 8) | bytes[rptr + 1]!
@@ -396,15 +399,17 @@ function passUp(up: Queue<Tun>, mp: Mblk): void {
 
 function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
   tun.counters['rx-errors']++
-  // EIO: the interface is down for now; the kernel may be short of memory, too. Everything else (EBADFD) is the end.
+  // These errors are transient: the interface is down (EIO) or memory is short. Any other (EBADFD) is fatal.
   const passes = errno === EIO || errno === ENOBUFS || errno === ENOMEM
-  // A packet socket says ENETDOWN instead.
+  // A packet socket reports ENETDOWN instead of EIO.
   if (passes || (tun.kind === 'ethernet' && errno === ENETDOWN)) tun.rest(q)
   else if (tun.kind === 'ethernet' && errno === EINVAL) skipUndescribed(q, tun)
   else tun.fail(q, errno)
 }
 
-/** The kernel has dropped a super-packet that no virtio header can describe, as of SCTP. Other frames must not wait for that. */
+/**
+ * Continues reading at once after the kernel dropped a super-packet that no virtio header can describe, such as SCTP.
+ */
 function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
   if (tun.counters['rx-super-unknown']++ === 0)
     q.stream.runtime.event(
@@ -417,7 +422,7 @@ function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
   qenable(q)
 }
 
-/** No block is left to read into: look again in a millisecond instead of spinning. */
+/** No block is free to read into, so retry in a millisecond instead of spinning. */
 function waitForBuffers(q: Queue<Tun>, tun: Tun): void {
   tun.counters['rx-no-buffers']++
   tun.host.shim.pollStop(tun.port)

@@ -1,7 +1,7 @@
 /**
- * The virtio-net header in front of each packet of a device: what it claims is checked once, here, and becomes
- * the offload fields of the message. Read linux/virtio_net.h and wireguard-go's checks for the same header first.
- * The header's words are in the host's order, little-endian on every machine the shim is built for.
+ * The virtio-net header before each packet of a device. It is validated once, here, and converted to the message's
+ * offload fields. See linux/virtio_net.h and wireguard-go's checks of the same header. Its fields are in host byte
+ * order, which is little-endian on every machine the shim supports.
  */
 
 import { putU16le } from '../base/bytes.ts'
@@ -56,11 +56,11 @@ export type VirtioDrop = (typeof VIRTIO_DROPS)[number]
 const u16le = (b: ReadonlyBytes, i: number): number => b[i]! | (b[i + 1]! << 8)
 
 /**
- * Checks the header at `mp.rptr`, moves `rptr` behind it and sets the offload fields.
+ * Validates the header at `mp.rptr`, advances `rptr` past it and sets the offload fields.
  * @param mp - a packet as read: its first block holds the headers
  * @param size - bytes of the whole message, virtio header included
- * @param linkBytes - of the header between the virtio header and the IP packet: 14 for an Ethernet frame
- * @returns null, or why the packet cannot be believed
+ * @param linkBytes - size of the link header before the IP packet: 14 for an Ethernet frame
+ * @returns the drop reason, or null if the header is valid
  */
 export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioDrop | null {
   const b = mp.bytes
@@ -85,7 +85,7 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
   return gsoType === GSO_NONE ? null : readGso(mp, gsoType, u16le(b, at + GSO_SIZE), packetBytes)
 }
 
-/** The header's hdr_len is not read: the kernel may set it to the whole first packet, so it is derived. */
+/** Derives the header length instead of reading hdr_len, which the kernel may set to the whole first packet. */
 function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number): VirtioDrop | null {
   const b = mp.bytes
   const kind =
@@ -97,7 +97,7 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
           ? OFFLOAD_GSO_UDP
           : 0
   if (kind === 0) return 'virtio-gso-type'
-  // A super-segment's sum is never complete: without NEEDS_CSUM its header lies.
+  // A super-segment's checksum is never complete, so a header without NEEDS_CSUM is invalid.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 'virtio-gso-csum'
   const udp = kind === OFFLOAD_GSO_UDP
   if (mp.csumOffset !== (udp ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)) return 'virtio-gso-csum'
@@ -118,9 +118,9 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
 }
 
 /**
- * Writes the header that says what the message's offload fields say.
- * @param to - memory of {@link VIRTIO_HEADER_SIZE} bytes at `at`, right before the packet
- * @param mp - the message whose `rptr` is `at`, so that `csumStart` still counts this header
+ * Writes a virtio header from the message's offload fields.
+ * @param to - buffer with {@link VIRTIO_HEADER_SIZE} bytes at `at`, right before the packet
+ * @param mp - the message; its `rptr` is `at`, so `csumStart` includes this header
  */
 export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
   const offload = mp.offload

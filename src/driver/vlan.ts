@@ -1,13 +1,14 @@
-/** The kernel takes the VLAN tag off a frame before a packet socket gets it, and reports it beside the frame. */
+/** The kernel strips a frame's VLAN tag before a packet socket receives it, and reports the tag separately. */
 import { TAG_AT, TAG_BYTES } from '../base/vlan.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { prepend } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 
 /**
- * Puts a tag back that the kernel took off, so that the frame is as it was on the cable.
- * @param mp - consumed: a frame; @param tag - its type above its 16 bits of priority and VLAN
- * @returns null when no block is left
+ * Reinserts a VLAN tag that the kernel stripped, restoring the frame as it was on the wire.
+ * @param mp - consumed: a frame
+ * @param tag - tag type in the high 16 bits, priority and VLAN in the low 16
+ * @returns null if no block is free
  */
 export function restoreTag(mp: Mblk, tag: number): Mblk | null {
   const longer = prepend(mp, TAG_BYTES)

@@ -44,16 +44,18 @@ import {
 import { driverControl } from './driver-control.ts'
 
 export const WIRE_MTU_DEFAULT = 1_500
-/** Everything: nothing is sent over a medium, so nothing has to be cut or summed. */
+/** All offloads: there is no physical medium, so nothing needs segmenting or checksumming. */
 export const WIRE_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
 
 const HIWAT = 1024 * 1024
 const LOWAT = 256 * 1024
 
 export interface WireOptions {
-  /** Largest packet in bytes that is no super-packet, 68 (RFC 791) to 65,535; 1,500 by default. Longer ones are dropped. */
+  /**
+   * Largest packet in bytes, 68 (RFC 791) to 65,535; 1,500 by default. Longer ones are dropped, except super-packets.
+   */
   readonly mtu?: number
-  /** It carries Ethernet frames, for the module "ether": the MTU is that of the packets within. */
+  /** Carry Ethernet frames, for the "ether" module. The MTU then applies to the packets inside. */
   readonly frames?: boolean
   /** `LINK_*` bits reported to both ends; {@link WIRE_CAPABILITIES} by default. */
   readonly capabilities?: number
@@ -82,14 +84,14 @@ export interface WireEnd {
   /** The read queue while this end is open. */
   q: Queue<WireEnd> | null
   peer: WireEnd | null
-  /** The other end was closed: this one is of no more use until it is closed too. */
+  /** The other end was closed. This end is unusable until it is closed too. */
   hungUp: boolean
-  /** The other end's memory, if it is not our own: what goes there is copied. */
+  /** The other end's arena, if it differs from ours. Messages are then copied into it. */
   copiesTo: Arena | null
   readonly alwaysUp: boolean
   readonly takes: ((q: AnyQueue) => boolean) | null
   readonly mtu: number
-  /** Bytes of a message that is no super-packet. */
+  /** Maximum message size in bytes, except for super-packets. */
   readonly messageBytesMax: number
   readonly capabilities: number
   readonly counters: Counters<(typeof COUNTERS)[number]>
@@ -241,7 +243,7 @@ function readService(q: Queue<WireEnd>): void {
   enableWriter(q.state.peer!)
 }
 
-/** Back-enabling over the wire: the writer waits for a band of the other end's queue that has drained since. */
+/** Back-enables the writer across the wire, if the far queue's band that it waits for has drained. */
 function enableWriter(end: WireEnd): void {
   const far = end.peer!.q
   const waiting = end.q?.other.first ?? null

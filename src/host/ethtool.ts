@@ -14,7 +14,7 @@ import type { ShimNamespaces, ShimPorts } from './shim.ts'
 const NETLINK_GENERIC = 16
 const GENERIC_HEADER_BYTES = 4
 const REPLY_BYTES = 8_192
-// The controller of generic netlink, which knows the numbers of its families.
+// The generic netlink controller, which maps family names to numbers.
 const CONTROLLER = 0x10
 const GET_FAMILY = 3
 const FAMILY_ID = 1

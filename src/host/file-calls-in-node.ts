@@ -9,10 +9,13 @@ const itself = (fd = -1): string => `/proc/self/fd/${fd}`
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const below = (fd: number | undefined, name: string): Buffer =>
   bytes(name === '' ? itself(fd) : `${itself(fd)}/${name}`)
-/** For calls that would follow a symbolic link, or would not follow the one in /proc. */
+/** Resolves a descriptor's real path, for calls that would handle its /proc symbolic link wrongly. */
 const pathOf = (fd?: number): Buffer => fs.readlinkSync(itself(fd), 'buffer')
 
-/** Nanoseconds from 10^9 on stand for "now" and "unchanged". Node cuts times off at the microsecond, so it gets a little more. */
+/**
+ * Converts a timestamp to seconds for Node. Nanosecond values of 10^9 or more mean "now" or "unchanged". Adds 0.4 µs
+ * because Node truncates to microseconds.
+ */
 function secondsOf(seconds: number, nanoseconds: number, beforeMs: number): string {
   const special = nanoseconds % 2 === 1 ? Date.now() : beforeMs
   return ((nanoseconds < 1e9 ? seconds + Math.floor(nanoseconds / 1e3) / 1e6 : special / 1e3) + 4e-7).toFixed(
@@ -43,7 +46,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   write: ([fd = -1, offset], _name, _data, pieces) => fs.writevSync(fd, pieces as Uint8Array[], offset),
 }
 
-/** @throws as `node:fs` */
+/** @throws the same errors as `node:fs` */
 export function callInNode(
   operation: string,
   user: Uint32Array,

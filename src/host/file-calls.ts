@@ -1,20 +1,23 @@
 /**
- * Calls to the file system that Node lacks: relative to open directories, by the kernel's file handles, and with
- * another user's identity, so that the kernel checks that user's permissions and quota.
+ * File system calls that Node lacks: relative to open directories, by kernel file handle, and as another user, so that
+ * the kernel checks that user's permissions and quota.
  *
- * Names and other bytes are strings with one character for each byte. A descriptor may be one of `O_PATH`, except for
- * `write`, `truncate`, `seekData`, `lock` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of `node:fs`.
+ * Names and other byte data are strings with one character per byte. `O_PATH` descriptors are accepted, except by
+ * `write`, `truncate`, `seekData`, `lock` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of
+ * `node:fs`.
  */
 import { callInNode } from './file-calls-in-node.ts'
 import { ERRNO } from './host-error.ts'
 import { type ShimFiles, tryShim } from './shim.ts'
 
-/** User, group, and further groups. A call fails with `EACCES` if the process may not take this identity. */
+/**
+ * User id, group id and supplementary groups. A call fails with `EACCES` if the process may not assume this identity.
+ */
 export type Identity = Uint32Array
 /** The identity of the process. */
 export const OWN_IDENTITY: Identity = new Uint32Array(0)
 
-/** Opens a file without access to its content. The same number on all processors that Node runs on. */
+/** Opens a file without access to its content. The value is the same on all architectures that Node supports. */
 export const O_PATH = 0o10_000_000
 /** Asks for a handle that only identifies a file, and cannot open it (Linux 6.5). */
 export const AT_HANDLE_FID = 0x200
@@ -42,7 +45,7 @@ const OPERATIONS = [
 type Operation = (typeof OPERATIONS)[number]
 
 const ERROR_CODES = new Map(Object.entries(ERRNO).map(([code, number]) => [number, code]))
-// These numbers have two names each.
+// These errno values have two names each, so pick one.
 ERROR_CODES.set(ERRNO.EAGAIN, 'EAGAIN').set(ERRNO.ENOTSUP, 'ENOTSUP')
 
 let loaded: ShimFiles | null | undefined
@@ -71,7 +74,7 @@ export class FileCall<T extends number | string = number> {
     this.values = [OPERATIONS.indexOf(operation), user, words, name, data, pieces]
   }
 
-  /** Makes it on this thread. */
+  /** Runs the call synchronously on this thread. */
   now(): T {
     const shim = shimOrNull()
     if (shim !== null) return this.checked(shim.fileCall(...this.values))
@@ -79,7 +82,7 @@ export class FileCall<T extends number | string = number> {
     return callInNode(this.operation, ...rest) as T
   }
 
-  /** Makes it on a thread of the pool. */
+  /** Runs the call on the thread pool. */
   async later(): Promise<T> {
     const shim = shimOrNull()
     if (shim === null) return this.now()
@@ -98,7 +101,7 @@ export class FileCall<T extends number | string = number> {
 }
 
 export const fileCalls = {
-  /** @param name - empty opens the file of `fd` again */
+  /** @param name - if empty, reopens the file of `fd` */
   open: (user: Identity, fd: number, name: string, flags: number, mode = 0): FileCall =>
     new FileCall('open', user, [fd, flags, mode], name),
   /** Opens with `O_PATH`; needs `CAP_DAC_READ_SEARCH`. @param mount - any open file of the same mount */
@@ -108,7 +111,7 @@ export const fileCalls = {
   access: (user: Identity, fd: number, mode: number): FileCall => new FileCall('access', user, [fd, mode]),
   mkdir: (user: Identity, directory: number, name: string, mode: number): FileCall =>
     new FileCall('mkdir', user, [directory, mode], name),
-  /** @param mode - with the type of the file */
+  /** @param mode - includes the file type bits */
   mknod: (user: Identity, directory: number, name: string, mode: number, major = 0, minor = 0): FileCall =>
     new FileCall('mknod', user, [directory, mode, major, minor], name),
   symlink: (user: Identity, directory: number, name: string, target: string): FileCall =>
@@ -131,20 +134,22 @@ export const fileCalls = {
   /** Writes up to 1,024 of the pieces, without a copy. */
   write: (user: Identity, fd: number, pieces: readonly Uint8Array[], offset: number): FileCall =>
     new FileCall('write', user, [fd, offset], '', '', pieces),
-  /** An extended attribute of up to 4,096 bytes. */
+  /** Reads an extended attribute of up to 4,096 bytes. */
   getAttribute: (fd: number, name: string): FileCall<string> =>
     new FileCall('getAttribute', OWN_IDENTITY, [fd], name),
   /** @param value - empty removes the attribute */
   setAttribute: (fd: number, name: string, value: string): FileCall =>
     new FileCall('setAttribute', OWN_IDENTITY, [fd], name, value),
-  /** The offset of the next byte that is in no hole; `ENXIO` if there is none. */
+  /** Returns the offset of the next byte that is not in a hole. Fails with `ENXIO` if there is none. */
   seekData: (fd: number, offset: number): FileCall => new FileCall('seekData', OWN_IDENTITY, [fd, offset]),
-  /** A lock that belongs to the open file (`F_OFD_SETLK`); `EAGAIN` if another is in the way. Length 0 has no end. */
+  /**
+   * Sets an open file description lock (`F_OFD_SETLK`). Fails with `EAGAIN` on a conflict. Length 0 means unbounded.
+   */
   lock: (fd: number, type: LockType, offset: bigint, length: bigint): FileCall =>
     new FileCall('lock', OWN_IDENTITY, [fd, LOCK_TYPES.indexOf(type), offset, length]),
 }
 
-/** @returns a lock that is in the way of this one; null if there is none */
+/** @returns a lock that conflicts with the given one, or null */
 export function conflictingLock(
   fd: number,
   type: LockType,

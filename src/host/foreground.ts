@@ -1,11 +1,11 @@
-/** Programs that run in the foreground of a command: they have its terminal, and get each Ctrl-C once. */
+/** Runs programs in a command's foreground. They share its terminal and receive each Ctrl-C exactly once. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { processGroupOf, shellExitCode } from './processes.ts'
 
 /**
- * Finds out whether a signal went to our whole process group, as those of a terminal do, or to this process alone. The
- * kernel does not say. So an idle `cat` stands in the group: if it still echoes afterwards, the signal was ours alone.
- * Make it before the program starts.
+ * Detects whether a signal went to our whole process group, as terminal signals do, or only to this process. The kernel
+ * does not report that, so an idle `cat` runs in the group: if it still echoes afterwards, only we got the signal.
+ * Create the witness before starting the program.
  */
 export class SignalWitness {
   private readonly cat = spawn('cat', [], { stdio: ['pipe', 'pipe', 'ignore'] })
@@ -15,7 +15,7 @@ export class SignalWitness {
     this.cat.stdin?.on('error', () => {})
   })
 
-  /** Whether the signal that this process has just got reached `pid`, too. It answers for one signal. */
+  /** Whether the signal that this process just received also reached `pid`. Valid for one signal only. */
   async reached(pid: number): Promise<boolean> {
     this.cat.stdin?.write('\n')
     return (await this.isHit) && processGroupOf(pid) === processGroupOf(process.pid)
@@ -27,9 +27,10 @@ export class SignalWitness {
 }
 
 /**
- * @param start - starts the program in the process group of this one
- * @param interrupt - aborted when this process gets a signal: the program is sent `signal`, unless it got that one, too
- * @returns its exit code, as a shell reports it
+ * @param start - starts the program in this process's group
+ * @param interrupt - aborted when this process receives a signal; the program is then sent `signal`, unless it received
+ * the original too
+ * @returns the program's exit code, as a shell reports it
  * @throws the error of `spawn`
  */
 export async function runInForeground(

@@ -1,4 +1,4 @@
-/** Programs that never outlive the right to run them; see `program-guard.ts`, the process that sees to that. */
+/** Programs that never outlive their permission to run. The guard process in `program-guard.ts` enforces this. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { StackError } from '../base/errors.ts'
@@ -8,13 +8,13 @@ import type { EndedBy, GuardedProgram, GuardNews, GuardOrder } from './program-g
 import { sharedNowUs } from './shared-clock.ts'
 
 export interface ProgramLeash {
-  /** Aborted: it is asked to end. */
+  /** When aborted, the program is asked to exit. */
   readonly stop: AbortSignal
-  /** Aborted: it ends at once. */
+  /** When aborted, the program is killed immediately. */
   readonly kill: AbortSignal
-  /** It ends before this time is over, unless it was prolonged. */
+  /** Returns the ms until the program's deadline, which may be extended. */
   readonly remainingMs: () => number
-  /** Aborted: it gets SIGINT. */
+  /** When aborted, the program gets SIGINT. */
   readonly interrupt?: AbortSignal
   readonly onBegan?: (pid: number) => void
 }
@@ -54,13 +54,13 @@ export class GuardedPrograms {
     this.streams = streams
   }
 
-  /** Starts the guard, so that its start does not use up the time of the first program. */
+  /** Starts the guard early, so that its startup does not count against the first program's time. */
   async ready(): Promise<void> {
     const guard = this.start()
     await Promise.race([once(guard, 'message'), once(guard, 'exit')])
   }
 
-  /** @returns when nothing of it runs any more */
+  /** @returns once all of the program's processes have exited */
   run(program: GuardedProgram, leash: ProgramLeash): Promise<ProgramEnd> {
     const id = ++this.last
     return new Promise((resolve, reject) => {
@@ -95,7 +95,7 @@ export class GuardedPrograms {
     this.order({ kind: 'asked', path, reader, from })
   }
 
-  /** The clock is read first: if this process stands still between the two, the time comes out too short. */
+  /** Computes the deadline. Reads the clock first, so that a stall between the two reads can only make it earlier. */
   private untilUs({ remainingMs }: ProgramLeash): number {
     const now = sharedNowUs()
     return now + (remainingMs() - this.earlyMs) * 1_000
@@ -104,7 +104,7 @@ export class GuardedPrograms {
   private start(): ChildProcess {
     this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
     if (this.guard !== null) return this.guard
-    // It needs none of the options that Node was given.
+    // The guard must not inherit our Node options.
     const env = { ...process.env }
     delete env['NODE_OPTIONS']
     const { streams } = this
@@ -121,7 +121,7 @@ export class GuardedPrograms {
       throw new StackError('ERR_HOST', 'the process that watches programs cannot be started')
     }
     this.guard = guard
-    // An idle node keeps no program running.
+    // The guard alone must not keep this process alive.
     guard.unref()
     guard.channel?.unref()
     guard.on('message', news => this.onNews(news as GuardNews))
@@ -136,7 +136,7 @@ export class GuardedPrograms {
       else this.order({ kind: 'until', id, untilUs: this.untilUs(leash) })
   }
 
-  /** Without the guard, too: that may stand still itself. */
+  /** Kills a program directly as well as through the guard, which may itself be stalled. */
   private kill(id: number): void {
     this.order({ kind: 'kill', id })
     this.killFamily(this.known.get(id)?.pid ?? null)
@@ -163,7 +163,7 @@ export class GuardedPrograms {
     known.leash.onBegan?.(news.pid)
   }
 
-  /** The guard was killed, so the programs would not be ended in time. */
+  /** Handles the guard's death: without it, nothing would enforce the programs' deadlines. */
   private lost(guard: ChildProcess): void {
     if (this.guard !== guard) return
     this.guard = null
@@ -173,14 +173,14 @@ export class GuardedPrograms {
     }
   }
 
-  /** Nothing runs: the timer need not. */
+  /** Stops the timer if no program is running. */
   private rest(): void {
     if (this.known.size > 0 || this.reporting === null) return
     clearInterval(this.reporting)
     this.reporting = null
   }
 
-  /** Ends all that runs. */
+  /** Ends all running programs. */
   close(): void {
     const { guard } = this
     this.rest()

@@ -29,8 +29,8 @@ const CODES: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>([
 ])
 
 /**
- * @param positive - an errno as `5`, not `-5`
- * @returns its name as `EIO`, or `errno 4711` for one that Node does not know
+ * @param positive - a positive errno, such as `5`
+ * @returns its name, such as `EIO`, or `errno 4711` if Node does not know it
  */
 export function errnoName(positive: number): string {
   try {
@@ -53,9 +53,9 @@ export interface ErrnoAdvice {
 export type Advice = Readonly<Record<string, ErrnoAdvice>>
 
 /**
- * @param doing - what was tried, as `open the TUN device t0`
+ * @param doing - the attempted action, such as `open the TUN device t0`
  * @param positive - the errno
- * @param advice - by errno name
+ * @param advice - advice keyed by errno name
  */
 export function hostError(doing: string, positive: number, advice: Advice = {}): StackError {
   const name = errnoName(positive)
@@ -66,7 +66,7 @@ export function hostError(doing: string, positive: number, advice: Advice = {}):
 }
 
 /**
- * Passes a shim call's result on, or throws.
+ * Returns a shim call's result, or throws if it is an error.
  * @param result - a value >= 0, or `-errno`
  */
 export function orThrow(result: number, doing: string, advice?: Advice): number {

@@ -38,14 +38,14 @@ import {
 } from './rtnetlink.ts'
 import type { ShimNamespaces, ShimPorts } from './shim.ts'
 
-/** The kernel makes no dump datagram longer than this. */
+/** Size in bytes of the largest dump datagram that the kernel sends. */
 const REPLY_BYTES = 65_536
 /** On a busy machine a list may change while it is read. If it does so this many times, something is wrong. */
 const LIST_TRIES = 20
 const NOTHING = new Uint8Array(0)
 /** Shared by all: a reply is copied out before the next request can be made. */
 const REPLY = new Uint8Array(REPLY_BYTES)
-/** Routes in one request: 64 bytes each, and far from what a socket holds. */
+/** Maximum routes per request. At 64 bytes each, they fit easily in the socket buffer. */
 const ROUTES_AT_ONCE = 256
 
 const ADVICE: Advice = {
@@ -71,12 +71,12 @@ export interface LinkSettings {
 
 export interface VethPeer extends LinkSettings {
   readonly name: string
-  /** Path of the namespace that the other end is made in; the same one by default. */
+  /** Path of the namespace for the other end. Default: the same namespace. */
   readonly namespace?: string
 }
 
 export interface KernelRoute {
-  /** `10.0.0.0/8`, `fd00::/8`, `0.0.0.0/0`, `::/0` */
+  /** Destination prefix, such as `10.0.0.0/8`, `fd00::/8`, `0.0.0.0/0` or `::/0`. */
   readonly to: string
   readonly via?: string
   readonly device?: string
@@ -85,7 +85,7 @@ export interface KernelRoute {
   readonly mtu?: number
 }
 
-/** Owns a netlink socket in one namespace until {@link close}. Every call is done when it returns. */
+/** Owns a netlink socket in one namespace until {@link close}. All calls are synchronous. */
 export class LinkControl {
   readonly namespace: string
   readonly #shim: ShimNamespaces & Pick<ShimPorts, 'fdClose'>
@@ -93,7 +93,7 @@ export class LinkControl {
   #sequence = 0
 
   /**
-   * @param namespace - path as `/run/netns/NAME`, '' for the current one
+   * @param namespace - a path such as `/run/netns/NAME`, or '' for the current one
    * @throws {@link StackError} `ERR_NOT_FOUND`, `ERR_PERMISSION`
    */
   constructor(shim: ShimNamespaces & Pick<ShimPorts, 'fdClose'>, namespace = '') {
@@ -121,7 +121,7 @@ export class LinkControl {
     this.close()
   }
 
-  /** Asks again for a list that changed while the kernel wrote it, until it is whole. */
+  /** Sends a request, and retries if a concurrent change interrupted the dump. */
   #talk(doing: string, encode: (sequence: number) => Uint8Array): NetlinkMessage[] {
     for (let tries = 0; tries < LIST_TRIES; tries++) {
       const answers = this.#ask(doing, encode)
@@ -142,7 +142,7 @@ export class LinkControl {
       const length = this.#shim.netlinkTalk(this.#fd, request, REPLY)
       if (length === -constants.errno.EINTR) continue
       orThrow(length, doing, ADVICE)
-      // Copied out, since the answers are read when the buffer holds the next datagram.
+      // Copy the data, because the next datagram overwrites the buffer before the answers are read.
       for (const message of parseMessages(REPLY.slice(0, length))) {
         if (message.sequence !== sequence) continue
         whole &&= (message.flags & NLM_F_DUMP_INTR) === 0
@@ -162,7 +162,7 @@ export class LinkControl {
     return answers.flatMap(message => parseLink(message) ?? [])
   }
 
-  /** @returns `null` if there is none of that name */
+  /** @returns `null` if no link has that name */
   find(name: string): KernelLink | null {
     try {
       const answers = this.#talk(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
@@ -208,7 +208,7 @@ export class LinkControl {
     this.#change(`rename ${name} to ${newName}`, name, { name: newName })
   }
 
-  /** Makes a veth pair; the other end may begin in another namespace and be up there. */
+  /** Creates a veth pair. The other end can be created in another namespace and brought up there. */
   createVeth(name: string, peer: VethPeer, settings: LinkSettings = {}): void {
     const { namespace, up, ...end } = peer
     withNamespaceFd(namespace, namespaceFd => {
@@ -218,7 +218,7 @@ export class LinkControl {
       )
     })
     if (up !== true) return
-    // The kernel makes the other end first, and it cannot be up (ENOTCONN) before this end is there.
+    // The kernel creates the peer first, and cannot bring it up (ENOTCONN) until this end exists.
     const there = namespace === undefined ? this : new LinkControl(this.#shim, namespace)
     try {
       there.setUp(peer.name)
@@ -248,7 +248,7 @@ export class LinkControl {
     this.#talk(`add ${prefix} to ${name}`, sequence => encodeAddressAdd(sequence, change))
   }
 
-  /** Addresses of a link, as `10.0.0.1/24`. */
+  /** Addresses of a link, in the form `10.0.0.1/24`. */
   addresses(name: string): string[] {
     const { index } = this.get(name)
     return this.allAddresses()
@@ -280,8 +280,8 @@ export class LinkControl {
   }
 
   /**
-   * Adds many quickly: the kernel answers the last of a request, and each that it refuses.
-   * @throws {@link StackError} for the first that is refused; others may have been added
+   * Adds routes in batches. The kernel replies only to the last route of each batch and to those it refuses.
+   * @throws {@link StackError} for the first refused route; others may have been added
    */
   addRoutes(routes: readonly KernelRoute[], options: { readonly replace?: boolean } = {}): void {
     const indexes = new Map<string, number>()
@@ -316,7 +316,7 @@ export class LinkControl {
     }
   }
 
-  /** Routes that were set as {@link addRoute} does, each with the index of its link. */
+  /** Lists static routes, such as those from {@link addRoute}, each with the index of its link. */
   staticRoutes(): RouteInfo[] {
     return this.#talk('list routes', encodeRouteQuery).flatMap(message => parseStaticRoute(message) ?? [])
   }
@@ -327,13 +327,13 @@ export class LinkControl {
   }
 }
 
-/** An error is answered all the same. @see netlink_rcv_skb, net/netlink/af_netlink.c */
+/** Clears NLM_F_ACK. The kernel still reports errors. @see netlink_rcv_skb, net/netlink/af_netlink.c */
 function withoutAcknowledgement(message: Uint8Array): void {
   const view = new DataView(message.buffer, message.byteOffset)
   view.setUint16(6, view.getUint16(6, LITTLE_ENDIAN) & ~NLM_F_ACK, LITTLE_ENDIAN)
 }
 
-/** The kernel's own words come after ours: they say which attribute it disliked. */
+/** Builds the error and appends the kernel's message, which names the rejected attribute. */
 function refusal(doing: string, errno: number, reason: string): StackError {
   const error = hostError(doing, errno, ADVICE)
   if (reason === '') return error

@@ -30,7 +30,7 @@ const ADVICE: Advice = {
 
 /**
  * @param name - as given to `ip netns add`
- * @throws {@link StackError} `ERR_BAD_ARGUMENT` if it cannot be a file's name
+ * @throws {@link StackError} `ERR_BAD_ARGUMENT` if it is not a valid file name
  */
 export function netnsPath(name: string, directory: string = NETNS_DIRECTORY): string {
   if (name === '' || name === '.' || name === '..' || Buffer.byteLength(name) > 255 || /[/\0]/.test(name)) {
@@ -47,7 +47,7 @@ function prepareDirectory(shim: ShimNamespaces, directory: string): void {
     if (!existsSync(directory)) mkdirSync(directory, { mode: 0o755 })
   } catch (cause) {
     const { errno = 0, code } = cause as NodeJS.ErrnoException
-    // Another process was quicker.
+    // EEXIST means that another process created it first.
     if (code !== 'EEXIST') throw hostError(`make ${directory}`, -errno, ADVICE)
   }
   orThrow(shim.nsShareDirectory(directory), `share the mount ${directory}`, ADVICE)
@@ -70,7 +70,7 @@ export function createNamespace(
 }
 
 /**
- * Takes a namespace's name away. It ends with its devices when the last process in it and the last descriptor end.
+ * Removes a namespace's name. The namespace and its devices are destroyed once no process or descriptor uses it.
  * @throws {@link StackError} `ERR_NOT_FOUND`, `ERR_PERMISSION`
  */
 export function deleteNamespace(
@@ -85,7 +85,7 @@ export function namespaceExists(name: string, directory: string = NETNS_DIRECTOR
   return existsSync(netnsPath(name, directory))
 }
 
-/** Names, sorted; empty where there is no directory. */
+/** Lists namespace names, sorted. Empty if the directory does not exist. */
 export function listNamespaces(directory: string = NETNS_DIRECTORY): readonly string[] {
   return existsSync(directory) ? readdirSync(directory).sort() : []
 }
@@ -101,8 +101,8 @@ export function namespacePids(name: string, directory: string = NETNS_DIRECTORY)
 }
 
 /**
- * The same for all paths of one namespace, and for no other while it exists.
- * @returns null if nothing is there, or it is not ours to look at
+ * Returns an id that is equal for all paths of one namespace, and unique while the namespace exists.
+ * @returns null if the path is missing or inaccessible
  */
 export function namespaceIdentity(path: string): string | null {
   try {

@@ -15,15 +15,15 @@ export const NLMSG_HEADER_SIZE = 16
 export const NLM_F_REQUEST = 0x001
 export const NLM_F_MULTI = 0x002
 export const NLM_F_ACK = 0x004
-/** In an answer: what is listed changed meanwhile, so the list may lack something. */
+/** Reply flag: the data changed during the dump, so the dump may be incomplete. */
 export const NLM_F_DUMP_INTR = 0x010
 export const NLM_F_DUMP = 0x300
 export const NLM_F_REPLACE = 0x100
 export const NLM_F_EXCL = 0x200
 export const NLM_F_CREATE = 0x400
-/** In an answer: the request's own bytes are left out of the error message. */
+/** Reply flag: the error message omits the request's payload. */
 export const NLM_F_CAPPED = 0x100
-/** In an answer: attributes follow the error message. */
+/** Reply flag: attributes follow the error message. */
 export const NLM_F_ACK_TLVS = 0x200
 
 export const LITTLE_ENDIAN = endianness() === 'LE'
@@ -43,7 +43,7 @@ export class NetlinkWriter {
   #view = new DataView(this.#bytes.buffer)
   #length = NLMSG_HEADER_SIZE
 
-  /** @param flags - `NLM_F_` beside REQUEST, which is always set */
+  /** @param flags - `NLM_F_` flags in addition to REQUEST, which is always set */
   constructor(type: number, flags: number, sequence: number) {
     this.#view.setUint16(4, type, LITTLE_ENDIAN)
     this.#view.setUint16(6, NLM_F_REQUEST | flags, LITTLE_ENDIAN)
@@ -108,7 +108,7 @@ export class NetlinkWriter {
     return this
   }
 
-  /** @returns the message's own bytes, not shared with the writer */
+  /** @returns a copy of the message's bytes */
   finish(): Uint8Array {
     this.#view.setUint32(0, this.#length, LITTLE_ENDIAN)
     return this.#bytes.slice(0, this.#length)
@@ -125,8 +125,8 @@ export interface NetlinkMessage {
 }
 
 /**
- * Splits a datagram. A length that does not fit ends it: the kernel sends none.
- * @param bytes - as received, from its first byte
+ * Splits a datagram into messages. Stops at an invalid length, which the kernel never sends.
+ * @param bytes - the whole datagram as received
  */
 export function parseMessages(bytes: Uint8Array): NetlinkMessage[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -148,7 +148,7 @@ export function parseMessages(bytes: Uint8Array): NetlinkMessage[] {
 
 export type NetlinkAttributes = ReadonlyMap<number, DataView>
 
-/** @param offset - where attributes begin in `body`; of a type that comes twice the last stays */
+/** @param offset - where attributes begin in `body`. If a type repeats, the last one wins */
 export function parseAttributes(body: DataView, offset: number): NetlinkAttributes {
   const found = new Map<number, DataView>()
   for (let at = offset; at + NLA_HEADER_SIZE <= body.byteLength; ) {
@@ -164,7 +164,7 @@ export function parseAttributes(body: DataView, offset: number): NetlinkAttribut
   return found
 }
 
-/** @returns an own copy of an attribute's bytes */
+/** @returns a copy of an attribute's bytes */
 export function attributeBytes(value: DataView): Uint8Array {
   return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice()
 }
@@ -180,7 +180,7 @@ export function u32Of(value: DataView | undefined, missing: number): number {
 }
 
 export interface Acknowledgement {
-  /** 0 for success, else positive */
+  /** 0 on success, otherwise a positive errno. */
   readonly errno: number
   /** The kernel's explanation (`NLMSGERR_ATTR_MSG`); '' if there is none. */
   readonly reason: string

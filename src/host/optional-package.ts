@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { PACKAGE_ROOT, packagePath } from './package-path.ts'
 
-/** Native npm packages that serve when they are there; see docs/optional-packages.md. */
+/** Optional native npm packages, used if they are installed; see docs/optional-packages.md. */
 export type OptionalPackageName = 'cap' | 'raw-socket'
 
 /** The result of loading: the package's exports, or the reason for the failure and its remedy. */
@@ -10,10 +10,10 @@ export type OptionalPackage =
   | { readonly kind: 'loaded'; readonly exports: unknown; readonly from: string }
   | { readonly kind: 'missing'; readonly reason: string; readonly remedy: string }
 
-/** In a clone alone: the package does not bring it. */
+/** The install script. It exists only in a clone, not in the published package. */
 const INSTALLER = 'scripts/install-peers'
 
-/** Where `scripts/install-peers` puts the packages in a clone; the same distance from src/host and dist/host. */
+/** Where `scripts/install-peers` puts the packages in a clone. The relative path works from src/host and dist/host. */
 const PEERS_URL = new URL('../../build/peers/package.json', import.meta.url)
 
 /**

@@ -17,13 +17,13 @@ export interface OutputLimits {
 }
 
 interface Reader {
-  /** It has all before this. */
+  /** Offset of the first byte that the reader still needs. */
   readonly from: number
   readonly untilMs: number
 }
 
 const LOOK_MS = 10
-/** The one that is awaited at the start; no reader has this number. */
+/** Placeholder id for the reader expected at the start. No real reader has this id. */
 const FIRST = 0
 
 export class OutputFiles {
@@ -34,7 +34,7 @@ export class OutputFiles {
   private offset = 0
   private oldest = 0
   private isEnding = false
-  /** Why the rest of the output is lost, as `ENOSPC`; null as long as nothing is. */
+  /** Error code that made the rest of the output get lost, such as `ENOSPC`. Null if nothing was lost. */
   trouble: string | null = null
 
   constructor(path: string, limits: OutputLimits) {
@@ -55,12 +55,12 @@ export class OutputFiles {
             this.trouble = error.code ?? error.message
           })
     } catch {
-      // The pipe broke with its program.
+      // The pipe broke when its program exited.
     }
     await this.file?.close().catch(() => {})
   }
 
-  /** A reader asks for what comes from there, and will ask for more. */
+  /** Records that a reader is at offset `from` and will keep reading. */
   asked(reader: number, from: number): void {
     this.readers.delete(FIRST)
     this.readers.set(reader, { from, untilMs: performance.now() + this.limits.readerMs })

@@ -1,14 +1,14 @@
-/** Files that the package brings, as their reader can type them: a hint has to name a path that is there. */
+/** Paths of files shipped with the package, in a form that works from the user's directory. Used in hints. */
 import { isAbsolute, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** The package's directory, ending in a slash; the same distance from src/host and dist/host. */
+/** The package's directory, ending in a slash. The relative path works from src/host and dist/host. */
 export const PACKAGE_ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
 /**
- * @param path - of a file, from the package's directory
- * @param cwd - where the reader is
- * @returns the short form below `cwd`, else the whole path
+ * @param path - file path relative to the package's directory
+ * @param cwd - the user's working directory
+ * @returns a relative path if the file is under `cwd`, otherwise an absolute one
  */
 export function packagePath(path: string, cwd: string = process.cwd()): string {
   const whole = join(PACKAGE_ROOT, path)
@@ -18,7 +18,7 @@ export function packagePath(path: string, cwd: string = process.cwd()): string {
 
 const NAMED = /(?<![\w./-])(?:docs|scripts)\/[\w./-]*\w/g
 
-/** A text whose paths into the package, as `docs/examples`, lead there from where the reader is. */
+/** Rewrites package paths in a text, such as `docs/examples`, so that they work from the user's directory. */
 export function withPackagePaths(text: string, cwd?: string): string {
   return text.replace(NAMED, path => packagePath(path, cwd))
 }

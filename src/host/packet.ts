@@ -1,6 +1,6 @@
 /**
- * Packet sockets: the frames of an interface that is there already, as a device like a TAP. The interface takes a second hardware address,
- * and the kernel goes on using it with its own.
+ * Packet sockets, which make an existing interface usable like a TAP device. The interface accepts a second MAC
+ * address, and the kernel keeps using it with its own.
  * @see packet(7)
  */
 import { StackError } from '../base/errors.ts'
@@ -31,7 +31,7 @@ export interface PacketOptions {
   readonly name: string
   /** Path of the network namespace; the current one by default. */
   readonly namespace?: string
-  /** Frames to this hardware address arrive, beside those to groups; by default all. */
+  /** Receive frames for this MAC address, plus multicast and broadcast. Default: all frames. */
   readonly mac?: string
   /** Leave checksums and segmentation to the kernel; default true. */
   readonly offload?: boolean
@@ -55,11 +55,11 @@ const ADVICE: Advice = {
 
 /**
  * Opens a packet socket.
- * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT` if the interface is no Ethernet or is down, `ERR_PERMISSION`
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT` if the interface is not Ethernet or is down, `ERR_PERMISSION`
  */
 export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevice {
   const { name, namespace = '', offload = true } = options
-  // An older binary may lie in build/ when the sources are newer.
+  // build/ may contain a binary that is older than the sources.
   if ((shim as Partial<ShimPacket>).packetOpen === undefined)
     throw new StackError('ERR_SHIM_MISSING', 'the native shim is older than this program', {
       hint: shimHint(),
@@ -67,7 +67,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
   const { index, mtu } = ethernetInterface(shim, namespace, name)
   const fd = orThrow(shim.packetOpen(namespace), `open a packet socket for ${name}`, ADVICE)
   try {
-    // Kernels before 4.20 lack it; the module above drops what it has sent itself.
+    // Kernels before 4.20 lack this option. There, the module above drops its own outgoing frames.
     shim.packetOption(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
     // Without CAP_NET_ADMIN the kernel gives no more than net.core.rmem_max.
     if (shim.packetOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES) < 0)

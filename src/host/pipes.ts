@@ -11,18 +11,18 @@ import { type Shim, tryShim } from './shim.ts'
 
 export interface PipedProgram {
   readonly child: ChildProcess
-  /** Null unless it was asked for. */
+  /** Null unless `hasInput` was set. */
   readonly stdin: Writable | null
   readonly stdout: Readable
   readonly stderr: Readable
 }
 
 export interface PipedOptions extends Omit<SpawnOptions, 'stdio'> {
-  /** Without it the program reads /dev/null. */
+  /** Give the program a stdin pipe. Otherwise it reads /dev/null. */
   readonly hasInput?: boolean
 }
 
-/** Without the native part, programs get Node's sockets. @throws StackError if no descriptors are left */
+/** Falls back to Node's sockets if the native shim is missing. @throws StackError if no descriptors are left */
 export function spawnPiped(file: string, args: readonly string[], options: PipedOptions = {}): PipedProgram {
   const shim = tryShim()
   const { hasInput = false, ...rest } = options

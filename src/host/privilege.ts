@@ -15,14 +15,14 @@ export const CAPABILITIES = {
 export type Capability = keyof typeof CAPABILITIES
 
 /**
- * `ok` opens; `missing` is not there; `denied` by its mode; `barred` by a device cgroup, as in a container that was not given
- * the device; `restricted` by Node's permission model; `dead` has no driver behind it
+ * `ok`: opens. `missing`: does not exist. `denied`: refused by its file mode. `barred`: refused by a device cgroup, as
+ * in a container without the device. `restricted`: refused by Node's permission model. `dead`: has no driver.
  */
 export type TunNodeState = 'ok' | 'missing' | 'denied' | 'barred' | 'restricted' | 'dead'
 
 export interface TunNode {
   readonly state: TunNodeState
-  /** Permission bits as `0600`, '' if missing. */
+  /** Permission bits, such as `0600`. Empty if the device node is missing. */
   readonly mode: string
 }
 
@@ -63,7 +63,7 @@ function readText(path: string): string {
   }
 }
 
-/** @param read - the text of a file, '' if there is none */
+/** @param read - returns a file's text, or '' if it does not exist */
 export function userNamespaceBar(read: (path: string) => string = readText): string {
   if (read('/proc/self/uid_map') === '') return 'a kernel without user namespaces'
   if (read('/proc/sys/user/max_user_namespaces') === '0') return 'user.max_user_namespaces = 0'
@@ -74,7 +74,7 @@ export function userNamespaceBar(read: (path: string) => string = readText): str
   return ''
 }
 
-/** Why a device node does not open, by the error's code. open(2) says EACCES for the mode; EPERM is the device cgroup's. */
+/** Maps open errors to device node states. open(2) returns EACCES for the file mode and EPERM for the device cgroup. */
 const REFUSALS: Readonly<Record<string, TunNodeState>> = {
   EACCES: 'denied',
   EPERM: 'barred',
@@ -149,7 +149,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Reads everything anew each time. */
+/** Reads the current privileges, without caching. */
 export function readPrivileges(): Privileges {
   return {
     uid: process.geteuid?.() ?? -1,

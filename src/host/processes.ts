@@ -1,9 +1,9 @@
-/** Other processes of this machine: their families, their signals, and what they inherit. @see proc(5) */
+/** Helpers for other local processes: process trees, signals and inherited descriptors. @see proc(5) */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { tryShim } from './shim.ts'
 
-/** Shells add the number of the signal that ended a program to this. */
+/** A shell reports death by signal as this value plus the signal number. */
 const SIGNAL_EXIT = 128
 const STDERR = 2
 
@@ -50,8 +50,9 @@ export function descendantsOf(root: number): number[] {
 }
 
 /**
- * Call it before starting a process that outlives this one. That process would keep what this one inherited, such as a
- * lock of flock(1) or a pipe whose reader waits for its end. Node withholds only the first few descriptors itself.
+ * Keeps inherited descriptors from leaking to children. Call it before starting a process that outlives this one, or
+ * that process would hold on to a flock(1) lock or a pipe whose reader waits for EOF. Node itself withholds only the
+ * first few descriptors.
  */
 export function withholdDescriptors(): void {
   const shim = tryShim()

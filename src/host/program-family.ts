@@ -17,16 +17,16 @@ export interface ProcessFamily {
   readonly child: ChildProcess
   /** Sends a signal to the program and all that it started. */
   signal(signal: NodeJS.Signals): void
-  /** Does what Ctrl-C does: SIGINT to those in the program's process group. */
+  /** Sends SIGINT to the program's process group, like Ctrl-C. */
   interrupt(): void
-  /** Reaps those that have ended. @returns whether any is left */
+  /** Reaps exited processes. @returns whether any process is left */
   poll(): boolean
 }
 
-/** Where the guard of a foreground program finds the standard streams for it. */
+/** The guard's descriptors that become a foreground program's stdin, stdout and stderr. */
 const STREAMS = [4, 5, 6]
 
-/** One of many programs of a guard: its family is a process group of its own. */
+/** Starts one of a guard's many programs, in its own process group. */
 export function startPiped({
   command,
   cwd,
@@ -37,9 +37,9 @@ export function startPiped({
 }
 
 /**
- * The only program of a guard. It stays in the process group of the command, so it has the terminal. The guard leaves
- * that group, so that Ctrl-Z and signals to the group spare it, and adopts all orphans: daemons belong to the family, too.
- * Without the native part the family is a process group of its own, which has no controlling terminal.
+ * Starts a guard's only program. It stays in the command's process group, so it keeps the terminal. The guard leaves
+ * that group to avoid Ctrl-Z and group signals, and adopts all orphans so that it tracks daemons too. Without the
+ * native shim, the program gets its own process group and no controlling terminal.
  */
 export function startInForeground({ command, cwd, env }: ProgramStart): ProcessFamily {
   const shim = tryShim()

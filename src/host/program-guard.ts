@@ -1,9 +1,9 @@
 /**
- * A process between programs and their owner: a node that runs jobs, or a command that holds a lease. It ends the programs,
- * with all that they started, when their time is over, when the owner dies, and also while the owner is stopped. The kernel
- * would let them go on in each of these cases.
+ * A process between programs and their owner, which is a node that runs jobs or a command that holds a lease. It kills
+ * the programs and their descendants when their deadline passes, even if the owner is stopped, and when the owner dies.
+ * The kernel would leave them running in these cases.
  *
- * It also keeps the output of jobs, in files of a bounded size.
+ * It also stores the output of jobs in files of bounded size.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from './output-files.ts'
@@ -12,17 +12,20 @@ import { type ProcessFamily, type ProgramStart, startInForeground, startPiped } 
 import { sharedNowUs } from './shared-clock.ts'
 
 export interface GuardedProgram extends ProgramStart {
-  /** Where `stdout.0`, `stdout.1`, ..., `stderr.0` and so on are written. Null: it runs in the foreground of its owner. */
+  /**
+   * Where `stdout.0`, `stdout.1`, ..., `stderr.0` and so on are written. Null runs the program in its owner's
+   * foreground.
+   */
   readonly output: { readonly directory: string; readonly limits: OutputLimits } | null
-  /** 0: none. */
+  /** Time limit in ms. 0 for none. */
   readonly timeoutMs: number
   /** Longest time between SIGTERM and SIGKILL. */
   readonly graceMs: number
-  /** It gets SIGTERM so long before its time is over. */
+  /** The program gets SIGTERM this many ms before its deadline. */
   readonly warningMs: number
 }
 
-/** To the guard. Times are of the clock that all processes of a machine share. */
+/** A message to the guard. Times use the clock shared by all processes on the machine. */
 export type GuardOrder =
   | { readonly kind: 'run'; readonly id: number; readonly program: GuardedProgram; readonly untilUs: number }
   | { readonly kind: 'until'; readonly id: number; readonly untilUs: number }
@@ -48,7 +51,7 @@ export type GuardNews =
     }
 
 const POLL_MS = 50
-/** Longest wait for the processes of a job to vanish, and for the end of its output. */
+/** Timeout in ms for a job's processes to exit and for its output to end. */
 const GONE_MS = 2_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -108,7 +111,7 @@ function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<s
 
 /** @throws the error of `spawn` */
 async function run(id: number, program: GuardedProgram, untilUs: number): Promise<GuardNews> {
-  // The order waited while the owner or this process was stopped.
+  // The deadline passed while the owner or this process was stopped.
   if (sharedNowUs() >= untilUs) return { kind: 'ended', id, exitCode: -1, by: 'late', outputTrouble: null }
   const { family, outputs } = start(program)
   const { child } = family
@@ -132,8 +135,8 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
 }
 
 /**
- * Ends what a program has left behind. The wait for a job is bounded, because init reaps its orphans, and may never do so.
- * A lease is held for as long as any process is left.
+ * Ends a program's leftover processes. For a job the wait is bounded, because init may never reap its orphans. For a
+ * lease it is not: the lease is held while any process remains.
  */
 async function endRest(one: Running): Promise<void> {
   const { family, program } = one
@@ -168,16 +171,16 @@ function exitIfDone(): void {
 }
 
 process.on('message', obey)
-// The owner is gone, however it ended.
+// The owner has exited or crashed.
 process.on('disconnect', () => {
   for (const one of running.values())
     if (one.program.warningMs > 0) stop(one, 'late')
     else kill(one, 'late')
   exitIfDone()
 })
-// These are for the owner, which ends the programs in order.
+// Ignore these signals: the owner handles them and stops the programs cleanly.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) process.on(signal, () => {})
-// Orders that wait in the channel are read first: they may prolong a program's time.
+// Read pending orders before polling, because they may extend a deadline.
 setInterval(() => setImmediate(poll), POLL_MS)
 // The owner may have died while this process started.
 exitIfDone()

@@ -1,6 +1,6 @@
 /**
- * The messages of rtnetlink that a lab needs, from and to plain values: links, addresses, routes. Pure: what sends
- * them is in `links.ts`.
+ * Encodes and parses the rtnetlink messages that a lab needs: links, addresses and routes. No I/O here; `links.ts`
+ * sends them.
  * @see rtnetlink(7), linux/if_link.h, linux/if_addr.h, linux/rtnetlink.h
  */
 
@@ -76,13 +76,13 @@ const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INE
 export interface LinkChange {
   readonly up?: boolean
   readonly mtu?: number
-  /** The new name, where the link is found by its index. */
+  /** New name of the link, if the request identifies it by index. */
   readonly name?: string
   readonly transmitQueueLength?: number
   readonly alias?: string
-  /** Index of the bridge that it joins, 0 to leave it. */
+  /** Index of the bridge to join, or 0 to leave the current one. */
   readonly master?: number
-  /** A descriptor of the namespace that it moves to. */
+  /** Descriptor of the namespace to move the link to. */
   readonly namespaceFd?: number
   /** 6 bytes */
   readonly hardwareAddress?: Uint8Array
@@ -113,12 +113,12 @@ export function encodeLinkChange(sequence: number, index: number, change: LinkCh
   return linkAttributes(writer, change).finish()
 }
 
-/** A link to be made; the veth's other end has values of its own and may begin life in another namespace. */
+/** A link to create. A veth's peer has its own settings and may be created in another namespace. */
 export interface LinkCreation extends LinkChange {
   readonly name: string
-  /** As ip-link(8) calls it: `bridge`, `dummy`, `veth`. */
+  /** Link type as in ip-link(8): `bridge`, `dummy`, `veth`. */
   readonly kind: string
-  /** Only with `veth`, and needed there. */
+  /** The other end. Required for `veth`, and used only there. */
   readonly peer?: LinkChange & { readonly name: string }
 }
 
@@ -151,7 +151,7 @@ export function encodeLinkQuery(sequence: number, name?: string): Uint8Array {
   return writer.finish()
 }
 
-/** `type` of an Ethernet; see linux/if_arp.h for others. */
+/** The link `type` of Ethernet. See linux/if_arp.h for others. */
 export const ARPHRD_ETHER = 1
 
 export interface KernelLink {
@@ -160,7 +160,7 @@ export interface KernelLink {
   /** Hardware type, such as {@link ARPHRD_ETHER}. */
   readonly type: number
   readonly up: boolean
-  /** Up, and the other end is there. */
+  /** Whether the link is up and has a carrier. */
   readonly running: boolean
   readonly mtu: number
   readonly transmitQueueLength: number
@@ -175,7 +175,7 @@ export interface KernelLink {
   readonly peer: number
 }
 
-/** @returns `null` for a message that is not a link's */
+/** @returns `null` if the message does not describe a link */
 export function parseLink(message: NetlinkMessage): KernelLink | null {
   const { body } = message
   if (message.type !== RTM_NEWLINK || body.byteLength < IFINFO_SIZE) return null
@@ -229,11 +229,11 @@ export function encodeAddressQuery(sequence: number): Uint8Array {
 
 export interface KernelAddress {
   readonly link: number
-  /** As `10.0.0.1/24`. */
+  /** Address and prefix length, such as `10.0.0.1/24`. */
   readonly prefix: string
 }
 
-/** @returns `null` for a message that is not an address's */
+/** @returns `null` if the message does not describe an address */
 export function parseAddressMessage(message: NetlinkMessage): KernelAddress | null {
   const { body } = message
   if (message.type !== RTM_NEWADDR || body.byteLength < IFADDR_SIZE) return null
@@ -245,7 +245,7 @@ export function parseAddressMessage(message: NetlinkMessage): KernelAddress | nu
 }
 
 export interface RouteChange {
-  /** Where to; length 0 is the default route. */
+  /** Destination prefix. Length 0 is the default route. */
   readonly to: IpPrefix
   readonly via?: Uint8Array
   /** Index of the link; needed without `via`. */
@@ -275,14 +275,14 @@ function encodeRoute(type: number, flags: number, scope: number, sequence: numbe
   return writer.finish()
 }
 
-/** @param replace - take the place of a route to the same destination with the same metric */
+/** @param replace - replace a route with the same destination and metric */
 export function encodeRouteAdd(sequence: number, route: RouteChange, replace = false): Uint8Array {
   const scope = route.via === undefined && route.to.address.length === 4 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE
   const flags = NLM_F_CREATE | (replace ? NLM_F_REPLACE : NLM_F_EXCL)
   return encodeRoute(RTM_NEWROUTE, flags, scope, sequence, route)
 }
 
-/** Whatever is left out of `route` may be anything. */
+/** Fields omitted from `route` match any value. */
 export function encodeRouteDelete(sequence: number, route: RouteChange): Uint8Array {
   return encodeRoute(RTM_DELROUTE, 0, RT_SCOPE_NOWHERE, sequence, route)
 }
@@ -292,13 +292,13 @@ export function encodeRouteQuery(sequence: number): Uint8Array {
 }
 
 export interface RouteInfo {
-  /** As `10.0.0.0/24`. */
+  /** Destination prefix, such as `10.0.0.0/24`. */
   readonly to: string
-  /** Index of the link; 0 for a route with several. */
+  /** Index of the link. 0 for a multipath route. */
   readonly link: number
 }
 
-/** @returns `null` for a message that is no route of the main table that was set as ours are */
+/** @returns `null` unless the message describes a static route in the main table */
 export function parseStaticRoute(message: NetlinkMessage): RouteInfo | null {
   const { body } = message
   if (message.type !== RTM_NEWROUTE || body.byteLength < RTMSG_SIZE) return null

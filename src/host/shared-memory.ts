@@ -8,7 +8,7 @@ import type { Shim } from './shim.ts'
 export const MEMORY_DIRECTORY = '/dev/shm'
 
 export interface SharedMemory {
-  /** To be passed on, and closed with the shim's `fdClose`. */
+  /** Descriptor to pass to other processes. Close it with the shim's `fdClose`. */
   readonly fd: number
   readonly bytes: Uint8Array
 }
@@ -54,7 +54,7 @@ function mapSharedFile(shim: Shim, path: string, size: number): Uint8Array {
 /** Files that processes map, and the identity of those processes. */
 export interface SharedFiles {
   map(path: string, size: number): Uint8Array
-  /** Number of this process. */
+  /** This process's id. */
   readonly own: number
   isAlive(process: number): boolean
 }

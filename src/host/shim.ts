@@ -11,13 +11,13 @@ import { createRequire } from 'node:module'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from './package-path.ts'
 
-/** A port, as {@link ShimPorts.attach} numbers it. A detached port's number stays invalid (`-EBADF`). */
+/** A port number from {@link ShimPorts.attach}. It stays invalid (`-EBADF`) after the port is detached. */
 export type PortId = number
 
 /**
- * Called once per readiness, never more often.
- * @param status - 0, or `-errno` when polling has ended by itself (`-EBADF`: the device is gone)
- * @param events - which of {@link POLL_READABLE}, {@link POLL_WRITABLE}, {@link POLL_DISCONNECT} hold
+ * Called exactly once per readiness event.
+ * @param status - 0, or `-errno` if polling stopped on an error (`-EBADF`: the device is gone)
+ * @param events - a mask of {@link POLL_READABLE}, {@link POLL_WRITABLE} and {@link POLL_DISCONNECT}
  */
 export type ReadyCallback = (status: number, events: number) => void
 
@@ -37,8 +37,8 @@ export interface ShimPorts {
   pollStop(port: PortId): number
   portRef(port: PortId, on: 0 | 1): number
   /**
-   * Makes `bytes` region `slot` (1 to {@link REGION_COUNT} - 1) of the next exchange, and of no other.
-   * The caller keeps `bytes` alive until then.
+   * Maps `bytes` as region `slot` (1 to {@link REGION_COUNT} - 1), for the next exchange only. The caller must keep
+   * `bytes` alive until then.
    */
   pin(port: PortId, slot: number, bytes: Uint8Array): number
   /**
@@ -50,12 +50,12 @@ export interface ShimPorts {
    */
   exchange(port: PortId, txCount: number, rxMax: number, timeoutUs: number): number
   /**
-   * One writev(2) of a stream socket: `count` fragments, triples `[region, offset, length]` from word `at` of the descriptor array on,
-   * at most {@link STREAM_FRAGMENT_MAX}.
+   * Calls writev(2) once on a stream socket. Writes `count` fragments, at most {@link STREAM_FRAGMENT_MAX}, given as
+   * `[region, offset, length]` triples starting at word `at` of the descriptor array.
    * @returns bytes written, or -errno
    */
   streamWrite(port: PortId, at: number, count: number): number
-  /** One readv(2), into fragments of region 0. @returns bytes read, 0 at the end, or -errno */
+  /** Calls readv(2) once, into fragments of region 0. @returns bytes read, 0 at EOF, or -errno */
   streamRead(port: PortId, at: number, count: number): number
   /** Closes a descriptor that no port owns (`-EBUSY` if one does). */
   fdClose(fd: number): number
@@ -65,11 +65,11 @@ export interface ShimPorts {
 export interface ShimMemory {
   /** Keeps `bytes` alive and in place until released; its buffer must never be transferred or resized. */
   bindArena(bytes: Uint8Array): number
-  /** `-EBUSY` while a port uses the arena. */
+  /** Fails with `-EBUSY` while a port uses the arena. */
   releaseArena(arena: number): number
   /**
-   * Internet checksum's sum (RFC 1071) of bytes taken as big-endian 16-bit words, an odd end padded with zero.
-   * @param initial - a sum to go on from, 0 to 2^31-1
+   * Computes the Internet checksum sum (RFC 1071) over big-endian 16-bit words. An odd last byte is padded with zero.
+   * @param initial - initial partial sum, 0 to 2^31-1
    * @returns the sum folded to 16 bits, not complemented
    */
   checksum(arena: number, offset: number, length: number, initial: number): number
@@ -79,7 +79,7 @@ export interface ShimMemory {
   copyBytes(to: Uint8Array, toOffset: number, from: Uint8Array, fromOffset: number, length: number): number
 }
 
-/** TUN devices; see `tun.ts` for the calls with errors explained. */
+/** TUN devices. `tun.ts` wraps these calls with readable errors. */
 export interface ShimTun {
   /**
    * Opens `/dev/net/tun` in a network namespace and names the interface (`TUNSETIFF`).
@@ -107,7 +107,7 @@ type FileArguments = [
 /** Calls to the file system with a user's identity; see `file-calls.ts`. */
 export interface ShimFiles {
   fileCall(...call: FileArguments): number | string
-  /** The only call that is not synchronous: after it returned 0, `done` gets the result. */
+  /** The shim's only asynchronous call. If it returns 0, `done` later receives the result. */
   fileCallLater(...call: [...FileArguments, done: (result: number | string) => void]): number
 }
 
@@ -115,20 +115,20 @@ export interface ShimFiles {
 export interface ShimPacket {
   /** @param namespace - path, or '' for the current one @returns a socket that receives nothing yet */
   packetOpen(namespace: string): number
-  /** setsockopt(2) of a number. */
+  /** Calls setsockopt(2) with an integer value. */
   packetOption(fd: number, level: number, option: number, value: number): number
-  /** Adds a membership: `PACKET_MR_*` and a hardware address, its first 16 bits and the other 32. */
+  /** Adds a membership of type `PACKET_MR_*`. `high` is the first 16 bits of the MAC address, `low` the other 32. */
   packetJoin(fd: number, index: number, type: number, high: number, low: number): number
-  /** The frames of the interface arrive from now on. */
+  /** Binds the socket to an interface, which starts reception. */
   packetBind(fd: number, index: number): number
 }
 
-/** Network namespaces and what is reached through them. */
+/** Network namespaces, and access to files and netlink inside them. */
 export interface ShimNamespaces {
-  /** Makes a namespace and binds it to a new file; the thread stays where it is. */
+  /** Creates a namespace and binds it to a new file. The calling thread stays in its own namespace. */
   nsCreate(path: string): number
   nsDelete(path: string): number
-  /** Moves this thread for good. */
+  /** Moves this thread into the namespace permanently. */
   nsEnter(path: string): number
   /** Makes a directory a shared mount, as ip-netns(8) does with `/run/netns`. */
   nsShareDirectory(path: string): number
@@ -141,30 +141,30 @@ export interface ShimNamespaces {
 
 /** Unix stream sockets, and memory that two processes map. Sockets are non-blocking. */
 export interface ShimIpc {
-  /** The file gets the mode that the umask leaves. */
+  /** Listens on a path. The socket file's mode follows the umask. */
   unixListen(path: string, backlog: number): number
   unixConnect(path: string): number
   /** Listens on an abstract name (unix(7)) of a network namespace. @param namespace - path, or '' for the current one */
   abstractListen(namespace: string, name: string): number
   abstractConnect(namespace: string, name: string): number
   unixAccept(fd: number): number
-  /** @param into - its first two words become both ends of a connection within this process */
+  /** @param into - receives the two descriptors of a connected socket pair */
   unixPair(into: Int32Array): number
-  /** @param into - its first two words become the peer's process and its user */
+  /** @param into - receives the peer's process id and user id */
   unixPeer(fd: number, into: Int32Array): number
   /** Sends one byte that carries a descriptor (unix(7), SCM_RIGHTS), or none if `fd` is -1. */
   sendDescriptor(socket: number, fd: number): number
-  /** Takes the byte and its descriptor: `-EBADMSG` if it carries none, `-ECONNRESET` at the end. */
+  /** Receives a byte with its descriptor. Fails with `-EBADMSG` if it carries none, or `-ECONNRESET` at EOF. */
   receiveDescriptor(socket: number): number
-  /** Memory of no file (memfd_create(2)), whose size is sealed. */
+  /** Creates anonymous memory (memfd_create(2)) with a sealed size. */
   memoryMake(bytes: number): number
-  /** @returns the memory, unmapped when it is garbage; or -errno */
+  /** @returns the memory, which is unmapped when garbage-collected; or -errno */
   memoryMap(fd: number, bytes: number): ArrayBuffer | number
 }
 
 /** Starting and ending other programs. */
 export interface ShimProcesses {
-  /** @param into - its first two words become the ends for reading and for writing; both close on exec */
+  /** @param into - receives the read and write descriptors, both close-on-exec */
   pipeMake(into: Int32Array): number
   closeOnExec(fd: number): number
   /** Descendants whose parent ends become children of this process (prctl(2), PR_SET_CHILD_SUBREAPER). */
@@ -184,7 +184,7 @@ export interface Shim
     ShimPacket,
     ShimNamespaces,
     ShimIpc {
-  /** Microseconds of CLOCK_BOOTTIME: monotonic, and it goes on while the machine sleeps. */
+  /** Reads CLOCK_BOOTTIME in microseconds. It is monotonic and includes time that the machine was suspended. */
   now(): number
   /** Asks the kernel to send `signal` to this process when its parent ends (prctl(2), PR_SET_PDEATHSIG). */
   parentDeathSignal(signal: number): number
@@ -197,41 +197,43 @@ export interface Shim
 export const DESC_TX_DONE = 0
 /** out: the errno, positive, of the packet at which writing stopped; 0 if none */
 export const DESC_TX_ERRNO = 1
-/** out: spill blocks that hold the end of a packet, the first ones; or {@link SPILL_PAIRED} */
+/** out: number of leading spill blocks that hold packet tails, or {@link SPILL_PAIRED} */
 export const DESC_SPILL_USED = 2
-/** out: the errno, positive, that ended reading: 0 (limit reached), EAGAIN (dry), EINTR, or the device's end */
+/** out: the positive errno that ended reading: 0 (limit reached), EAGAIN (no more packets), EINTR, or a device error */
 export const DESC_RX_ERRNO = 3
-/** in: bytes that a head block takes */
+/** in: capacity of a head block in bytes */
 export const DESC_HEAD_CAPACITY = 4
-/** in: bytes that a spill block takes */
+/** in: capacity of a spill block in bytes */
 export const DESC_SPILL_CAPACITY = 5
-/** in: spill blocks offered; reading ends when all are used. With 0 a packet above the head's capacity is cut. */
+/**
+ * in: number of spill blocks; reading stops when all are used. With 0, packets larger than a head block are truncated.
+ */
 export const DESC_SPILL_COUNT = 6
 /** in: word index of the packets to write: per packet `[n, region, offset, length, ...]`, n from 1 to 64 */
 export const DESC_TX_BASE = 7
 /** in: word index of the head blocks' arena offsets; out: the same words hold the packets' lengths */
 export const DESC_RX_BASE = 8
-/** in: word index of the spill blocks' arena offsets; a packet longer than its head takes the next one */
+/** in: word index of the spill blocks' arena offsets; a packet longer than its head block uses the next spill block */
 export const DESC_SPILL_BASE = 9
 /** out: bytes written */
 export const DESC_TX_BYTES = 10
 /** out: bytes read */
 export const DESC_RX_BYTES = 11
-/** in: not 0 for a socket, which moves several packets with one call */
+/** in: non-zero for a socket, which transfers several packets per call */
 export const DESC_SOCKET = 12
-/** in: word index where a packet socket leaves the VLAN tag of each frame (type above TCI, 0 for none); 0: not wanted */
+/** in: word index where a packet socket stores each frame's VLAN tag (type << 16 | TCI, 0 for none); 0 to disable */
 export const DESC_TAG_BASE = 13
 /** Words 14 and 15 are reserved; the areas start at or after this index. */
 export const DESC_WORDS = 16
-/** A packet goes on in the spill block of its own number. */
+/** Means that each packet continues in the spill block with the same index. */
 export const SPILL_PAIRED = -1
 
-/** Regions that a fragment may name: 0 is the arena, the others are pinned. */
+/** Number of regions that a fragment can refer to. Region 0 is the arena; the others are pinned. */
 export const REGION_COUNT = 64
-/** Fragments that one packet may have. */
+/** Maximum fragments per packet. */
 export const FRAGMENT_MAX = 64
 
-/** Fragments of one {@link ShimPorts.streamWrite}. */
+/** Maximum fragments per {@link ShimPorts.streamWrite}. */
 export const STREAM_FRAGMENT_MAX = 512
 
 export const POLL_READABLE = 1
@@ -245,8 +247,8 @@ export const shimHint = (root: string = PACKAGE_ROOT): string =>
   `build it with: ${root}${BUILD_COMMAND} (needs a C compiler)`
 
 /**
- * The C library of the running Node, from its own report. The report leaves out the network: it would look up the name
- * of every open connection's address, one after the other, while nothing else runs.
+ * Detects Node's C library from its diagnostic report. Excludes the report's network section, which would block on a
+ * reverse lookup for every open connection.
  */
 export function libcName(): 'glibc' | 'musl' {
   const report: typeof process.report & { excludeNetwork?: boolean } = process.report
@@ -261,7 +263,7 @@ export function libcName(): 'glibc' | 'musl' {
 }
 
 /**
- * Where the binary may be, best first: what a clone has built is as new as its sources, the committed ones may not be.
+ * Yields candidate paths of the binary, best first. A clone's own build matches its sources; the prebuilt ones may not.
  * @param root - the package's directory, ending in a slash
  */
 export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> {

@@ -1,4 +1,4 @@
-/** The Unix socket that a node listens on: only its owner may connect, and a dead node's is taken over. */
+/** The Unix socket that a node listens on. Only its owner may connect. A dead node's socket file is replaced. */
 import { chmodSync, lstatSync, mkdirSync, rmSync } from 'node:fs'
 import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
@@ -12,7 +12,7 @@ const MODE = 0o600
 const UMASK = 0o177
 const PROBE_TIMEOUT_MS = 1_000
 
-/** Makes a directory of the state, readable by its owner only. @throws StackError `ERR_ACCESS` */
+/** Creates a state directory that only its owner can read. @throws StackError `ERR_ACCESS` */
 export function makeStateDirectory(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 })
@@ -25,10 +25,10 @@ export function makeStateDirectory(path: string): void {
 }
 
 /**
- * Makes the file of a socket.
- * @param listen - makes it at once, inside the call
- * @throws StackError `ERR_ADDR_IN_USE` a node lives there, or the file is no socket; `ERR_ACCESS`; `ERR_BAD_CONFIG` the
- * path is too long
+ * Creates a socket file.
+ * @param listen - must create the file synchronously
+ * @throws StackError `ERR_ADDR_IN_USE` if a node is listening there or the file is not a socket; `ERR_ACCESS`;
+ * `ERR_BAD_CONFIG` if the path is too long
  */
 export async function makeSocketFile<T>(path: string, listen: () => T): Promise<T> {
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
@@ -39,7 +39,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
   makeStateDirectory(dirname(path))
   await assertFree(path)
   rmSync(path, { force: true })
-  // The mask concerns nothing else; a worker thread cannot set one.
+  // The umask affects only this synchronous call. Worker threads cannot set it.
   const before = isMainThread ? process.umask(UMASK) : null
   try {
     return listen()
@@ -55,7 +55,7 @@ export const closeToOthers = (path: string): void => chmodSync(path, MODE)
 export async function listenOnSocket(server: Server, path: string): Promise<void> {
   const listening = await makeSocketFile(path, () => ({ done: listen(server, path) }))
   await listening.done
-  // One connection that cannot be taken (EMFILE) is no reason to end the node.
+  // A failed accept (EMFILE) must not end the node.
   server.on('error', () => {})
   closeToOthers(path)
 }
@@ -77,7 +77,7 @@ function listenError(path: string, cause: NodeJS.ErrnoException): StackError {
 }
 
 /**
- * Makes sure that no node listens on a path, before anything is opened for one that would.
+ * Checks that no node listens on a path. Call it before opening any resources for a new node.
  * @throws StackError `ERR_ADDR_IN_USE`
  */
 export async function assertFree(path: string): Promise<void> {

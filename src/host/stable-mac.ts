@@ -1,4 +1,4 @@
-/** A hardware address that a node keeps when it starts again, so that its neighbours need not learn another one. */
+/** A MAC address that is stable across node restarts, so that neighbours need not relearn it. */
 import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'

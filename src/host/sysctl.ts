@@ -5,7 +5,7 @@ import { type Advice, ERRNO, orThrow } from './host-error.ts'
 import type { ShimNamespaces } from './shim.ts'
 
 const VALUE_MAX_BYTES = 4096
-/** The one setting whose values the kernel may lack. */
+/** The only setting whose value the kernel may not support. */
 const CONGESTION_CONTROL = 'net.ipv4.tcp_congestion_control'
 
 const ADVICE: Advice = {
@@ -49,10 +49,10 @@ export function setSysctl(
 }
 
 /**
- * Congestion controls are modules of the kernel: ENOENT is its word for one that it has not, EPERM for one that only the
- * machine's own namespace may choose.
+ * Explains a refused congestion control. These are kernel modules: ENOENT means that one is missing, EPERM that only
+ * the initial namespace may select it.
  * @see tcp_set_default_congestion_control, net/ipv4/tcp_cong.c
- * @throws StackError `ERR_NOT_SUPPORTED` if that is what was refused
+ * @throws StackError `ERR_NOT_SUPPORTED` in those cases
  */
 function refuseAlgorithm(
   shim: ShimNamespaces,

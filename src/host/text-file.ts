@@ -1,6 +1,6 @@
 /**
- * Text files that people write, as editors, Windows and spreadsheets save them: UTF-8, or UTF-16 and UTF-32 where a byte-order mark or the
- * zeros of the first characters say so. Every file that a user writes for us is read here.
+ * Reads every user-written text file, as saved by editors, Windows or spreadsheets. The encoding is UTF-8, unless a
+ * byte-order mark or zero bytes at the start indicate UTF-16 or UTF-32.
  */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
@@ -16,12 +16,12 @@ export interface TextFileOptions {
 }
 
 export const TEXT_BYTES_MAX = 1024 * 1024
-/** How much is read at once. */
+/** Bytes per read. */
 const PART_BYTES = 64 * 1024
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32le' | 'utf-32be'
 
-/** Byte-order marks. The longer ones come first: that of UTF-32LE begins as that of UTF-16LE does. */
+/** Byte-order marks, longest first, because the UTF-32LE mark starts with the UTF-16LE mark. */
 const MARKS: readonly (readonly [Encoding, readonly number[]])[] = [
   ['utf-32le', [0xff, 0xfe, 0, 0]],
   ['utf-32be', [0, 0, 0xfe, 0xff]],
@@ -31,7 +31,7 @@ const MARKS: readonly (readonly [Encoding, readonly number[]])[] = [
 ]
 
 /**
- * Reads a whole text file; also a pipe, or a device that has no end.
+ * Reads a whole text file. Also safe for pipes and endless devices.
  * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` if it cannot be read, `ERR_BAD_CONFIG` if it is too long
  */
 export function readTextFile(file: string, options: TextFileOptions = {}): string {
@@ -42,7 +42,7 @@ export function readTextFile(file: string, options: TextFileOptions = {}): strin
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') {
-      // The examples are named as they are in a clone.
+      // Example paths are written relative to the root of a clone.
       const brought = !isAbsolute(file) && existsSync(`${PACKAGE_ROOT}${file}`)
       const hint = brought ? { hint: `the package brings ${packagePath(file)}` } : similarFileHint(file)
       throw new StackError('ERR_NOT_FOUND', `there is no file ${file}`, { cause, ...hint })
@@ -55,10 +55,13 @@ export function readTextFile(file: string, options: TextFileOptions = {}): strin
   throw new StackError('ERR_BAD_CONFIG', `${file} is too long: at most ${sizeText(maxBytes)} may be`)
 }
 
-/** Endings of the files that users write for us. */
+/** Extensions of user-written files. */
 const ENDINGS = ['.yaml', '.yml', '.json', '.jsonl', '.x']
 
-/** Names a file that differs from `file` only in its ending, as `shop.yaml` for `shop` or `shop.yml`, if there is one. */
+/**
+ * Suggests an existing file that differs from `file` only in its extension, such as `shop.yaml` for `shop` or
+ * `shop.yml`.
+ */
 export function similarFileHint(file: string): { readonly hint?: string } {
   const stem = file.replace(/\.\w*$|\/$/, '')
   const found = ENDINGS.map(ending => stem + ending).find(name => name !== file && existsSync(name))
@@ -73,7 +76,7 @@ export function decodeText(bytes: Uint8Array): string {
   const mark = MARKS.find(([, start]) => start.every((byte, at) => bytes[at] === byte))
   const encoding = mark?.[0] ?? guess(bytes)
   const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).subarray(mark?.[1].length ?? 0)
-  // Programs that join files, or convert one twice, leave a second mark behind the first. A carriage return alone ended lines on old Macs.
+  // Joining files or converting one twice can leave repeated byte-order marks. Old Macs ended lines with a lone CR.
   return textOf(body, encoding)
     .replace(/^\uFEFF+/, '')
     .replace(/\r(?!\n)/g, '\n')

@@ -1,6 +1,6 @@
 /**
- * TUN and TAP devices: open one in a network namespace, find out which offloads the kernel gives, say clearly why it
- * refused. Nothing here decides by a kernel version: flags and offloads are tried, and the smaller set is kept.
+ * Opens TUN and TAP devices in a network namespace, probes their offloads, and explains failures. Features are detected
+ * by trying them, never from the kernel version.
  * @see Documentation/networking/tuntap.rst, netdevice(7)
  */
 
@@ -28,7 +28,7 @@ export const OFFLOAD_USO6 = 0x40
 export const VNET_HEADER_SIZE = 10
 
 const TSO = OFFLOAD_CSUM | OFFLOAD_TSO4 | OFFLOAD_TSO6
-/** Best first. Both USO bits go together, and nothing goes without CSUM: the kernel refuses it otherwise. */
+/** Offload sets to try, best first. The kernel requires both USO bits together, and CSUM with any other offload. */
 const OFFLOAD_LADDER: readonly number[] = [TSO | OFFLOAD_USO4 | OFFLOAD_USO6, TSO, OFFLOAD_CSUM, 0]
 
 export interface TunOptions {
@@ -38,15 +38,15 @@ export interface TunOptions {
   readonly name: string
   /** Path of the network namespace, as `/run/netns/NAME`; the current one by default. */
   readonly namespace?: string
-  /** Ask for a virtio header before each packet; by default it is asked for and done without if refused. */
+  /** Request a virtio header before each packet. Default: request it, and continue without it if refused. */
   readonly vnetHeader?: boolean
   /** Use the offloads that the device has; default true. Needs the virtio header. */
   readonly offload?: boolean
-  /** One more queue of a device that may have several. */
+  /** Open one queue of a multi-queue device. */
   readonly multiQueue?: boolean
-  /** Refuse a device that exists already, as a persistent one; default false. */
+  /** Fail if the device already exists, as a persistent one does. Default: false. */
   readonly exclusive?: boolean
-  /** The device is open already, with a virtio header: it takes this descriptor over. */
+  /** Descriptor of an already open device with virtio headers, to take over instead of opening one. */
   readonly descriptor?: number
 }
 
@@ -54,7 +54,7 @@ export interface TunDevice {
   /** Owned by the caller until a port is attached to it. */
   readonly fd: number
   readonly name: string
-  /** 0, or {@link VNET_HEADER_SIZE}. */
+  /** Size of the virtio header: 0 or {@link VNET_HEADER_SIZE}. */
   readonly vnetHeaderBytes: number
   /** `OFFLOAD_` bits that are on. */
   readonly offloads: number
@@ -105,15 +105,17 @@ function adviceFor(inspect: () => TunNode): Advice {
 /** The rule for interface names, for messages. */
 export const DEVICE_NAME_RULE = '1 to 15 bytes without / : or space, and not . or ..'
 
-/** The kernel's own rule; a `%d` may stand in a name that it completes. @see dev_valid_name, net/core/dev.c */
+/**
+ * Applies the kernel's naming rule. A `%d` for the kernel to fill in is allowed. @see dev_valid_name, net/core/dev.c
+ */
 export function isDeviceName(name: string): boolean {
   const bytes = Buffer.byteLength(name)
   return bytes >= 1 && bytes <= 15 && name !== '.' && name !== '..' && !/[/:\s\0]/.test(name)
 }
 
 /**
- * Turns on the largest set of offloads that the device takes.
- * @returns `OFFLOAD_` bits, 0 if it takes none
+ * Enables the largest set of offloads that the device accepts.
+ * @returns `OFFLOAD_` bits, 0 if it accepts none
  */
 export function probeOffload(shim: Pick<ShimTun, 'tunOffload'>, fd: number): number {
   return OFFLOAD_LADDER.find(bits => shim.tunOffload(fd, bits) === 0) ?? 0
@@ -137,7 +139,7 @@ function openFd(
   inspect: () => TunNode,
 ): { fd: number; vnetHeader: boolean } {
   if (options.descriptor !== undefined) return { fd: options.descriptor, vnetHeader: true }
-  // Without a name the kernel finds one.
+  // With an empty name, the kernel picks one.
   if (options.name !== '' && !isDeviceName(options.name)) {
     const name = JSON.stringify(options.name)
     throw new StackError('ERR_BAD_ARGUMENT', `${name} cannot be the name of a ${kindName(options)} device`, {

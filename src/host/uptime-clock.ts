@@ -2,7 +2,9 @@
 import { uptime } from 'node:os'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 
-/** The uptime is no more exact than that on some systems, and takes a system call. */
+/**
+ * Shortest suspend that is detected, in ms. On some systems the uptime is no more precise, and it costs a system call.
+ */
 const SLEPT_MS_MIN = 2_000
 
 export class UptimeClock implements Clock {
@@ -11,7 +13,7 @@ export class UptimeClock implements Clock {
   private readonly beforeMs: number
   private sleptMs = 0
 
-  /** @param awakeMs - Node's clock @param upSeconds - the machine's */
+  /** @param awakeMs - reads Node's clock @param upSeconds - reads the machine's uptime */
   constructor(awakeMs = (): number => performance.now(), upSeconds: () => number = uptime) {
     this.awakeMs = awakeMs
     this.upSeconds = upSeconds
@@ -26,7 +28,7 @@ export class UptimeClock implements Clock {
     return instant((this.awakeMs() + this.sleptMs) * 1_000)
   }
 
-  /** Makes up for the time that the machine has slept. To be called now and then. */
+  /** Adds the time that the machine was suspended. Call it periodically. */
   catchUp(): void {
     const sleptMs = this.aheadMs - this.beforeMs
     if (sleptMs > this.sleptMs + SLEPT_MS_MIN) this.sleptMs = sleptMs

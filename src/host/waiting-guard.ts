@@ -1,13 +1,13 @@
 /**
- * A guard while its node lives: a shell that waits for the end of its standard input, and then becomes the program that
- * answers for the dead node. A second Node.js for each node would cost a lab of 256 nodes gigabytes.
+ * A node's guard while the node is alive: a shell that waits for EOF on stdin, then execs the program that answers for
+ * the dead node. A second Node.js process per node would cost gigabytes in a lab of 256 nodes.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { PACKAGE_ROOT } from './package-path.ts'
 import { withholdDescriptors } from './processes.ts'
 
-/** In the environment of a guard: the number of its node's process. */
+/** Environment variable that gives a guard the process id of its node. */
 export const GUARD_VARIABLE = 'PUTNEXT_GUARD_OF'
 
 const PROGRAM = `${PACKAGE_ROOT}dist/node/guard/main.js`
@@ -22,8 +22,8 @@ export class WaitingGuard {
   private again: NodeJS.Timeout | undefined
 
   /**
-   * @param name - of the node, for lists of processes
-   * @param descriptors - the guard has them from 3 on
+   * @param name - the node's name, shown in process lists
+   * @param descriptors - passed to the guard as descriptors 3 and up
    */
   constructor(name: string, descriptors: readonly number[], onError: (error: Error) => void) {
     this.name = name
@@ -57,7 +57,7 @@ export class WaitingGuard {
     }
   }
 
-  /** Ends it at once. Resolves when it is gone. */
+  /** Kills the guard. Resolves once it has exited. */
   async dismiss(): Promise<void> {
     const { child } = this
     this.child = null

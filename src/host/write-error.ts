@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { StackError } from '../base/errors.ts'
 
-/** Only what the user may not do is `ERR_ACCESS`: commands end with another code then. */
+/** Uses `ERR_ACCESS` only for permission errors, because commands map it to a different exit code. */
 export function writeError(path: string, error: unknown): StackError {
   const cause = error as NodeJS.ErrnoException
   const { code = cause.message } = cause

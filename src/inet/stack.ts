@@ -1,6 +1,6 @@
 /**
- * The Internet protocols of one runtime, put together: IP with its loopback, TCP, UDP and ICMP echo above it, links below. Its
- * methods are what a configuration or a plumbing command asks; the data path does not come by here.
+ * Assembles the Internet protocols of one runtime: IP with its loopback, TCP, UDP and ICMP echo above it, and links
+ * below. Its methods serve configuration and plumbing commands, not the data path.
  */
 
 import type { IpAddress } from '../base/address.ts'
@@ -56,7 +56,7 @@ export interface LinkOptions {
   readonly name: string
   /** Addresses with prefix lengths, both families: `10.77.1.2/24`. */
   readonly addresses: readonly string[]
-  /** Bytes of the largest IP packet; the link's own MTU if that is smaller, or if this is absent. */
+  /** MTU in bytes. The link's own MTU applies if it is smaller, or if this is omitted. */
   readonly mtu?: number
 }
 
@@ -68,10 +68,10 @@ export interface InetStackOptions {
 /** Every counter, by part and name. */
 export type StackCounters = Readonly<Record<string, Readonly<Counters>>>
 
-/** How a stack is reached, and reaches others. */
+/** A stack's addresses, routes and MAC addresses. */
 export interface StackView {
   readonly addresses: Ip['addresses']['all']
-  /** By links that are up, best first. */
+  /** Routes through links that are up, best first. */
   readonly routes: Ip['routes']['all']
   /** Hardware addresses by the name of the link; null for a link without frames. */
   readonly macs: ReadonlyMap<string, string | null>
@@ -136,15 +136,16 @@ export class InetStack {
   }
 
   /**
-   * Puts a link below IP; it stays the caller's to close, once it is detached.
-   * @param stream - of a driver that sends and takes IP packets as M_DATA
-   * @throws StackError `ERR_ADDR_IN_USE` for a name or an address that is taken, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`; nothing has changed then
+   * Links a stream below IP. The caller must still close the stream after detaching it.
+   * @param stream - a stream whose driver sends and receives IP packets as M_DATA
+   * @throws StackError `ERR_ADDR_IN_USE` if the name or an address is in use, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`;
+   * the state is unchanged then
    */
   attachLink(stream: Stream, options: LinkOptions): void {
     this.links.set(options.name, this.ipControl.link(stream, options))
   }
 
-  /** Takes a link from below IP; its addresses and routes go with it. @throws StackError `ERR_NOT_FOUND` */
+  /** Unlinks a link from IP and removes its addresses and routes. @throws StackError `ERR_NOT_FOUND` */
   detachLink(name: string): void {
     const id = this.links.get(name)
     if (id === undefined) {
@@ -163,7 +164,10 @@ export class InetStack {
     removeAddress(this.ip, link, prefix)
   }
 
-  /** Answers for an address that other stacks may have had, until {@link releaseAddress}. @throws StackError as `holdAddress` */
+  /**
+   * Takes over an address that other stacks may have used, until {@link releaseAddress}. @throws StackError as
+   * `holdAddress` does
+   */
   holdAddress(address: string): void {
     holdAddress(this.ip, address)
   }
@@ -180,14 +184,14 @@ export class InetStack {
     removeRoute(this.ip, route)
   }
 
-  /** Whether packets for others are passed on. Off by default. */
+  /** Enables or disables IP forwarding. Off by default. */
   setForwarding(on: boolean): void {
     setForwarding(this.ip, on)
   }
 
   /**
-   * Makes this stack the front of several others.
-   * @param flows - connections that it remembers, a power of two
+   * Makes this stack a load balancer for several backends.
+   * @param flows - capacity of the connection table, a power of two
    * @throws StackError `ERR_ALREADY`
    */
   async balance(flows?: number): Promise<Balancer> {
@@ -198,23 +202,23 @@ export class InetStack {
     return this.balancer
   }
 
-  /** TTL and hop limit of what is sent without one, 1 to 255. */
+  /** Sets the default TTL and hop limit, 1 to 255. */
   setHopLimit(hopLimit: number): void {
     setHopLimit(this.ip, hopLimit)
   }
 
-  /** How many ICMP errors may leave. */
+  /** Sets the rate limits for outgoing ICMP errors. */
   setErrorLimit(limits: Partial<RateLimitOptions>): void {
     setErrorLimit(this.ip, limits)
   }
 
-  /** The range from which ports are chosen for programs that name none. */
+  /** Sets the ephemeral port range. */
   async setPortRange(first: number, last: number): Promise<void> {
     await this.udpControl.ioctl('udp.ports', { first, last })
     this.setTcp({ portFirst: first, portLast: last })
   }
 
-  /** Changes settings of TCP, all that are named or none. @throws StackError `ERR_BAD_CONFIG` */
+  /** Changes TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
   setTcp(settings: Partial<TcpSettings>): void {
     const { bottom } = this.tcpControl
     bottom.info.configure!(bottom, settings)
@@ -230,12 +234,12 @@ export class InetStack {
     return isOwnAddress(this.ip, address)
   }
 
-  /** The source of packets to `remote`; null if no route leads there. */
+  /** The source address for packets to `remote`. Null if there is no route. */
   sourceFor(remote: IpAddress): IpAddress | null {
     return sourceFor(this.ip, remote)
   }
 
-  /** Bytes of the largest IP packet on the path to an address of four int32 words, as IP knows it now. */
+  /** The current path MTU to an address given as four int32 words. */
   pathMtu(family: number, w0: number, w1: number, w2: number, w3: number): number {
     return pathMtu(this.ip, family, w0, w1, w2, w3)
   }
@@ -249,16 +253,16 @@ export class InetStack {
     return state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
   }
 
-  /** Bytes that programs have written and peers do not have yet, on open connections too. */
+  /** Bytes written by programs and not yet acknowledged, including on open connections. */
   get unacknowledged(): number {
     const { state } = this.tcpControl.bottom
     return state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0
   }
 
   /**
-   * Keeps a copy of the table of TCP connections from now on.
+   * Starts mirroring the TCP connection table.
    * @param onChange - called when addresses or routes may have changed
-   * @returns a function that gives them as they are then
+   * @returns a function that returns the current addresses and routes
    */
   mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
     const { ip } = this
@@ -279,7 +283,7 @@ export class InetStack {
     })
   }
 
-  /** Interfaces, addresses, routes, path MTUs, connections, endpoints: for people, as a JSON value. */
+  /** Describes interfaces, addresses, routes, path MTUs, connections and endpoints as a JSON value, for display. */
   describe(): Record<string, unknown> {
     const of = ({ bottom }: Stream): unknown => bottom.info.describe?.(bottom.state)
     return { ...describeIp(this.ip), tcp: of(this.tcpControl), udp: of(this.udpControl) }

@@ -1,4 +1,4 @@
-/** The stream of a channel: its place on the run queue, and what people see of it (`putnext plumb --all`). */
+/** A channel's stream, which gives it a place on the run queue and shows it in `putnext plumb --all`. */
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { driverFlush } from '../streams/flush.ts'
@@ -47,7 +47,7 @@ export function openChannelStream(runtime: Runtime, name: string): { stream: Str
   return { stream, q: stream.bottom.other }
 }
 
-/** From now on `served` is called. */
+/** Sets the object that the stream's service procedure calls. */
 export function seat(stream: Stream, served: Served): void {
   ;(stream.bottom.state as Seat).served = served
 }

@@ -16,10 +16,10 @@ const COUNTERS = [
 type ChannelCounters = Counters<(typeof COUNTERS)[number]>
 export const makeChannelCounters = (): ChannelCounters => makeCounters(COUNTERS)
 
-/** Cost of what waits to be sent from which {@link Channel.isFull} holds, and below which it does not any more. */
+/** High and low water marks of the send queue's cost, which set and clear {@link Channel.isFull}. */
 export const CHANNEL_HIWAT = 1024 * 1024
 export const CHANNEL_LOWAT = 256 * 1024
-/** The same of blocks of text, for {@link Channel.isTextFull}. */
+/** Water marks of queued text blocks, for {@link Channel.isTextFull}. */
 export const TEXT_HIWAT = 1024 * 1024
 export const TEXT_LOWAT = 256 * 1024
 /** Most frames that may wait: a receiver that lets more pile up is not reading at all. */
@@ -31,28 +31,28 @@ export type ChannelEnd = 'gone' | 'malformed' | 'overrun'
 export interface ChannelUser {
   /**
    * @param mp - the body, consumed; null if it is empty
-   * @returns false if the frame is none that may come: the channel ends
+   * @returns false if the frame is invalid, which ends the channel
    */
   frame(stream: number, kind: number, detail: number, mp: Mblk | null): boolean
-  /** After {@link Channel.isFull} or {@link Channel.isTextFull}: there is room. */
+  /** Called when there is room again after {@link Channel.isFull} or {@link Channel.isTextFull}. */
   drained(): void
-  /** Called once: nothing comes or goes any more. Not after `close`. */
+  /** Called once when the channel ends, unless it was ended by `close`. */
   down(end: ChannelEnd): void
 }
 
 export interface Channel {
   readonly counters: ChannelCounters
-  /** Data should wait; what ends or opens something never does. */
+  /** Whether data frames should wait. Frames that open or end a stream are always accepted. */
   readonly isFull: boolean
-  /** Nothing that is answered by a text should be taken. */
+  /** Whether too much text is queued. If so, stop reading requests that get a text reply. */
   readonly isTextFull: boolean
-  /** Once it is over: the other process was sending a frame when it ended. */
+  /** Whether the other process ended in the middle of a frame. Valid once the channel has ended. */
   readonly isCut: boolean
-  /** Bytes that wait, headers included. */
+  /** Bytes queued for sending, including headers. */
   readonly waitingBytes: number
-  /** Puts a frame in line; it leaves with the next service. @param mp - consumed: the body */
+  /** Queues a frame, to be sent by the next service call. @param mp - consumed: the body */
   send(stream: number, kind: number, detail: number, mp: Mblk | null): void
-  /** Sends what waits and takes what came: the service procedure of the channel's stream. */
+  /** Sends queued frames and reads incoming ones. This is the service procedure of the channel's stream. */
   serve(): void
   /** Makes {@link serve} check whether it can receive or send, for callers that cannot wait for the event loop. */
   look(): void
@@ -62,6 +62,6 @@ export interface Channel {
   pause(on: boolean): void
   /** Sets whether the channel keeps the process running. */
   ref(on: boolean): void
-  /** Frees what waits. Frames that are in line are tried once. */
+  /** Tries once to send the queued frames, then frees them. */
   close(): void
 }

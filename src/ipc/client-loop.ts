@@ -12,7 +12,7 @@ export class ClientLoop extends TickLoop {
   /** Holds that keep the program running. The port by itself does so only on request. */
   readonly holds = new ProgramHold()
   private held = false
-  /** Called once, when it is closed. */
+  /** Called once, when the loop is closed. */
   onClose: (() => void) | null = null
 
   constructor(shim: Shim, arena: Arena) {
@@ -23,7 +23,7 @@ export class ClientLoop extends TickLoop {
     this.runtime.keepalive = this.holds.streams
   }
 
-  /** @param on - the port keeps the program running; otherwise only its sockets do */
+  /** @param on - whether the port itself keeps the program running; otherwise only its sockets do */
   hold(on: boolean): void {
     this.holds.countStreams(on)
     if (on === this.held) return

@@ -1,4 +1,7 @@
-/** A client's end of the port: which stream a frame is for, numbers for new ones, what waits for memory or room. */
+/**
+ * A client's end of the port. Dispatches frames to streams, assigns stream numbers, and tracks streams blocked on
+ * memory or room.
+ */
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -26,13 +29,13 @@ import {
 } from './protocol.ts'
 import { ANY_MEMORY, Cutter, type SendMemory } from './send-data.ts'
 
-/** A stream that has its other part in the node. */
+/** A stream whose other half is in the node. */
 export interface RemoteStream {
   /** @param mp - consumed */
   frame(kind: number, detail: number, mp: Mblk | null): void
   /** The channel has room again. */
   drained(): void
-  /** The node is done with a block that the stream sent, of the memory that all share. */
+  /** Called when the node has released a shared-memory block that the stream sent. */
   returned?(bytes: number): void
   over(reason: CloseReason, error: StackError | null): void
 }
@@ -46,7 +49,7 @@ export interface Welcome {
   readonly settings: ConnectionSettings
   /** Layout of the memory, for a mapped client. */
   readonly mapped: MappedText | null
-  /** Absent of a node that answers no questions about names. */
+  /** Whether the node resolves names. Absent if it does not. */
   readonly findsNames?: boolean
 }
 
@@ -57,7 +60,7 @@ export class ClientPort implements ChannelUser {
   channel: Channel | null = null
   /** Initial settings of connections. */
   settings: ConnectionSettings = CONNECTION_SETTINGS
-  /** Told of the node's answer, and of the end. */
+  /** Called with the node's welcome, or with the error that ended the port. */
   onAnswer: ((answer: Welcome | StackError) => void) | null = null
   onDown: ((error: StackError) => void) | null = null
   private readonly streams = new Map<number, RemoteStream>()
@@ -77,7 +80,7 @@ export class ClientPort implements ChannelUser {
   readonly cutter: Cutter
   readonly credits: CreditBudget
 
-  /** @param creditBytes - what all connections may have under way beyond their first credit */
+  /** @param creditBytes - total bytes that all connections may have in flight beyond their initial credit */
   constructor(runtime: Runtime, q: AnyQueue, creditBytes: number, memory: SendMemory = ANY_MEMORY) {
     this.runtime = runtime
     this.credits = new CreditBudget(creditBytes)
@@ -88,7 +91,7 @@ export class ClientPort implements ChannelUser {
 
   // ---- streams
 
-  /** A number for a stream that this side opens. @throws StackError if the port is gone */
+  /** Allocates a number for a stream that this side opens. @throws StackError if the port is gone */
   number(): number {
     if (this.error !== null) throw this.error
     const id = this.nextId
@@ -108,7 +111,7 @@ export class ClientPort implements ChannelUser {
     this.streams.delete(id)
   }
 
-  /** Streams that have something left in the node. */
+  /** Number of streams that still have state in the node. */
   get streamCount(): number {
     return this.streams.size
   }
@@ -142,7 +145,7 @@ export class ClientPort implements ChannelUser {
       const stream = this.streams.get(id)
       if (stream !== undefined) stream.frame(kind, detail, mp)
       else {
-        // The stream was closed here while this frame was on its way. A connection that a listener announced would stay open.
+        // The stream was closed while this frame was in flight. Abort an announced connection, or it would stay open.
         if (kind === INCOMING) this.send(detail, ABORT, 0, null)
         if (mp !== null) freemsg(mp)
       }
@@ -174,7 +177,7 @@ export class ClientPort implements ChannelUser {
     this.end(new StackError('ERR_CONN_RESET', text))
   }
 
-  /** No frame goes or comes any more: all streams are over. */
+  /** Ends the port and all its streams. */
   end(error: StackError): void {
     if (this.error !== null) return
     this.error = this.runtime.gone = error
@@ -188,13 +191,13 @@ export class ClientPort implements ChannelUser {
 
   // ---- memory
 
-  /** Enables a queue again when there may be blocks. */
+  /** Re-enables a queue later, when blocks may be free. */
   retryLater(q: AnyQueue): void {
     this.starved.add(q)
     this.retrySoon()
   }
 
-  /** Tells a stream, as of room, when there may be blocks to copy its data to. */
+  /** Calls the stream's `drained` when blocks may be free to copy its data into. */
   waitForBlocks(stream: RemoteStream): void {
     this.blockless.add(stream)
     this.retrySoon()
@@ -213,13 +216,13 @@ export class ClientPort implements ChannelUser {
     if (!this.retry.armed) timers.arm(this.retry, after(clock.now(), RETRY))
   }
 
-  /** A block that a stream had sent came home. */
+  /** Called when the node has returned a block that a stream sent. */
   returned(stream: number, bytes: number): void {
     this.streams.get(stream)?.returned?.(bytes)
     this.feed()
   }
 
-  /** There are blocks. */
+  /** Wakes the queues and streams that were waiting for blocks. */
   feed(): void {
     if (this.starved.size > 0) {
       const list = [...this.starved]

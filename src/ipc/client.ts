@@ -22,7 +22,7 @@ import { SocketChannel } from './socket-channel.ts'
 const ARENA_BYTES = 32 * 1024 * 1024
 const ARENA_BYTES_MIN = 1024 * 1024
 const ARENA_BYTES_MAX = 2 ** 31 - 1
-/** The bell of a mapped client moves nothing but wake-ups. */
+/** Arena size for a mapped client's bell socket, which carries only wake-ups. */
 const BELL_ARENA_BYTES = 1024 * 1024
 const TIMEOUT_MS = 5_000
 /** Longest delay of a timer. */
@@ -61,7 +61,7 @@ class Client implements IpcClient, Leaver {
     if (findsNames === true)
       this.findName = (name, family = 0) => port.names.ask({ name, family }, this.keepalive)
     port.onAnswer = null
-    // Programs go on for their sockets, not for the port.
+    // The port alone must not keep the program running; its sockets do.
     channel.ref(false)
     port.onDown = error => {
       detached(this)
@@ -113,7 +113,7 @@ class Client implements IpcClient, Leaver {
     const { channel } = this
     this.closeStreams()
     channel.look()
-    // Once to take what came, once to send: the run queue may be what the program exits from.
+    // Serve twice, to read and then to send, because the program may be exiting from within the run queue.
     channel.serve()
     channel.serve()
   }
@@ -177,7 +177,7 @@ export async function attach(path: string, options: AttachOptions = {}): Promise
   }
 }
 
-/** Before anything is opened. @throws StackError `ERR_BAD_ARGUMENT` */
+/** Validates the options before anything is opened. @throws StackError `ERR_BAD_ARGUMENT` */
 function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs }: AttachOptions): void {
   const isIn = (value: unknown, least: number, most: number): boolean =>
     value === undefined || (typeof value === 'number' && value >= least && value <= most)
@@ -194,11 +194,14 @@ function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs }: AttachO
   if (wrong !== null) throw new StackError('ERR_BAD_ARGUMENT', wrong)
 }
 
-/** The node's first byte carries the descriptor of its memory, if it shares it. @returns negative if it does not */
+/**
+ * Receives the descriptor of the node's shared memory, which comes with its first byte. @returns negative if the node
+ * shares none
+ */
 async function descriptorOf(shim: Shim, fd: number, timeoutMs: number): Promise<number> {
   const peer = new Int32Array(2)
   const own = process.geteuid?.() ?? -1
-  // Asked while the node is there: it refuses strangers by closing.
+  // Read the peer's credentials now, because the node refuses other users by closing the socket.
   const isStranger = shim.unixPeer(fd, peer) === 0 && peer[1] !== own && own !== 0
   for (const end = performance.now() + timeoutMs; ; ) {
     const memory = shim.receiveDescriptor(fd)
@@ -214,7 +217,7 @@ async function descriptorOf(shim: Shim, fd: number, timeoutMs: number): Promise<
   }
 }
 
-/** The same client above the node's own memory: the first loop and its socket are the bell. */
+/** Builds a client on the node's shared memory. The original loop and socket become the bell for wake-ups. */
 function mappedClient(
   shim: Shim,
   bellLoop: ClientLoop,

@@ -5,9 +5,9 @@ import { copyBytes } from '../streams/mblk/copy.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 
 /**
- * Copies the front of a block into one of the arena's own.
- * @param bp - borrowed: what was copied is cut off
- * @returns null when no block is left
+ * Copies the start of a block into a new arena block.
+ * @param bp - borrowed; the copied bytes are trimmed from it
+ * @returns null if no block is free
  */
 export function copyPart(arena: Arena, bp: Mblk): Mblk | null {
   const size = Math.min(bp.wptr - bp.rptr, SUPER_BLOCK_BYTES)

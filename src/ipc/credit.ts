@@ -4,7 +4,7 @@
  */
 import { CREDIT_BYTES, FIRST_CREDIT_BYTES } from './protocol.ts'
 
-/** Credit is given back in parts of this share of what a stream may have under way. */
+/** Credit is returned in steps of the stream's window divided by this. */
 const STEPS = 4
 
 /** The data that all streams of a port together may have in flight beyond their first credit. */
@@ -43,12 +43,15 @@ export class CreditGiver {
     return given
   }
 
-  /** @param underWay - cost of data that came and was not taken @returns whether the sender has credit, so that nothing waits there for it */
+  /**
+   * @param underWay - cost of data received but not yet consumed
+   * @returns whether the sender still has credit, and so has no data waiting for more
+   */
   leavesSome(underWay: number): boolean {
     return this.taken + underWay < this.window
   }
 
-  /** The stream is over: others may have what it had. Twice is harmless. */
+  /** Returns the stream's extra credit to the shared budget. Idempotent. */
   close(): void {
     this.budget.left += this.window - FIRST_CREDIT_BYTES
     this.window = FIRST_CREDIT_BYTES

@@ -1,6 +1,6 @@
 /**
- * The body of a datagram's frame, both ways: the control block of `transport/unitdata.ts` as it lies (both ends are of one host and
- * one version), and the data behind it.
+ * The body of a datagram frame, in both directions: the raw control block of `transport/unitdata.ts`, followed by the
+ * data. No encoding is needed, because both ends share a host and a version.
  */
 import { freeb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -20,7 +20,7 @@ export const isDatagram = (mp: Mblk): boolean => {
 }
 
 /**
- * Makes an indication ready to leave: what holds in this process only is taken out.
+ * Prepares an indication for sending by clearing its process-local fields.
  * @param mp - borrowed: a control block with its data
  */
 export function strip(mp: Mblk): void {
@@ -29,9 +29,10 @@ export function strip(mp: Mblk): void {
 }
 
 /**
- * The message of a body: a control block with the data behind it. A control block that lies by itself in the arena serves as it is.
- * @param mp - consumed; a datagram by {@link isDatagram}
- * @returns null when no block is left
+ * Converts a frame body to a control block followed by data. Reuses a control block that is already separate and in the
+ * arena.
+ * @param mp - consumed; must satisfy {@link isDatagram}
+ * @returns null if no block is free
  */
 export function unitdataOf(arena: Arena, mp: Mblk): Mblk | null {
   if (mp.bytes !== arena.bytes || (mp.rptr & 3) !== 0 || mp.wptr - mp.rptr !== UNITDATA_BYTES)
@@ -57,7 +58,7 @@ export function ownUnitdata(arena: Arena, mp: Mblk): Mblk | null {
   return block
 }
 
-/** Without the blocks that the control block emptied. @param mp - consumed */
+/** Frees the leading blocks left empty after the control block was read. @param mp - consumed */
 function dataOf(mp: Mblk): Mblk | null {
   let data: Mblk | null = mp
   while (data !== null && data.rptr === data.wptr) {
@@ -69,7 +70,10 @@ function dataOf(mp: Mblk): Mblk | null {
   return data
 }
 
-/** A request as a client may make it: flags that only the stack sets are taken out. @param mp - borrowed: an {@link ownUnitdata} */
+/**
+ * Sanitizes a client's request by clearing flags that only the stack may set. @param mp - borrowed: a result of
+ * {@link ownUnitdata}
+ */
 export function cleanRequest(mp: Mblk, flags: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2

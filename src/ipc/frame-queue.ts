@@ -1,11 +1,11 @@
-/** Frames that wait to be sent: a ring of their headers' words and one of their bodies. */
+/** The queue of outgoing frames: one ring of header words and one of bodies. */
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { DATA, DATAGRAM, MESSAGE_COST_BYTES } from './protocol.ts'
 
 const FIRST_CAPACITY = 64
-/** Stream, kind, length, detail. */
+/** Words per header: stream, kind, length and detail. */
 const WORDS = 4
 
 export class FrameQueue {
@@ -34,7 +34,7 @@ export class FrameQueue {
     if (mp !== null && kind !== DATA && kind !== DATAGRAM) this.textBytes += blockBytes(mp)
   }
 
-  /** Bytes, and what each frame counts for beside them. */
+  /** Queued bytes plus a fixed cost per frame. */
   get cost(): number {
     return this.bytes + this.count * MESSAGE_COST_BYTES
   }
@@ -65,7 +65,7 @@ export class FrameQueue {
     return this.bodies[(this.first + index) & (this.capacity - 1)]!
   }
 
-  /** Takes the first frame off. @returns its body, the caller's now */
+  /** Dequeues the first frame. @returns its body, owned by the caller */
   shift(): Mblk | null {
     const mp = this.bodies[this.first]!
     const kind = this.word(0, 1)

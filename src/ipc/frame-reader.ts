@@ -1,6 +1,6 @@
 /**
- * Frames out of a byte stream that was read into large blocks. A body travels on as a view of the block that it was read into;
- * one that fits a small block is copied there, so that it does not hold a large one for as long as a program keeps it.
+ * Parses frames from a byte stream that was read into large blocks. A body is passed on as a view of its block. A small
+ * body is copied instead, so that it does not pin a large block while the program holds it.
  */
 import { allocb, dupb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -18,14 +18,14 @@ export class IpcFrameReader {
   private readonly take: TakeFrame
   private readonly header = new Int32Array(HEADER_BYTES / 4)
   private readonly headerBytes = new Uint8Array(this.header.buffer)
-  /** Bytes of the header that came. */
+  /** Header bytes received so far. */
   private have = 0
   /** Bytes of the body that are still to come. */
   private need = 0
   /** The part of the body received so far. */
   private body: Mblk | null = null
   private last: Mblk | null = null
-  /** The body is copied: its own block. */
+  /** The body's own block, if the body is being copied. */
   private own: UniqueMblk | null = null
 
   constructor(arena: Arena, take: TakeFrame) {
@@ -33,19 +33,19 @@ export class IpcFrameReader {
     this.take = take
   }
 
-  /** Part of a frame came. */
+  /** Whether a frame is partially received. */
   get isWithin(): boolean {
     return this.have > 0
   }
 
-  /** The next bytes are of a program's data. */
+  /** Whether the next bytes are program data. */
   get isInData(): boolean {
     return this.need > 0 && (this.header[1] === DATA || this.header[1] === DATAGRAM)
   }
 
   /**
-   * Goes on with bytes `at` to `end` of a block.
-   * @returns false if the bytes are no frames, no view was left, or the channel ended
+   * Parses the bytes from `at` to `end` of a block.
+   * @returns false if the bytes are malformed, views ran out, or the channel ended
    */
   read(block: UniqueMblk, at: number, end: number): boolean {
     const { bytes } = block
@@ -69,7 +69,7 @@ export class IpcFrameReader {
     if (length < 0 || length > max) return false
     this.need = length
     if (length === 0 || length > SMALL_BYTES) return true
-    // Without a small block the large one serves.
+    // If no small block is free, fall back to a view of the large one.
     this.own = allocb(this.arena, length, HEADROOM_BYTES)
     this.body = this.own
     return true
@@ -83,7 +83,7 @@ export class IpcFrameReader {
       return true
     }
     const { last } = this
-    // Bytes that come one by one take no view each: views are the whole stack's.
+    // Extend the previous view. Views are shared by the whole stack, so trickling bytes must not take one each.
     if (last !== null && last.dblk === block.dblk && last.wptr === at) {
       last.wptr += part
       return true
@@ -105,7 +105,7 @@ export class IpcFrameReader {
     return this.take(header[0]!, header[1]!, header[3]!, body)
   }
 
-  /** Frees what came of a frame. */
+  /** Frees a partially received frame. */
   clear(): void {
     if (this.body !== null) freemsg(this.body)
     this.body = this.last = this.own = null

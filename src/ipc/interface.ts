@@ -5,9 +5,10 @@ import type { Keepalive, Runtime } from '../streams/runtime.ts'
 
 export interface AttachOptions {
   /**
-   * Share the node's memory: descriptors pass, no bytes. The node must allow it (`--ipc-mapped`), and run as the same user; it trusts
-   * this process like a thread of its own. All connections of a client share 2 MiB of blocks to send from, and 16 MiB of blocks that came and
-   * were not freed: beyond that, data waits. False by default: bytes pass through the socket.
+   * Share the node's memory, so that only descriptors are exchanged. The node must allow it (`--ipc-mapped`) and run as
+   * the same user, because it trusts this process like its own thread. A client's connections share 2 MiB of send
+   * blocks and 16 MiB of unfreed receive blocks; beyond that, data waits. Default: false, which sends the bytes through
+   * the socket.
    */
   readonly mapped?: boolean
   /**
@@ -17,7 +18,7 @@ export interface AttachOptions {
   readonly arenaBytes?: number
   /** How long the node may take to answer, in milliseconds; 5,000 by default. */
   readonly timeoutMs?: number
-  /** Loaded by default. */
+  /** The native shim. Loaded automatically by default. */
   readonly shim?: Shim
 }
 
@@ -25,7 +26,7 @@ export interface AttachOptions {
  * Traffic through the port so far, at this end. Bytes of copies are in `runtime.arena.copies` (`ipc`, `ipc-kernel`).
  */
 export interface PortCounters {
-  /** System calls that wrote, and that read; 0 of a mapped port. */
+  /** Number of write and read system calls. 0 for a mapped port. */
   readonly writes: number
   readonly reads: number
   /** How often the other process had to be woken, a system call each; for a mapped port. */
@@ -34,16 +35,17 @@ export interface PortCounters {
   readonly 'frames-in': number
   readonly 'bytes-out': number
   readonly 'bytes-in': number
-  /** Connections that were ended since a message could be neither cut nor sent: too many views of blocks were alive. */
+  /** Connections aborted because views ran out, so that a message could not be split or sent. */
   readonly 'no-views': number
-  /** Datagrams that came through the port and were dropped: no block was left for them. */
+  /** Datagrams from the port that were dropped because no block was free. */
   readonly 'no-buffers': number
 }
 
 /**
- * A program's end of the port. It is a `SocketHost`: `netOn(client)`, `createServer(client, …)`, `connect(client, …)` of `putnext/net`,
- * `createSocket(client, …)` of `putnext/dgram`, and `TcpConnection.connect`, `TcpListener.open` and `UdpEndpoint.open` with `client.runtime` work as on
- * a stack of its own, save what the guide on sockets names.
+ * A program's end of the port, usable as a `SocketHost`. It works with `netOn(client)`, `createServer(client, …)` and
+ * `connect(client, …)` of `putnext/net`, and `createSocket(client, …)` of `putnext/dgram`. `TcpConnection.connect`,
+ * `TcpListener.open` and `UdpEndpoint.open` accept `client.runtime`. All behave as on an in-process stack, except as
+ * noted in the guide on sockets.
  */
 export interface IpcClient extends AsyncDisposable {
   readonly runtime: Runtime
@@ -61,10 +63,15 @@ export interface IpcClient extends AsyncDisposable {
   onDown: ((error: StackError) => void) | null
   /** Counts sockets that keep the program running. */
   readonly keepalive: Keepalive
-  /** Keeps the program running although it has no socket: the port by itself does not. */
+  /** Keeps the program running even without a socket. By default the port does not. */
   ref(): void
-  /** From now on only what {@link keepalive} counts does: `net` and `dgram` sockets, not endpoints and connections below them. */
+  /**
+   * Lets only sockets counted by {@link keepalive} keep the program running: `net` and `dgram` sockets, not lower-level
+   * endpoints and connections.
+   */
   unref(): void
-  /** Gives the port up: connections that were closed in order go on in the node until their data is out, the others are reset. Twice is harmless. */
+  /**
+   * Detaches from the node. Gracefully closed connections finish sending in the node; the others are reset. Idempotent.
+   */
   close(): Promise<void>
 }

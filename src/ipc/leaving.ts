@@ -1,9 +1,9 @@
 /**
- * How a program leaves its node: what it wrote before must be the node's when its process is gone, as it would be the kernel's. `close` waits
- * for that in the event loop; a process that exits has none any more, and waits where it stands.
+ * Flushes a program's writes to its node before the process exits, so that they survive as they would in the kernel.
+ * `close` waits in the event loop. An exiting process no longer has one, so it waits synchronously.
  */
 
-/** How long a node may take nothing, and how long it may take at all, before what is left is given up. */
+/** Timeouts in ms for the flush: without progress, and in total. Remaining data is then dropped. */
 const STALL_MS = 1_000
 const LONGEST_MS = 30_000
 const LOOK_MS = 1
@@ -15,25 +15,25 @@ export interface Leaver {
    * input.
    */
   leave(): void
-  /** Something that gets less as the node takes it; 0 when it has all. */
+  /** Amount still to be flushed. Decreases as the node accepts data, down to 0. */
   readonly left: number
 }
 
-/** Says when to give up: see above. */
+/** Decides when to give up flushing, by `STALL_MS` and `LONGEST_MS`. */
 export class LeaveDeadline {
   private readonly nowMs: () => number
   private readonly end: number
   private until: number
   private least = Number.POSITIVE_INFINITY
 
-  /** @param nowMs - of any monotonic clock; the host's by default */
+  /** @param nowMs - reads a monotonic clock; the host's by default */
   constructor(nowMs = () => performance.now()) {
     this.nowMs = nowMs
     this.end = nowMs() + LONGEST_MS
     this.until = nowMs() + STALL_MS
   }
 
-  /** @param left - as {@link Leaver.left} @returns whether to wait on */
+  /** @param left - the current {@link Leaver.left} @returns whether to keep waiting */
   waits(left: number): boolean {
     const now = this.nowMs()
     if (left < this.least) {
@@ -46,7 +46,7 @@ export class LeaveDeadline {
 
 const leavers = new Set<Leaver>()
 
-/** From now on `leaver` is seen off when the process exits. */
+/** Registers `leaver` to be flushed when the process exits. */
 export function attached(leaver: Leaver): void {
   if (leavers.size === 0) process.on('exit', seeOff)
   leavers.add(leaver)

@@ -25,7 +25,7 @@ import { BODY_BYTES_MAX, CREDIT, RETURN, WAKE } from './protocol.ts'
 import { RING_ENTRIES, type RingReader, type RingWriter } from './ring.ts'
 import type { SocketChannel } from './socket-channel.ts'
 
-// Words of an entry.
+// Word offsets in a ring entry.
 const STREAM = 0
 export const KIND = 1
 const DETAIL = 2
@@ -35,26 +35,29 @@ export const OFFSET = 5
 export const LENGTH = 6
 export const TAG = 7
 
-/** The body goes on in the next entry. */
+/** Flag: the body continues in the next entry. */
 const MORE = 1 << 16
 
-/** SPACE: no block; a block of the node's that the client has; one that the node granted the client to fill. */
+/** Values of SPACE: no block, a block that the node lent to the client, or one that it granted the client to fill. */
 export const NOTHING = 0
 export const LENT = 1
 export const GRANTED = 2
 
-/** How long to look for the next entry before sleeping, while that pays. */
+/** Time in µs to poll for the next entry before sleeping, as long as polling pays off. */
 const LINGER_US = 40
-/** A look that finds something earns one unit, up to the maximum; one in vain costs several. Below zero, no looking for so many sleeps. */
+/**
+ * Polling credit. A successful poll earns one unit, up to `CREDIT_MAX`, and a failed one costs `CREDIT_LOSS`. Below
+ * zero, polling stops for `REST_SLEEPS` sleeps.
+ */
 const CREDIT_MAX = 16
 const CREDIT_LOSS = 4
 const REST_SLEEPS = 256
-/** Rings full of entries that are read before others have their turn. */
+/** Maximum full rings read before yielding to other work. */
 const READ_TURNS = 4
-/** For a body that found no block. */
+/** Retry delay when no block is free for a body. */
 const RETRY = milliseconds(5)
 
-/** One side's account of blocks. */
+/** One side's bookkeeping of shared blocks. */
 export interface BlockSide {
   /**
    * Describes the next block of a body at word `entry`.
@@ -65,9 +68,9 @@ export interface BlockSide {
    * it is tried again when blocks have come back
    */
   describe(bp: Mblk, entry: number, stream: number): number
-  /** @returns the block that an entry describes; null if there is none such */
+  /** @returns the block that an entry describes, or null if the entry is invalid */
   resolve(space: number, number: number, offset: number, length: number, tag: number): Mblk | null
-  /** The other side is done with a block. @returns false if it never had it */
+  /** Handles a block returned by the other side. @returns false if that side did not hold it */
   returned(number: number): boolean
   /** Takes the next number to be given back to the other side; -1 if there is none. */
   nextReturn(): number
@@ -81,7 +84,7 @@ export interface BlockSide {
 interface MappedPlace {
   readonly words: Int32Array
   readonly now: () => number
-  /** Lets the run queue go now. */
+  /** Runs the run queue now. */
   readonly run: () => void
 }
 
@@ -95,9 +98,9 @@ export class MappedChannel implements Channel, ChannelUser {
   private readonly reader: RingReader
   private readonly side: BlockSide
   private readonly queue = new FrameQueue()
-  /** Credits: they wait for no body, or two ends could wait for each other. */
+  /** Credit frames have their own queue. Waiting behind a body could deadlock the two ends. */
   private readonly credits = new FrameQueue()
-  /** The frame on its way: what is left of its body, and its words. */
+  /** The frame being sent: the rest of its body, and its header words. */
   private rest: Mblk | null = null
   private restBytes = 0
   private restStream = 0
@@ -113,11 +116,11 @@ export class MappedChannel implements Channel, ChannelUser {
   isCut = false
   private lookAt = 0
   private looking = false
-  /** A look was in vain since something last came. */
+  /** Whether a poll has found nothing since the last entry arrived. */
   private idled = false
   private credit = CREDIT_MAX
   private restSleeps = 0
-  /** For a body that found no block. */
+  /** Retry timer for a body that found no free block. */
   private readonly retry: Timer
 
   constructor(
@@ -167,7 +170,7 @@ export class MappedChannel implements Channel, ChannelUser {
     qenable(this.q)
   }
 
-  /** There are blocks to be given back. */
+  /** Schedules the return of blocks to the other side. */
   returns(): void {
     if (!this.closed) qenable(this.q)
   }
@@ -190,7 +193,7 @@ export class MappedChannel implements Channel, ChannelUser {
   drained(): void {}
 
   down(end: ChannelEnd): void {
-    // It may have left more than it rang for.
+    // The other side may have published more entries than it signalled.
     this.paused = false
     if (end === 'gone' && this.side.mayReadOn) this.readAll()
     this.end(end)
@@ -232,7 +235,7 @@ export class MappedChannel implements Channel, ChannelUser {
     return cost < CHANNEL_LOWAT && textBytes < TEXT_LOWAT && !this.side.isStrained
   }
 
-  /** Looks again soon, or sleeps until the bell rings. */
+  /** Polls again soon, or sleeps until the bell rings. */
   private linger(came: boolean): void {
     const now = this.place.now()
     if (came) {
@@ -255,7 +258,7 @@ export class MappedChannel implements Channel, ChannelUser {
     })
   }
 
-  /** Looking did not help: on one processor with the other side, it keeps that from running. */
+  /** Charges a failed poll. If both sides share a processor, polling keeps the other from running. */
   private account(): void {
     if (this.restSleeps > 0) this.restSleeps--
     else if (this.idled) this.credit -= CREDIT_LOSS
@@ -275,7 +278,7 @@ export class MappedChannel implements Channel, ChannelUser {
         if (writer.publish()) this.ring()
         if (writer.await()) return
       }
-      // Neither blocks that came home nor credit wait for a body that cannot go.
+      // Block returns and credit must not wait behind a blocked body.
       const number = side.nextReturn()
       if (number >= 0) this.putEntry(0, RETURN, number)
       else if (credits.count > 0) this.putCredit()
@@ -336,7 +339,7 @@ export class MappedChannel implements Channel, ChannelUser {
       bp.cont = next
       return false
     }
-    // A block may go in parts: what is left of it is in front again.
+    // A block may be sent in parts. Its remainder stays at the front.
     const isWhole = described === size
     const rest = isWhole ? dropEmpty(next) : bp
     if (!isWhole) bp.cont = next
@@ -369,7 +372,7 @@ export class MappedChannel implements Channel, ChannelUser {
       came = true
       for (let i = 0; i < waiting && !this.paused; i++) {
         const { entry } = reader
-        // First: what fails while it is taken is not taken twice.
+        // Advance first, so that an entry that throws is not processed twice.
         reader.next()
         if (!this.take(entry)) {
           this.end('malformed')
@@ -381,16 +384,16 @@ export class MappedChannel implements Channel, ChannelUser {
     }
   }
 
-  /** @returns false if the entry is none that may come */
+  /** @returns false if the entry is invalid */
   private take(entry: number): boolean {
     const { words } = this.place
-    // Each word once: the other side may still write them.
+    // Read each word only once, because the other side could still modify it.
     const stream = words[entry + STREAM]!
     const kind = words[entry + KIND]!
     const detail = words[entry + DETAIL]!
     const space = words[entry + SPACE]!
     if (kind === RETURN) return this.side.returned(detail)
-    // It may come between the parts of a body.
+    // A credit frame may arrive between the parts of a body.
     if (kind === CREDIT) {
       this.counters['frames-in']++
       return this.user.frame(stream, kind, detail, null)

@@ -1,4 +1,6 @@
-/** A mapped client's account: blocks of the node's that its programs read, and blocks that they fill and the node sends. */
+/**
+ * A mapped client's bookkeeping: node blocks that its programs read, and blocks that they fill for the node to send.
+ */
 import { freeb } from '../streams/mblk/alloc.ts'
 import { type Arena, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -17,15 +19,15 @@ export class MappedClientSide implements BlockSide, SendMemory {
   private readonly arena: Arena
   /** Blocks that the node holds, by tag. */
   private readonly sent: (Mblk | null)[] = []
-  /** The stream that sent it, by tag. */
+  /** The sending stream for each tag. */
   private readonly senders: number[] = []
   private readonly freeTags: number[] = []
   private readonly toReturn: number[] = []
   private returned_ = 0
   private closed = false
-  /** Told that there is something to be given back. */
+  /** Called when there are blocks to return to the node. */
   onReturn: (() => void) | null = null
-  /** Told that a block of so many bytes came home, and which stream had sent it. */
+  /** Called when the node returns a block, with the stream that sent it and its size in bytes. */
   onBlock: ((stream: number, bytes: number) => void) | null = null
   private readonly release = (_bytes: Uint8Array, slot: number): void => {
     if (this.closed) return
@@ -42,7 +44,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
   }
 
   readonly isStrained = false
-  /** They are the node's, which may have given them to others. */
+  /** Do not read on after the node is gone: the blocks are the node's, and it may have reused them. */
   readonly mayReadOn = false
 
   takes(bp: Mblk): boolean {
@@ -66,7 +68,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
     const { words } = this.arena
     const size = bp.wptr - bp.rptr
     if (bp.dblk.freeRoutine === this.release) {
-      // It goes back as it came; its return follows behind.
+      // Send a lent block back by reference. Its return follows later.
       words[entry + SPACE] = LENT
       words[entry + NUMBER] = bp.dblk.cookie
       words[entry + OFFSET] = bp.rptr

@@ -15,10 +15,10 @@ import { type BlockSide, GRANTED, LENGTH, LENT, NUMBER, OFFSET, SPACE } from './
 import { TAGS_MAX } from './protocol.ts'
 import { clearRing, RING_BYTES, RingReader, RingWriter } from './ring.ts'
 
-/** Blocks that a client has at a time, and their bytes. */
+/** Limits on the number and bytes of blocks lent to one client. */
 const LENT_MAX = 32_768
 const LENT_BYTES_MAX = 16 * 1024 * 1024
-/** A view of a block that others have, too, counts for this part of it at least. */
+/** A view of a shared block is charged at least the block's size divided by this. */
 const SHARED_PART = 16
 /** Blocks that a client may fill: enough for a send buffer of 2 MiB, and 512 small datagrams. */
 const GRANTS = [
@@ -39,7 +39,7 @@ export interface MappedText {
   /** Byte offsets of the rings. */
   readonly toClient: number
   readonly toNode: number
-  /** Offset and size of each block that it may fill. */
+  /** Offset and size of each block that the client may fill. */
   readonly grants: readonly (readonly [offset: number, bytes: number])[]
 }
 
@@ -47,9 +47,9 @@ export class MappedNodeSide implements BlockSide {
   private readonly arena: Arena
   private readonly rings: UniqueMblk[] = []
   private readonly grants: UniqueMblk[] = []
-  /** Views of each granted block that the stack still has. */
+  /** For each granted block, the number of views that the stack still holds. */
   private readonly uses: number[] = []
-  /** Which of {@link GRANTS} each is, and how many of those the stack has views of. */
+  /** Each grant's index in {@link GRANTS}, and per index the number of grants that the stack holds views of. */
   private readonly sizes: number[] = []
   private readonly kept: number[] = GRANTS.map(() => 0)
   private readonly lent: (Mblk | null)[] = []
@@ -58,12 +58,12 @@ export class MappedNodeSide implements BlockSide {
   private lentBytes = 0
   /** Cost of each lent block, by slot. */
   private readonly lentCosts: number[] = []
-  /** Which grant a tag is a view of; -1: the tag is free. */
+  /** The grant that each tag refers to, or -1 if the tag is free. */
   private readonly tags = new Int16Array(TAGS_MAX).fill(-1)
   private readonly toReturn: number[] = []
   private returned_ = 0
   private closed = false
-  /** Told that there is something to be given back. */
+  /** Called when there are blocks to return to the client. */
   onReturn: (() => void) | null = null
   private readonly release = (_bytes: Uint8Array, tag: number): void => this.released(tag)
 
@@ -125,7 +125,7 @@ export class MappedNodeSide implements BlockSide {
 
   describe(given: Mblk, entry: number): number {
     if (this.lentCount >= LENT_MAX) return 0
-    // Memory that the client does not map goes in parts.
+    // Memory that the client does not map is copied, one part at a time.
     const bp = given.dblk.bytes === this.arena.bytes ? given : copyPart(this.arena, given)
     if (bp === null) return 0
     const length = bp.wptr - bp.rptr
@@ -194,7 +194,7 @@ export class MappedNodeSide implements BlockSide {
     return this.kept[size]! > KEPT_PART * GRANTS[size]!.count ? this.copied(mp) : mp
   }
 
-  /** @param mp - consumed @returns it as it is if the node has no memory to spare */
+  /** @param mp - consumed @returns a copy, or `mp` itself if the node has no memory to spare */
   private copied(mp: Mblk): Mblk {
     const copy = this.arena.spares(mp.wptr - mp.rptr) ? copyPart(this.arena, mp) : null
     if (copy === null) return mp
@@ -202,7 +202,7 @@ export class MappedNodeSide implements BlockSide {
     return copy
   }
 
-  /** The stack is done with what a client sent. */
+  /** Called when the stack releases data that a client sent. */
   private released(tag: number): void {
     const number = this.tags[tag]!
     this.tags[tag] = -1
@@ -227,7 +227,7 @@ export class MappedNodeSide implements BlockSide {
     for (const ring of this.rings) freeb(ring)
     for (const bp of this.lent) if (bp !== null) freeb(bp)
     this.lent.length = 0
-    // Freeing what was lent may have set some free: data that came back to where it was sent from.
+    // Freeing the lent blocks may have released grants too, if the client's data had looped back to it.
     for (let number = 0; number < this.grants.length; number++) this.freeGrant(number)
   }
 

@@ -11,9 +11,9 @@ export interface NameQuestion {
 /** None if there is no such name; null if there is no answer. */
 export type FoundAddresses = readonly string[] | null
 
-/** Questions of one program that a node has under way; it answers more with null. */
+/** Maximum pending name queries per program. The node answers further ones with null. */
 export const QUESTIONS_MAX = 256
-/** Longer than any name of DNS. */
+/** Maximum name length. Longer than any DNS name. */
 const NAME_LENGTH_MAX = 1_024
 
 export function isNameQuestion(value: unknown): value is NameQuestion {
@@ -30,7 +30,7 @@ export class NameQuestions {
     this.send = send
   }
 
-  /** @param keepalive - the program goes on for the answer */
+  /** @param keepalive - keeps the program running until the answer arrives */
   ask(question: NameQuestion, keepalive: Keepalive): Promise<FoundAddresses> {
     if (!isNameQuestion(question)) return Promise.resolve([])
     return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** The drivers `tcp` and `udp` of a client: their streams are opened in the node, and their messages go there and come from there. */
+/** A client's `tcp` and `udp` drivers. They open their streams in the node and forward messages in both directions. */
 
 import { formatAddress, parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
@@ -55,7 +55,7 @@ export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
   return {
     name: 'udp',
     driver: true,
-    // As above: what may not go waits here.
+    // As for TCP: the write queue is full from its first byte, and datagrams that cannot be sent wait there.
     hiwat: 1,
     lowat: 1,
     open: (q, options) => openEndpoint(port, q, options),

@@ -13,71 +13,80 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
 import type { TcpListenOptions } from '../transport/tcp-options.ts'
 
-/** Both ends must say the same. */
+/** Both ends must use the same version. */
 export const PROTOCOL_VERSION = 3
 export const HEADER_BYTES = 16
-/** Longest body. */
+/** Maximum body size in bytes. */
 export const BODY_BYTES_MAX = 512 * 1024
-/** Longest body that is not data. */
+/** Maximum size in bytes of a non-data body. */
 export const TEXT_BYTES_MAX = 64 * 1024
-/** Cost of data that a sender may have under way on a stream at first, each direction; one message may go over it. */
+/** Initial credit per stream and direction, as the cost of data in flight. One message may exceed it. */
 export const FIRST_CREDIT_BYTES = 64 * 1024
-/** The same at most: what a stream is given beyond the first is its receiver's decision (`credit.ts`). */
+/** Maximum credit per stream. The receiver decides how much to grant beyond the initial credit (`credit.ts`). */
 export const CREDIT_BYTES = 1024 * 1024
 /** Cost of a message in addition to its bytes, so that many small ones are bounded, too. */
 export const MESSAGE_COST_BYTES = 256
-/** As {@link FIRST_CREDIT_BYTES}, of an endpoint of datagrams: what is beyond it is no stream's data and may be dropped. */
+/** Like {@link FIRST_CREDIT_BYTES}, for a datagram endpoint. Unlike stream data, datagrams beyond it may be dropped. */
 export const DATAGRAM_CREDIT_BYTES = 128 * 1024
 export const DATAGRAM_CREDIT_STEP_BYTES = DATAGRAM_CREDIT_BYTES / 4
-/** Accepted connections of one listener that are on their way to the program. */
+/** Maximum connections per listener that are accepted ahead of the program. */
 export const ACCEPT_AHEAD = 32
 
-/** Both ways: data, and credit for data (detail: bytes). */
+/** Frames in both directions: data, and credit for data (detail: bytes). */
 export const DATA = 1
 export const CREDIT = 2
-/** Both ways: a datagram, or an error about one: a control block of `transport/unitdata.ts` and the data. CREDIT is for these too. */
+/**
+ * In both directions: a datagram or its error, as a control block of `transport/unitdata.ts` plus data. CREDIT applies
+ * to these too.
+ */
 export const DATAGRAM = 3
 
-/** To the node. HELLO, CONNECT, LISTEN, ENDPOINT, SET and REQUEST have a body of JSON; REQUEST's detail is its number. */
+/**
+ * Frames to the node. HELLO, CONNECT, LISTEN, ENDPOINT, SET and REQUEST have a JSON body. REQUEST's detail is its
+ * number.
+ */
 export const HELLO = 16
 export const CONNECT = 17
 export const LISTEN = 18
-/** Detail: connections that the program took from a listener. */
+/** The program accepted connections from a listener. Detail: how many. */
 export const ACCEPTED = 19
 export const SHUTDOWN = 20
 export const URGENT_DATA = 21
-/** The program closed the stream: behind its data. */
+/** The program closed the stream. Takes effect after its data. */
 export const CLOSE = 22
-/** The same, at once and with a reset. */
+/** The program aborted the stream. Takes effect immediately, with a reset. */
 export const ABORT = 23
 export const SET = 24
 export const REQUEST = 25
 /** JSON: opens a UDP endpoint. It is controlled by REQUESTs. */
 export const ENDPOINT = 26
-/** JSON, on stream 0: a `NameQuestion`; detail: its number. Only to a node whose WELCOME has `findsNames`. */
+/** A `NameQuestion` as JSON, on stream 0. Detail: its number. Sent only if the node's WELCOME had `findsNames`. */
 export const FIND = 27
 
-/** To the client. WELCOME, REFUSED, NAMES, INCOMING, OVER, ANSWER and REFUSAL have a body of JSON. */
+/** Frames to the client. WELCOME, REFUSED, NAMES, INCOMING, OVER, ANSWER and REFUSAL have a JSON body. */
 export const WELCOME = 32
 export const REFUSED = 33
-/** A stream that was asked for is there: its names. */
+/** A requested stream is open. The body has its addresses. */
 export const NAMES = 34
 export const CONNECTED = 35
-/** On a listener's stream; detail: the number of the new stream. */
+/** A new connection, sent on the listener's stream. Detail: the new stream's number. */
 export const INCOMING = 36
-/** The peer's data ended. */
+/** The peer has finished sending. */
 export const END = 37
-/** Detail: bytes of the stream up to the end of urgent data, from its beginning, modulo 2^32. */
+/** The peer sent urgent data. Detail: stream offset of its end, modulo 2^32. */
 export const URGENT = 38
 /** Detail: see TROUBLE_IND. */
 export const TROUBLE = 39
-/** The stream is over: behind its data. */
+/** The stream has ended. Sent after its data. */
 export const OVER = 40
 export const ANSWER = 41
 export const REFUSAL = 42
-/** JSON, on stream 0: what FIND of this number found. */
+/** The result of the FIND with this number, as JSON on stream 0. */
 export const FOUND = 43
-/** JSON, as of OVER: the connection failed, so writes fail from now on. Data that came before, and OVER, follow as credit allows. */
+/**
+ * The connection failed, so writes fail from now on. JSON body as for OVER. Earlier data and OVER follow as credit
+ * allows.
+ */
 export const BROKEN = 44
 
 /**
@@ -86,7 +95,7 @@ export const BROKEN = 44
  */
 export const WAKE = 48
 export const RETURN = 49
-/** Parts of blocks that a mapped client has sent and not back yet. */
+/** Maximum block parts that a mapped client may have outstanding. */
 export const TAGS_MAX = 4_096
 
 /** The cost of a message against the credit. */
@@ -94,7 +103,7 @@ export const costOf = (bytes: number): number => bytes + MESSAGE_COST_BYTES
 
 /** The body of LISTEN. */
 export interface PortListenOptions extends TcpListenOptions {
-  /** Shares the listener that a program has at this address and port, if there is one: they get its connections in turn. */
+  /** Share an existing listener at this address and port, if there is one. Its programs get connections round-robin. */
   readonly joins?: boolean
   /** Gets no connections, and only keeps the listener open. */
   readonly onlyHolds?: boolean
@@ -128,7 +137,7 @@ export function readText(mp: BorrowedMblk | null): unknown {
   return parseJson(decoder.decode(text))
 }
 
-/** The same, and frees it, also when it throws. @param mp - consumed @throws SyntaxError */
+/** Like `readText`, but frees the message, even if it throws. @param mp - consumed @throws SyntaxError */
 export function takeText(mp: Mblk | null): unknown {
   try {
     return readText(mp)

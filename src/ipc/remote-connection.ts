@@ -1,7 +1,7 @@
 /**
- * A connection whose TCP is in another process: the state of the queue pair of a client's driver `tcp`. Data goes to the node as far as
- * the node gave credit, the rest waits on the write queue, which is full then; what the node sends waits on the read queue until
- * there is room above, and only then is credit for more given back.
+ * A connection whose TCP is in another process: the state of the queue pair of a client's `tcp` driver. Written data
+ * goes to the node as credit allows. The rest waits on the write queue, which then counts as full. Data from the node
+ * waits on the read queue until there is room above, and only then is its credit returned.
  */
 import { StackError } from '../base/errors.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
@@ -60,9 +60,12 @@ import {
 import { RemoteRequests, streamOver } from './remote-requests.ts'
 import { bodyCost } from './send-data.ts'
 
-/** Read and not taken by the program: little, since it is of the memory that all connections share. */
+/** Limit on unread bytes at the stream head. Small, because all connections share this memory. */
 const HEAD_BYTES = 128 * 1024
-/** A node holds one body beyond all credit that it may ever give; one copied block may go over this. */
+/**
+ * Bytes that may be sent beyond the credit. The node tolerates one extra body, and a copied block may exceed this
+ * limit.
+ */
 const LAST_BYTES = BODY_BYTES_MAX - SUPER_BLOCK_BYTES
 
 export interface StreamNames {
@@ -87,28 +90,31 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   reason: CloseReason | null = null
   error: StackError | null = null
   silent = false
-  /** The program closed it with data unread. */
+  /** The program closed the connection with unread data. */
   losesData = false
   /** Settings that the program has changed. */
   private readonly changed: Partial<ConnectionSettings> = {}
-  /** Bytes that may be sent; below zero after a message that went over it. */
+  /** Bytes that may still be sent. Negative after a message that exceeded the credit. */
   private credit = FIRST_CREDIT_BYTES
-  /** Bytes that the node has from this connection of the memory that all share. With all of it, one whose peer does not read would stop the others. */
+  /**
+   * Bytes of shared memory that the node holds for this connection. Limited, so that one stalled peer cannot block the
+   * others.
+   */
   private shared = 0
   private readonly giver: CreditGiver
   /** Bytes that the program had read when credit was last given. */
   private readThen = 0
-  /** Bytes of data that came, and where urgent data ends among them. */
+  /** Data bytes received, and the stream offset at which urgent data ends. */
   private received = 0
   private urgentEnd = 0
-  /** Frames that came before its stream was complete: modules may be pushed on it by then. */
+  /** Frames that arrived before the stream was fully set up. They are deferred so that modules can be pushed first. */
   private readonly early: { kind: number; detail: number; mp: Mblk | null }[] = []
   /** Primitives to be delivered after the data. */
   private readonly ends: number[] = []
-  /** Closed by its program, with data that the node has no credit for yet. */
+  /** Data that had no credit yet when the program closed the connection. */
   private readonly leftover: Mblk[] = []
   private closing = false
-  /** The node has no stream for it any more. A failure sets `reason` earlier, while data may still be unread there. */
+  /** The node has dropped the stream. A failure sets `reason` earlier, while the node may still hold unread data. */
   private isOver = false
   private readonly requests: RemoteRequests
 
@@ -125,7 +131,10 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     q.stream.setReadLimits(HEAD_BYTES, HEAD_BYTES)
   }
 
-  /** The node's end keeps the bound: here credit does. Others of this program may have all large blocks, and keep them. */
+  /**
+   * Size limit for the next message. Credit enforces the buffer limit, so this is small only if other connections hold
+   * all large blocks.
+   */
   get messageRoom(): number {
     const { arena } = this.q.stream.runtime
     return arena.spares(SUPER_BLOCK_BYTES) ? Infinity : FRAME_BLOCK_BYTES - HEADROOM_BYTES
@@ -189,7 +198,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.settings = { ...settings, ...this.changed }
   }
 
-  /** Frames that came before the program took the connection. */
+  /** Queues the frames that arrived before the program accepted the connection. */
   replay(frames: readonly { kind: number; detail: number; mp: Mblk | null }[]): void {
     for (const { kind, detail, mp } of frames) this.early.push({ kind, detail, mp })
     qenable(this.q)
@@ -253,7 +262,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     putnext(this.q, mp)
   }
 
-  /** Nothing can be sent any more. A writer learns of it at once, also if the program does not read. */
+  /** Marks the connection as unable to send. A writer gets the error immediately, even if the program does not read. */
   private broken(reason: CloseReason, error: StackError | null): void {
     if (this.reason !== null) return
     this.reason = reason
@@ -266,7 +275,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     else flushq(this.q.other, FLUSHALL)
   }
 
-  /** The connection has ended. A reader learns of it behind the data. */
+  /** Marks the connection as ended. A reader sees that after the remaining data. */
   over(reason: CloseReason, error: StackError | null): void {
     if (this.isOver) return
     this.isOver = true
@@ -278,7 +287,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   // ---- to the node
 
-  /** Credit came, or room. */
+  /** Resumes sending after credit or room became available. */
   private mayGoOn(): void {
     if (this.closing) this.sendLeftover()
     else if (this.q.other.first !== null) qenable(this.q.other)
@@ -324,8 +333,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   }
 
   /**
-   * @param mp - consumed: a primitive, or data when it {@link maySend}
-   * @returns what is left of data that is longer than the credit: the node would end a client that sends it
+   * @param mp - consumed: a primitive, or data if {@link maySend} is true
+   * @returns the data that exceeds the credit; the node would disconnect a client that sent it
    */
   private pass(mp: Mblk): Mblk | null {
     if (this.reason === null && mp.type === M_DATA) {
@@ -352,7 +361,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     return null
   }
 
-  /** Data that cannot be sent must not be missing: the connection ends. @param mp - consumed */
+  /** Aborts the connection, because a byte stream must not lose data. @param mp - consumed */
   private giveUp(mp: Mblk): null {
     freemsg(mp)
     this.port.count('no-views')
@@ -397,7 +406,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.over('aborted', error)
   }
 
-  /** The program closed its stream: what waits to be sent goes on. */
+  /** Called when the program closes its stream. Queued data is still sent. */
   close(): void {
     this.silent = true
     const { q } = this
@@ -405,7 +414,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     for (const { mp } of this.early) if (mp !== null) freemsg(mp)
     const unread = this.early.length > 0
     this.early.length = 0
-    // RFC 2525 §2.17: a peer whose data was not read gets a reset, behind what was written. The head's queue is freed right after this.
+    // RFC 2525 §2.17: unread data causes a reset after the written data. Check now, because the head's queue is freed
+    // next.
     this.losesData ||= unread || q.first !== null || q.stream.top.first?.type === M_DATA
     this.closing = true
     for (let mp = getq(q.other); mp !== null; mp = getq(q.other)) this.leftover.push(mp)
@@ -429,7 +439,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   // ---- what the program asks
 
-  /** Bytes that left the stream's head, modulo 2^32. */
+  /** Bytes that the program has read from the stream head, modulo 2^32. */
   private get read(): number {
     return (this.received - this.q.count - this.q.stream.top.count) | 0
   }
@@ -453,7 +463,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.port.retryLater(q)
   }
 
-  /** Passes an M_IOCTL on: the answer comes back. @param mp - consumed */
+  /** Forwards an M_IOCTL to the node, which replies later. @param mp - consumed */
   request(mp: Mblk): void {
     if (this.reason !== null) nakIoctl(this.q.other, mp, this.error ?? streamOver())
     else this.requests.ask(mp)

@@ -52,13 +52,13 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   readonly q: AnyQueue
   readonly id: number
   readonly port: ClientPort
-  /** As the node last said. */
+  /** The endpoint's addresses, as last reported by the node. */
   names: EndpointNames = { local: null, remote: null }
   readonly refusesLate = true
   readonly counters: Counters<'request-malformed'> = makeCounters(['request-malformed'])
   private readonly requests: RemoteRequests
   private credit = DATAGRAM_CREDIT_BYTES
-  /** To be given back to the node. */
+  /** Credit not yet returned to the node. */
   private handedOn = 0
   private isOver = false
   private error: StackError | null = null
@@ -87,7 +87,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
         break
       case NAMES: {
         const { zones = [], ...names } = readText(mp) as EndpointNames & { zones?: readonly string[] }
-        // Datagrams bring the numbers of zones alone.
+        // Register the zone names, because datagrams carry only zone numbers.
         for (const zone of zones) readZone(zone)
         this.names = names
         break
@@ -132,7 +132,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     this.handedOn = 0
   }
 
-  /** The read queue's service procedure: there is room above, or a block. */
+  /** The read queue's service procedure. Runs when there is room above or a block is free. */
   serveRead(): void {
     while (this.q.first !== null) {
       if (!canputnext(this.q)) return
@@ -181,7 +181,10 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     }
   }
 
-  /** @param mp - consumed @returns what is to wait, the caller's; null if it was sent, or is none that can be */
+  /**
+   * @param mp - consumed
+   * @returns the message, owned by the caller, if it must be queued; null if it was sent or is invalid
+   */
   private pass(mp: Mblk): Mblk | null {
     if (mp.type === M_IOCTL) {
       this.requests.ask(mp)
@@ -214,7 +217,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     return block
   }
 
-  /** Copies what the node does not have, in place. @param mp - borrowed @returns false if no block was left for all of it */
+  /** Replaces blocks that the node cannot access with copies. @param mp - borrowed @returns false if blocks ran out */
   private makeSendable(mp: Mblk): boolean {
     const { memory } = this.port
     let before = mp
@@ -237,7 +240,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     return true
   }
 
-  /** Credit came, or room, or blocks. */
+  /** Resumes sending after credit, room or blocks became available. */
   drained(): void {
     const wq = this.q.other
     if (this.isOver || this.silent) return
@@ -246,7 +249,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     else this.port.waitForBlocks(this)
   }
 
-  /** Passes an M_IOCTL on: the answer comes back. @param mp - consumed */
+  /** Forwards an M_IOCTL to the node, which replies later. @param mp - consumed */
   request(mp: Mblk): void {
     if (this.isOver) nakIoctl(this.q.other, mp, this.error ?? streamOver())
     else if (readIoctl(mp).command === BARRIER_REQUEST) this.write(mp)

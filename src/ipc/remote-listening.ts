@@ -1,4 +1,7 @@
-/** A listener whose TCP is in another process. Connections are accepted there ahead of the program, a few; their data waits with its credit. */
+/**
+ * A listener whose TCP is in another process. The node accepts a few connections ahead of the program, and their data
+ * is buffered within their credit.
+ */
 import type { StackError } from '../base/errors.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -23,7 +26,7 @@ import {
 } from './protocol.ts'
 import type { StreamNames } from './remote-connection.ts'
 
-/** A connection that the program has not taken yet: its frames wait. */
+/** A connection that the program has not accepted yet. Its frames are buffered. */
 class Incoming implements RemoteStream {
   readonly id: number
   readonly names: StreamNames

@@ -1,4 +1,4 @@
-/** Requests to modules and to the stack of a stream that has its other part in the node: they go there, and their answers come back. */
+/** Forwards a stream's ioctl requests to the modules and stack in the node, and delivers the replies. */
 import { StackError } from '../base/errors.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -43,7 +43,7 @@ export class RemoteRequests {
     else nakIoctl(this.wq, mp, errorFrom(text as ErrorText))
   }
 
-  /** Nothing is answered any more. */
+  /** Fails all pending requests. */
   fail(error: StackError): void {
     for (const mp of this.waiting.values()) nakIoctl(this.wq, mp, error)
     this.waiting.clear()

@@ -4,10 +4,10 @@
  * this file.
  */
 
-/** Entries; a power of two. */
+/** Entries per ring. A power of two. */
 export const RING_ENTRIES = 2_048
 export const ENTRY_WORDS = 8
-/** Words of the header: each index on a cache line of its own. */
+/** Header size in words. Each index has its own cache line. */
 const HEADER_WORDS = 64
 const TAIL = 0
 const HEAD = 16
@@ -39,7 +39,7 @@ class Ring {
     Atomics.store(this.words, this.at + word, value)
   }
 
-  /** Takes a flag of the other side back. @returns whether it was set */
+  /** Clears a flag set by the other side. @returns whether it was set */
   protected takeFlag(word: number): boolean {
     if (Atomics.load(this.words, this.at + word) === 0) return false
     return Atomics.exchange(this.words, this.at + word, 0) !== 0
@@ -49,7 +49,7 @@ class Ring {
 export class RingWriter extends Ring {
   private tail = 0
 
-  /** Entries that can be put now. */
+  /** Number of free entries. */
   get room(): number {
     return RING_ENTRIES - ((this.tail - this.load(HEAD)) | 0)
   }
@@ -59,7 +59,7 @@ export class RingWriter extends Ring {
     return this.entries + (this.tail & (RING_ENTRIES - 1)) * ENTRY_WORDS
   }
 
-  /** The entry is filled. It is seen when {@link publish} is called. */
+  /** Advances past a filled entry. The reader sees it after {@link publish}. */
   next(): void {
     this.tail = (this.tail + 1) | 0
   }
@@ -71,7 +71,7 @@ export class RingWriter extends Ring {
     return this.takeFlag(SLEEPING)
   }
 
-  /** Has the reader ring when there is room. @returns false if there is */
+  /** Asks the reader to ring the bell when there is room. @returns false if there already is */
   await(): boolean {
     this.store(WAITING, 1)
     if (this.room <= 0) return true
@@ -83,7 +83,7 @@ export class RingWriter extends Ring {
 export class RingReader extends Ring {
   private head = 0
 
-  /** Entries that wait; below 0 or above {@link RING_ENTRIES} if the writer is no honest one. */
+  /** Number of unread entries. Outside 0 to {@link RING_ENTRIES} if the writer misbehaves. */
   get waiting(): number {
     return (this.load(TAIL) - this.head) | 0
   }
@@ -97,14 +97,14 @@ export class RingReader extends Ring {
     this.head = (this.head + 1) | 0
   }
 
-  /** Gives the entries that were read back. @returns whether the writer waits for room and must be woken */
+  /** Releases the entries that were read. @returns whether the writer is waiting for room and must be woken */
   release(): boolean {
     if (this.load(HEAD) === this.head) return false
     this.store(HEAD, this.head)
     return this.takeFlag(WAITING)
   }
 
-  /** Has the writer ring when something comes. @returns false if something is there */
+  /** Asks the writer to ring the bell when an entry arrives. @returns false if one is already there */
   sleep(): boolean {
     this.store(SLEEPING, 1)
     if (this.waiting === 0) return true

@@ -1,4 +1,4 @@
-/** Data on its way into the channel: in bodies that the other end takes, and of memory that can go at once. */
+/** Splits outgoing data into frame bodies that fit the size limit and lie in memory that the channel can send. */
 import { dupmsg, freeb } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
@@ -6,21 +6,21 @@ import { BODY_BYTES_MAX, costOf } from './protocol.ts'
 
 /** The memory from which a process may send. */
 export interface SendMemory {
-  /** Whether the channel takes the block as it is. */
+  /** Whether the channel can send the block without copying. */
   takes(bp: Mblk): boolean
   /**
-   * Copies the front of a block that it does not take.
-   * @param bp - borrowed: what was copied is cut off
-   * @returns null when no block is left for it
+   * Copies the start of a block that the channel cannot send as it is.
+   * @param bp - borrowed; the copied bytes are trimmed from it
+   * @returns null if no block is free
    */
   copyFront(bp: Mblk): Mblk | null
-  /** Bytes that one connection may have of the memory that all share. */
+  /** Maximum bytes of shared memory per connection. */
   readonly shareBytes: number
-  /** @param body - borrowed @returns bytes of the shared memory that are in use until the other end is done with it */
+  /** @param body - borrowed @returns bytes of shared memory that the body occupies until the other end releases it */
   shareOf(body: Mblk): number
 }
 
-/** A socket takes any memory. */
+/** A socket can send from any memory. */
 export const ANY_MEMORY: SendMemory = {
   takes: () => true,
   copyFront: () => null,
@@ -28,10 +28,13 @@ export const ANY_MEMORY: SendMemory = {
   shareOf: () => 0,
 }
 
-/** `sent` nothing is left, `more` there is, `no-block` wait until one came home, `no-view` the message can be neither cut nor sent. */
+/**
+ * `sent`: no data is left. `more`: data remains. `no-block`: wait for a block to be returned. `no-view`: the message
+ * can be neither split nor sent.
+ */
 type CutResult = 'sent' | 'more' | 'no-block' | 'no-view'
 
-/** Cuts bodies off the front of messages; one serves a whole port. */
+/** Splits frame bodies off the front of messages. One instance serves a whole port. */
 export class Cutter {
   private readonly memory: SendMemory
   /** The part that was cut off, owned by the caller; null unless the answer was `sent` or `more`. */
@@ -43,7 +46,7 @@ export class Cutter {
     this.memory = memory
   }
 
-  /** Cuts one body. @param mp - consumed, with bytes @param most - bytes of it */
+  /** Splits off one body. @param mp - consumed; not empty @param most - maximum body size in bytes */
   cut(mp: Mblk, most = BODY_BYTES_MAX): CutResult {
     this.body = null
     this.rest = mp

@@ -36,13 +36,13 @@ import { FrameQueue } from './frame-queue.ts'
 import { IpcFrameReader } from './frame-reader.ts'
 import { HEADER_BYTES } from './protocol.ts'
 
-/** Blocks that one read may fill: what a socket holds by default. */
+/** Blocks per read, matching a socket's default buffer size. */
 const READ_BLOCKS = 3
-/** Bytes read before others have their turn. */
+/** Maximum bytes read before yielding to other work. */
 const READ_TURN_BYTES = 1024 * 1024
-/** Frames of one write: their headers fit a block. */
+/** Maximum frames per write, so that their headers fit in one block. */
 const WRITE_FRAMES = FRAME_BLOCK_BYTES / HEADER_BYTES
-/** Where the fragments stand in the descriptor array. */
+/** Word index of the fragments in the descriptor array. */
 const AT = DESC_WORDS
 const RETRY = milliseconds(5)
 
@@ -52,7 +52,7 @@ interface ChannelPlace {
   /** The shim's number of the runtime's arena. */
   readonly arenaId: number
   readonly runtime: Runtime
-  /** Lets the run queue go now. */
+  /** Runs the run queue now. */
   readonly run: () => void
 }
 
@@ -78,12 +78,12 @@ export class SocketChannel implements Channel {
   private sent = 0
   private closed = false
   private readable = false
-  /** The socket takes no more. */
+  /** The socket's send buffer is full. */
   private blocked = false
   /** No memory to read into. */
   private starved = false
   private paused = false
-  /** The other process sends nothing more: what it sent is taken, paused or not, up to its end. */
+  /** The other process has finished sending. Its remaining data is read to the end, even if reading is paused. */
   private isLast = false
   /** The other process closed its end: nothing reaches it, and no poll reports the data that it left. */
   private isGone = false
@@ -91,7 +91,7 @@ export class SocketChannel implements Channel {
   isCut = false
 
   /**
-   * @param fd - of a connected socket, the channel's from now on
+   * @param fd - a connected socket, which the channel takes over
    * @param q - the queue whose service procedure calls {@link serve}
    */
   constructor(place: ChannelPlace, fd: number, q: AnyQueue, user: ChannelUser) {
@@ -164,7 +164,7 @@ export class SocketChannel implements Channel {
     this.run()
   }
 
-  /** Only what the other process sent before it closed is still to be done. */
+  /** Called when the other process has closed. Only its remaining data is still processed. */
   private left(): void {
     this.isGone = this.isLast = true
     this.shim.pollStop(this.port)
@@ -187,7 +187,7 @@ export class SocketChannel implements Channel {
     qenable(this.q)
   }
 
-  /** Asks for what it waits for. */
+  /** Polls for the events that the channel currently needs. */
   private poll(): void {
     if (this.isGone) return
     const reading = this.starved ? 0 : this.isPaused ? POLL_DISCONNECT : POLL_READABLE
@@ -240,7 +240,7 @@ export class SocketChannel implements Channel {
     }
   }
 
-  /** Describes as many frames as one write takes; the last may be a part. @returns fragments */
+  /** Fills the descriptor array with frames for one write. The last may be partial. @returns the number of fragments */
   private describe(): number {
     const { queue, headers } = this
     const { words } = this.runtime.arena
@@ -318,7 +318,7 @@ export class SocketChannel implements Channel {
     if (this.isGone && !this.closed) this.wake()
   }
 
-  /** Describes where the next bytes go. @returns how many have room */
+  /** Fills the descriptor array with blocks to read into. @returns their capacity in bytes */
   private offer(): number {
     const { blocks, runtime } = this
     while (blocks.length < READ_BLOCKS && runtime.arena.spares(SUPER_BLOCK_BYTES)) {
@@ -353,7 +353,7 @@ export class SocketChannel implements Channel {
     if (block !== null) this.offerBlock(block)
   }
 
-  /** No block is left: what came stays in the socket, and stops its sender. */
+  /** Pauses reading until blocks are free. Unread data stays in the socket and blocks the sender. */
   private wait(): void {
     this.starved = true
     this.poll()

@@ -26,7 +26,7 @@ export class AddressCache {
     this.family = family
   }
 
-  /** The address that Node names; v4-mapped ones are IPv4. */
+  /** Parses an address from Node. A v4-mapped address becomes IPv4. */
   wordsOf(text: string): IpAddress {
     if (text !== this.inText) {
       this.inAddress = this.parse(text)
@@ -42,9 +42,9 @@ export class AddressCache {
   }
 
   /**
-   * The remote address of a control block, as a socket of this family takes it.
+   * Formats a control block's remote address for a socket of this family.
    * @param at - the block's first word
-   * @returns nothing, '', for a link-local address whose link the machine does not have: the kernel would take another
+   * @returns '' for a link-local address on a link that the machine lacks, because the kernel would pick another link
    */
   textAt(words: Int32Array, at: number): string {
     const { outWords } = this

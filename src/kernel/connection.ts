@@ -44,7 +44,7 @@ import { KernelConnectionOutbox } from './outbox.ts'
 import type { KernelSockets } from './sockets.ts'
 import { applySettings, readKernelSettings } from './tcp-options.ts'
 
-/** Bytes that Node may hold because the kernel does not take them; the message that reaches it is the last. */
+/** Maximum bytes buffered in Node while the kernel is full. The last message may exceed it. */
 const SEND_HIWAT = 256 * 1024
 
 export interface ConnectionNames {
@@ -61,7 +61,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   reason: CloseReason | null = null
   error: StackError | null = null
   silent = false
-  /** There is no way to announce urgent data. */
+  /** Always 0: kernel sockets in Node do not report urgent data. */
   readonly urgentAhead = 0
   readonly messageRoom = Infinity
   private readonly sockets: KernelSockets
@@ -77,9 +77,9 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private gathering = false
   private endAsked = false
   private endSent = false
-  /** Its program closed it: it goes on alone until what was written is out. */
+  /** The program has closed the connection, which stays open until its written data is sent. */
   private closing = false
-  /** It did so with data unread. */
+  /** The program closed the connection with unread data. */
   losesData = false
   /** Primitives to be delivered after the data; 0 for the end. */
   private readonly ends: number[] = []
@@ -123,7 +123,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     socket.on('close', () => loop.within(() => this.closed()))
   }
 
-  /** Node's event: the handshake is complete. */
+  /** Called by Node when the handshake completes. */
   connected(names: ConnectionNames): void {
     this.local = names.local
     this.remote = names.remote
@@ -158,7 +158,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.socket.pause()
   }
 
-  /** The read queue's service procedure: there is room above, or a block. */
+  /** The read queue's service procedure. Runs when there is room above or a block is free. */
   serveRead(): void {
     const { q } = this
     while (q.first !== null) {
@@ -205,7 +205,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     const { ends, q } = this
     while (ends.length > 0 && !this.silent) {
       const kind = ends[0]!
-      // Behind the data, but for the opening.
+      // Deliver events after the queued data, except for the connect confirmation.
       if (kind !== CONN_CON && (q.first !== null || this.unwrapped.length > 0)) return
       const mp = kind === 0 ? makeDisconnect(arena, this.reason!) : makePrimitive(arena, kind)
       if (mp === null) return this.sockets.retryLater(q)
@@ -268,7 +268,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       }
       return
     }
-    // Urgency is a hint, which the kernel's sockets have no call for in Node.
+    // Ignore urgency. It is only a hint, and Node's sockets have no call for it.
     if (primitiveOf(mp) === ORDREL_REQ) this.askEnd()
     freemsg(mp)
   }
@@ -288,7 +288,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.socket.end()
   }
 
-  /** The kernel took a part of what was written. */
+  /** Called when the kernel has accepted some of the written data. */
   private drained(): void {
     const { q } = this
     if (this.losesData) return this.resetLast()
@@ -350,7 +350,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.outbox.clear()
   }
 
-  /** The program closed its stream: what waits to be sent goes on. */
+  /** Called when the program closes its stream. Queued data is still sent. */
   close(): void {
     const { q, socket } = this
     this.silent = true
@@ -362,13 +362,13 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.reason = 'done'
     this.stateName = 'CLOSED'
     if (socket.connecting && this.outbox.bytes === 0) return this.reset()
-    // The head's queue is freed right after this.
+    // Check for unread data now, because the head's queue is freed next.
     this.losesData ||= unread || q.stream.top.first?.type === M_DATA
     if (this.losesData) {
       this.pause()
       return this.resetLast()
     }
-    // The kernel does the rest without us, and answers with a reset what comes then.
+    // The kernel finishes the close on its own, and answers any later data with a reset.
     if (socket.writableFinished) socket.destroy()
     else socket.once('finish', () => socket.destroy())
     this.endAsked = true
@@ -377,8 +377,8 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   }
 
   /**
-   * RFC 2525 §2.17: a peer whose data was not read gets a reset, behind what was written for it: it throws away what a reset overtakes.
-   * After an end the kernel sends it, if it has something unread: libuv does not.
+   * Resets a connection with unread data (RFC 2525 §2.17), but only after our writes, since the peer discards data that
+   * a reset overtakes. After a shutdown libuv cannot send the reset, but the kernel does if it has unread data.
    */
   private resetLast(): void {
     const { socket } = this
@@ -419,5 +419,5 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   }
 }
 
-/** Node's memory is the garbage collector's. */
+/** Does nothing: the garbage collector frees Node's memory. */
 function released(): void {}

@@ -1,4 +1,4 @@
-/** One socket of an endpoint, with the requests that Node has in hand for it: it calls back in order. */
+/** One socket of an endpoint, with its pending send requests. Node completes them in order. */
 import type { Socket } from 'node:dgram'
 import type { IpAddress } from '../base/address.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -8,15 +8,15 @@ import { type KernelSockets, viewOf } from './sockets.ts'
 
 export class DatagramLine {
   readonly socket: Socket
-  /** The one address that it is bound to; null for any. */
+  /** The address that the socket is bound to. Null for the wildcard. */
   readonly local: IpAddress | null
   private readonly sockets: KernelSockets
-  /** Takes requests that are done with, the code of what went wrong in their control block. */
+  /** Receives each completed request, with any error code in its control block. */
   private readonly done: (mp: Mblk) => void
-  /** Requests in hand, in order; `next` links them. */
+  /** Pending requests in order, linked by `next`. */
   private first: Mblk | null = null
   private last: Mblk | null = null
-  /** Calls of the first that have come back. */
+  /** Number of completed send calls of the first request. */
   private firstCalls = 0
   private readonly calls: number[] = []
   private closed = false
@@ -28,7 +28,7 @@ export class DatagramLine {
     this.done = done
   }
 
-  /** Whether it is bound to the address that four words name. */
+  /** Whether the socket is bound to the address in the four words at `at`. */
   isAt(words: Int32Array, at: number): boolean {
     const { local } = this
     if (local === null) return false
@@ -37,8 +37,10 @@ export class DatagramLine {
   }
 
   /**
-   * Gives Node a request, in parts if it is a super-datagram.
-   * @param mp - consumed; @param size - bytes of data; @param segment - of each part
+   * Passes a request to Node, split into datagrams if it is a super-datagram.
+   * @param mp - consumed
+   * @param size - bytes of data
+   * @param segment - bytes per datagram
    * @param address - null for the peer of a connected socket
    */
   send(mp: Mblk, size: number, segment: number, address: string | null, port: number): void {
@@ -86,7 +88,10 @@ export class DatagramLine {
     this.done(mp)
   }
 
-  /** Closes the socket, which reads no more of what is in hand. @returns what was: linked, the caller's */
+  /**
+   * Closes the socket, so that Node stops reading the pending requests. @returns those requests, linked and owned by
+   * the caller
+   */
   close(): Mblk | null {
     this.closed = true
     this.socket.close()
@@ -97,7 +102,7 @@ export class DatagramLine {
   }
 }
 
-/** The bytes of a part of a message, where they lie. */
+/** Returns views of a byte range of a message, without copying. */
 function gather(data: Mblk | null, from: number, to: number): Buffer | Buffer[] {
   if (data === null || from === to) return EMPTY
   if (data.cont === null) return viewOf(data, data.rptr + from, data.rptr + to)

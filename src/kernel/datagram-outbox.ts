@@ -36,11 +36,11 @@ import type { DatagramLine } from './datagram-line.ts'
 import { indicationOf } from './errors.ts'
 import type { KernelSockets } from './sockets.ts'
 
-/** Bytes that Node may hold; from there on requests wait on the write queue. */
+/** Maximum bytes pending in Node. Further requests wait on the write queue. */
 const SEND_HIWAT = 256 * 1024
-/** A datagram of no bytes counts, too. */
+/** Fixed cost per request in bytes, so that empty datagrams count too. */
 const REQUEST_BYTES = 256
-/** Parts of a super-datagram. */
+/** Maximum datagrams per super-datagram. */
 const SEGMENTS_MAX = 64
 
 /** The endpoint that sends. */
@@ -56,7 +56,7 @@ interface Sender {
 }
 
 export class DatagramOutbox {
-  /** Bytes that Node has in hand, with what each request counts for. */
+  /** Bytes pending in Node, including the fixed cost per request. */
   bytes = 0
   private readonly end: Sender
   private readonly sockets: KernelSockets
@@ -100,7 +100,7 @@ export class DatagramOutbox {
         return this.refuse(mp, indicationOf((cause as Error).cause))
       }
     }
-    // Node sends to the peer of a connected socket alone, and wants no address then.
+    // For a connected socket, Node sends only to the peer and accepts no address.
     const to = this.end.remote === null ? this.peers.textAt(words, at) : null
     if (to === '') return this.refuse(mp, ERROR_ZONE)
     const port = words[at + REMOTE_PORT]!
@@ -110,7 +110,7 @@ export class DatagramOutbox {
     this.end.lineFor(words, at).send(mp, size, segment, to, port)
   }
 
-  /** @param mp - freed if it is no request */
+  /** @param mp - freed if it is not a valid request */
   private requestOf(mp: Mblk): Mblk | null {
     if (mp.type !== M_DATA) {
       const isRequest = isUnitdata(mp) && mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === UNITDATA_REQ
@@ -127,7 +127,7 @@ export class DatagramOutbox {
     return null
   }
 
-  /** Completes the destination. @returns the code of what is wrong with a request; 0 if nothing is */
+  /** Validates a request and fills in its destination. @returns an error code, or 0 */
   private check(words: Int32Array, at: number, mp: Mblk): number {
     const { remote, remotePort, family } = this.end
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
@@ -159,7 +159,7 @@ export class DatagramOutbox {
     this.sockets.feed()
   }
 
-  /** A socket was closed with requests in hand. @param first - consumed: linked by `next` */
+  /** Frees the pending requests of a closed socket. @param first - consumed: a list linked by `next` */
   drop(first: Mblk | null): void {
     for (let mp = first; mp !== null; ) {
       const { next } = mp

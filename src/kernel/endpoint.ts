@@ -1,6 +1,7 @@
 /**
- * An endpoint of the kernel's UDP: the state of the queue pair of the driver `udp`. Each datagram that Node reads goes up as it lies, behind
- * a control block; requests are given to Node at once, and their blocks stay in use until the kernel has taken them.
+ * An endpoint of the kernel's UDP: the state of the queue pair of the `udp` driver. Each received datagram goes up
+ * without a copy, behind a control block. Requests go to Node at once, and their blocks stay in use until the kernel
+ * has accepted them.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { formatAddress, type IpAddress, isUnspecified, parseAddress } from '../base/address.ts'
@@ -36,10 +37,10 @@ import { LocalLines } from './local-lines.ts'
 import type { KernelSockets } from './sockets.ts'
 import { readUdpSettings } from './udp-options.ts'
 
-/** How often a port of the kernel's choice is asked for again. */
+/** Attempts to bind a port chosen by the kernel. */
 const PORT_TRIES = 3
 
-/** Addresses are addresses here, never names: looking them up takes no time, and binding is done when the call returns. */
+/** A synchronous lookup that returns the address unchanged, so that binding completes before the call returns. */
 function lookup(
   address: string,
   family: number,
@@ -51,7 +52,7 @@ function lookup(
 export class KernelEndpoint implements DatagramEnd {
   readonly q: AnyQueue
   readonly family: 4 | 6
-  /** Null while it is not bound, not connected. */
+  /** Local and remote address. Null while unbound or unconnected. */
   local: IpAddress | null = null
   localPort = 0
   remote: IpAddress | null = null
@@ -61,9 +62,9 @@ export class KernelEndpoint implements DatagramEnd {
   private readonly options: EndpointOptions
   private readonly peers: AddressCache
   private readonly outbox: DatagramOutbox
-  /** The socket that was asked for: of any address, or of one. */
+  /** The primary socket, bound to the wildcard or to a single address. */
   private main: DatagramLine
-  /** Beside one of any address that others are to call. */
+  /** Extra sockets, one per local address, for a server bound to the wildcard. */
   private locals: LocalLines | null = null
   /** The error of the call in progress. */
   private met: Error | null = null
@@ -131,7 +132,7 @@ export class KernelEndpoint implements DatagramEnd {
     return { address: this.textOf(address), family: this.family, port }
   }
 
-  /** As the kernel wants it for a socket of this family. */
+  /** Formats an address as the kernel requires for this socket's family. */
   textOf(address: IpAddress): string {
     const text = formatAddress(address)
     return this.family === 6 && address.family === 4 ? `::ffff:${text}` : text
@@ -171,12 +172,12 @@ export class KernelEndpoint implements DatagramEnd {
     return opened?.length === 1 ? opened[0]!.local : this.local
   }
 
-  /** The socket that a request is to leave by. @param at - first word of its control block */
+  /** Picks the socket that sends a request. @param at - first word of its control block */
   lineFor(words: Int32Array, at: number): DatagramLine {
     return this.locals?.find(words, at + LOCAL) ?? this.main
   }
 
-  /** @param remote - of this endpoint's family or v4-mapped: four words. @returns null if no block is left */
+  /** @param remote - an address of this endpoint's family, or v4-mapped @returns null if no block is left */
   private control(kind: number, remote: IpAddress, port: number, local: IpAddress | null): Mblk | null {
     const { arena } = this.q.stream.runtime
     const mp = allocUnitdata(arena, kind)
@@ -217,7 +218,7 @@ export class KernelEndpoint implements DatagramEnd {
 
   // ---- binding and connecting
 
-  /** Calls Node, whose events come before the call returns. @throws StackError */
+  /** Runs a Node call whose events fire synchronously. @throws StackError */
   private call(action: () => void): void {
     this.met = null
     this.calling = true
@@ -233,7 +234,8 @@ export class KernelEndpoint implements DatagramEnd {
 
   /**
    * @param address - null for any
-   * @param isCalled - others are to call it there: with any address, their answers leave from the one that they called
+   * @param isCalled - the endpoint is a server, so with the wildcard, replies must come from the address that the
+   * client used
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT` …
    */
   bind(address: IpAddress | null, port: number, isCalled = false): void {
@@ -258,7 +260,7 @@ export class KernelEndpoint implements DatagramEnd {
     this.call(() => socket.bind({ address, port, exclusive: true }))
   }
 
-  /** The port is ours alone: now it is bound again so that the sockets of single addresses may have it, too. */
+  /** Now that the exclusive bind proved the port free, rebinds it as shareable and opens the per-address sockets. */
   private bindLocals(any: string): void {
     const { port } = this.main.socket.address()
     if (this.options.reuseAddress !== true) {
@@ -273,7 +275,7 @@ export class KernelEndpoint implements DatagramEnd {
     this.locals.follow()
   }
 
-  /** @returns null for an address that this endpoint does not take, or that cannot be bound to */
+  /** @returns null if this endpoint does not accept the address, or binding fails */
   private openLocal({ text, family }: HostAddress, port: number): DatagramLine | null {
     const isTaken = family === 4 ? this.options.ipv6Only !== true : this.family === 6
     const address = isTaken ? parseAddress(text) : null
@@ -284,7 +286,7 @@ export class KernelEndpoint implements DatagramEnd {
       this.apply(readUdpSettings({}, null), line)
       return line
     } catch {
-      // An address that is not ready yet, or no descriptor is left: the socket of any address takes what comes there.
+      // The address is not ready yet, or descriptors ran out. The wildcard socket receives its datagrams instead.
       this.shut(line)
       return null
     }
@@ -348,7 +350,7 @@ export class KernelEndpoint implements DatagramEnd {
 
   // ---- settings
 
-  /** @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_SUPPORTED`; nothing has changed then */
+  /** @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_SUPPORTED`, leaving the settings unchanged */
   change(given: EndpointSettings): void {
     const before = this.settings
     this.settings = readUdpSettings(given, before)
@@ -367,8 +369,8 @@ export class KernelEndpoint implements DatagramEnd {
   }
 
   /**
-   * Joins a multicast group, or leaves it.
-   * @throws StackError what the kernel says; `ERR_BAD_ARGUMENT` while it is not bound
+   * Joins or leaves a multicast group.
+   * @throws StackError with the kernel's error; `ERR_BAD_ARGUMENT` if the endpoint is not bound
    */
   group(how: 'join' | 'leave', group: string, at?: string, source?: string): void {
     const { socket } = this.main
@@ -381,7 +383,7 @@ export class KernelEndpoint implements DatagramEnd {
     })
   }
 
-  /** Tells the socket what has changed; it has to be bound. */
+  /** Applies changed settings to a socket, which must be bound. */
   private apply(before: Required<EndpointSettings>, { socket }: DatagramLine): void {
     const { settings } = this
     const { ttl, broadcast, receiveBytes, multicastInterface, multicastLoopback, multicastTtl } = settings
@@ -394,7 +396,7 @@ export class KernelEndpoint implements DatagramEnd {
       this.call(() =>
         socket.setMulticastInterface(multicastInterface || (this.family === 4 ? '0.0.0.0' : '::')),
       )
-    // The kernel counts what its blocks take: with less than it begins with a short burst is lost.
+    // Only ever grow the buffer. The kernel charges for its overhead too, so a smaller one would drop short bursts.
     if (receiveBytes !== before.receiveBytes && receiveBytes > socket.getRecvBufferSize())
       this.call(() => socket.setRecvBufferSize(receiveBytes))
   }
@@ -422,5 +424,5 @@ export class KernelEndpoint implements DatagramEnd {
 
 function ignore(): void {}
 
-/** Node's memory is the garbage collector's. */
+/** Does nothing: the garbage collector frees Node's memory. */
 function released(): void {}

@@ -12,7 +12,7 @@ import {
   ERROR_TOO_BIG,
 } from '../transport/path-errors.ts'
 
-/** Names that stand for several of our codes, or for none. */
+/** Errno names that map to several of our codes, or to none. */
 const OWN: Readonly<Record<string, ErrorCode>> = {
   EAFNOSUPPORT: 'ERR_NOT_SUPPORTED',
   EDESTADDRREQ: 'ERR_DEST_REQUIRED',
@@ -30,13 +30,13 @@ const BY_NAME = new Map<string, ErrorCode>()
 for (const [code, name] of Object.entries(ERROR_CODES)) BY_NAME.set(name, code as ErrorCode)
 for (const [name, code] of Object.entries(OWN)) BY_NAME.set(name, code)
 
-/** The errno name of an error of Node's; EIO for what has none. */
+/** The errno name of a Node error, or EIO if it has none. */
 export function errnoOf(error: unknown): string {
   const code = (error as { code?: unknown } | null)?.code
   return typeof code === 'string' ? code : 'EIO'
 }
 
-/** An error of the kernel's as this stack words it; `ERR_HOST` for what it has no word for. */
+/** Converts a kernel error to a StackError. Uses `ERR_HOST` if no code matches. */
 export function kernelError(error: unknown): StackError {
   if (error instanceof StackError) return error
   const text = error instanceof Error ? error.message : String(error)
@@ -53,7 +53,7 @@ const REASONS: Readonly<Partial<Record<ErrorCode, CloseReason>>> = {
   ERR_NO_BUFFERS: 'no-memory',
 }
 
-/** Why a connection ended that ended with an error. */
+/** The close reason for a connection that failed with `error`. */
 export function closeReasonOf(error: StackError): CloseReason {
   return REASONS[error.code] ?? 'aborted'
 }

@@ -1,12 +1,12 @@
-/** The addresses of this machine, as sockets can be bound to them. */
+/** This machine's addresses that sockets can bind to. */
 import { networkInterfaces } from 'node:os'
 import { hasZone } from '../base/zone.ts'
 
 export interface HostAddress {
-  /** With its zone if it is link-local. */
+  /** The address, with its zone if it is link-local. */
   readonly text: string
   readonly family: 4 | 6
-  /** Tells an address from the same one on a link that took the name of another. */
+  /** Distinguishes this address from the same one on a recreated link of the same name. */
   readonly key: string
 }
 

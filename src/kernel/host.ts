@@ -1,4 +1,4 @@
-/** The kernel's sockets as a host of sockets: `putnext/kernel`. */
+/** `putnext/kernel`: a socket host backed by the kernel's sockets. */
 import type { Keepalive, SocketHost } from '../socket/host.ts'
 import { ProgramHold } from '../socket/program-hold.ts'
 import { makeHangup } from '../streams/condition.ts'
@@ -22,14 +22,18 @@ export interface KernelHostOptions {
 }
 
 /**
- * A host whose drivers `tcp` and `udp` are the kernel's sockets: `TcpConnection.connect(host.runtime, …)`, `TcpListener.open`,
- * `UdpEndpoint.open` and what stands on them work as on a stack of this project, save what the guide on sockets names.
+ * A host whose `tcp` and `udp` drivers use the kernel's sockets. `TcpConnection.connect(host.runtime, …)`,
+ * `TcpListener.open`, `UdpEndpoint.open` and everything built on them behave as on a Putnext stack, except as noted in
+ * the guide on sockets.
  */
 export interface KernelHost extends SocketHost, AsyncDisposable {
   readonly runtime: Runtime
   readonly keepalive: Keepalive
   readonly counters: Readonly<KernelCounters>
-  /** As with handles of Node's: whether open streams keep the program running. They do at first; what `keepalive` counts does in any case. */
+  /**
+   * Sets whether open streams keep the program running, as for Node's handles. By default they do. Sockets counted by
+   * `keepalive` always do.
+   */
   ref(): void
   unref(): void
   /**
@@ -113,8 +117,8 @@ class Host implements KernelHost {
 let shared: Host | null = null
 
 /**
- * The kernel's sockets.
- * @param options - a host of its own; without them the process's one
+ * Returns a host for the kernel's sockets.
+ * @param options - if given, creates a separate host; otherwise returns the process-wide one
  */
 export function kernelHost(options?: KernelHostOptions): KernelHost {
   if (options !== undefined) return new Host(options)

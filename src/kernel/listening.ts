@@ -1,4 +1,7 @@
-/** A listener of the kernel's TCP: the state of its queue pair. Node accepts at once; what the program has not taken waits here, unread. */
+/**
+ * A listener of the kernel's TCP: the state of its queue pair. Node accepts connections at once, and they wait here,
+ * unread, until the program accepts them.
+ */
 import { createServer, type Server, type Socket } from 'node:net'
 import { formatAddress } from '../base/address.ts'
 import type { StackError } from '../base/errors.ts'
@@ -52,7 +55,7 @@ export class KernelListening implements ListeningEnd {
   }
 
   private listens(): void {
-    // Closed while it was on its way.
+    // The listener was closed before listening completed.
     if (this.closed) return void this.server.close()
     const address = this.server.address()
     if (address === null || typeof address === 'string') return

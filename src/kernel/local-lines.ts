@@ -7,9 +7,9 @@
 import type { DatagramLine } from './datagram-line.ts'
 import { type HostAddress, hostAddresses } from './host-addresses.ts'
 
-/** Addresses that one endpoint has sockets for; what comes to others is answered from where the routes say. */
+/** Maximum per-address sockets per endpoint. For further addresses, routing picks the reply's source. */
 export const LOCAL_LINES_MAX = 128
-/** The machine's addresses are listed once in that time at the most. */
+/** Minimum interval in ms between scans of the machine's addresses. */
 const FOLLOW_MS = 1_000
 
 export class LocalLines {
@@ -17,12 +17,12 @@ export class LocalLines {
   private readonly open: (address: HostAddress) => DatagramLine | null
   private readonly shut: (line: DatagramLine) => void
   private followedAt = Number.NEGATIVE_INFINITY
-  /** Most answers leave from where the one before did. */
+  /** The most recently used socket, since most replies use the same one. */
   private latest: DatagramLine | null = null
 
   /**
-   * @param open - binds a socket; null if that cannot be
-   * @param shut - closes one whose address has gone
+   * @param open - binds a socket; returns null on failure
+   * @param shut - closes a socket whose address was removed
    */
   constructor(open: (address: HostAddress) => DatagramLine | null, shut: (line: DatagramLine) => void) {
     this.open = open
@@ -34,8 +34,8 @@ export class LocalLines {
   }
 
   /**
-   * Something came to an address that has no socket: the machine may have new ones.
-   * @returns those that were opened
+   * Rescans the machine's addresses, after a datagram arrived for one without a socket.
+   * @returns the newly opened sockets
    */
   follow(): readonly DatagramLine[] {
     const now = performance.now()
@@ -56,7 +56,7 @@ export class LocalLines {
     return opened
   }
 
-  /** The socket of an address, four words; null if it has none. */
+  /** Finds the socket for the address in the four words at `at`, or null. */
   find(words: Int32Array, at: number): DatagramLine | null {
     if (this.latest?.isAt(words, at) === true) return this.latest
     for (const line of this.lines.values()) {

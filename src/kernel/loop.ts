@@ -6,9 +6,9 @@ import { HostMachine } from '../machine/host.ts'
 import { TICKS_MAX, TickLoop } from '../machine/tick-loop.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 
-/** Something that gathers what a turn writes. */
+/** Batches the writes of one turn. */
 export interface Gatherer {
-  /** The turn is over. */
+  /** Called at the end of the turn. */
   flush(): void
 }
 
@@ -17,14 +17,17 @@ export type SocketLoop = Pick<KernelLoop, 'runtime' | 'enter' | 'leave' | 'withi
 
 export class KernelLoop extends TickLoop {
   private readonly gatherers: Gatherer[] = []
-  /** Callbacks of Node's on the stack, between {@link enter} and {@link leave}. */
+  /** Nesting depth of Node callbacks, counted by {@link enter} and {@link leave}. */
   private depth = 0
 
   constructor(arena: Arena) {
     super(new HostMachine(null), arena)
   }
 
-  /** A callback of Node's begins: {@link leave} lets the run queue go. @param isTick - it comes from a tick, not from the event loop */
+  /**
+   * Marks the start of a Node callback. {@link leave} then runs the run queue.
+   * @param isTick - the callback comes from a tick, not from the event loop
+   */
   enter(isTick = false): void {
     this.depth++
     if (isTick) this.ticks++
@@ -39,7 +42,7 @@ export class KernelLoop extends TickLoop {
     else this.go()
   }
 
-  /** An occasion that is no matter of speed. */
+  /** Runs `action` between `enter` and `leave`. For events that are not performance-critical. */
   within(action: () => void): void {
     this.enter()
     try {
@@ -49,7 +52,7 @@ export class KernelLoop extends TickLoop {
     }
   }
 
-  /** Once for every time that it has gathered something. */
+  /** Schedules one flush of `gatherer` at the end of the turn. */
   gathers(gatherer: Gatherer): void {
     this.gatherers.push(gatherer)
     this.wake()

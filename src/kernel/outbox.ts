@@ -5,17 +5,19 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { type KernelSockets, viewOf } from './sockets.ts'
 
 export class KernelConnectionOutbox {
-  /** Bytes of all that is here. */
+  /** Total bytes in the outbox. */
   bytes = 0
   private readonly sockets: KernelSockets
   private readonly socket: Socket
   private readonly onDrained: () => void
-  /** In order, linked by `next`: first what Node has, from {@link firstNew} on what this turn brought. */
+  /**
+   * Messages in order, linked by `next`. Those before {@link firstNew} are with Node; the rest were added in this turn.
+   */
   private first: Mblk | null = null
   private last: Mblk | null = null
   private firstNew: Mblk | null = null
   private newBytes = 0
-  /** The last message of each write that Node has in hand, and the write's bytes. */
+  /** For each write pending in Node, its last message and its size in bytes. */
   private readonly writes: { readonly last: Mblk; readonly bytes: number }[] = []
 
   constructor(sockets: KernelSockets, socket: Socket, onDrained: () => void) {
@@ -35,7 +37,7 @@ export class KernelConnectionOutbox {
     this.newBytes += bytes
   }
 
-  /** Gives Node what is new, all in one write. */
+  /** Passes all new messages to Node in one write. */
   flush(): void {
     const { socket, firstNew, last } = this
     if (firstNew === null) return
@@ -85,7 +87,7 @@ export class KernelConnectionOutbox {
     this.onDrained()
   }
 
-  /** Frees everything: the socket is destroyed, and Node reads no more of it. */
+  /** Frees all messages. The socket must already be destroyed, so that Node no longer reads them. */
   clear(): void {
     for (let mp = this.first; mp !== null; ) {
       const next = mp.next

@@ -9,10 +9,10 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { SocketLoop } from './loop.ts'
 
 const RETRY = milliseconds(5)
-/** How long `close` waits for the kernel to take what was written. */
+/** Time in ms that `close` waits for the kernel to accept written data. */
 const CLOSE_MS = 1_000
 
-/** A socket of Node's, or a server. */
+/** A Node socket or server. */
 export interface SocketHandle {
   unref(): unknown
   destroy?(): unknown
@@ -62,12 +62,12 @@ export class KernelSockets {
     this.open.delete(handle)
   }
 
-  /** Sockets that are not closed: those that their programs gave up, too, until what was written is out. */
+  /** Number of open sockets, including those closed by their program that still have data to send. */
   get openCount(): number {
     return this.open.size
   }
 
-  /** After all streams were closed: waits for the sockets, and destroys those whose peers do not take what was written. */
+  /** Waits for the sockets to close, and destroys those whose peers do not read. Call it after closing all streams. */
   async close(): Promise<void> {
     await this.allClosed()
     for (const handle of this.open) handle.destroy?.()
@@ -84,14 +84,14 @@ export class KernelSockets {
 
   // ---- memory
 
-  /** Enables a queue again when there may be blocks. */
+  /** Re-enables a queue later, when blocks may be free. */
   retryLater(q: AnyQueue): void {
     this.starved.add(q)
     const { timers, clock } = this.runtime
     if (!this.retry.armed) timers.arm(this.retry, after(clock.now(), RETRY))
   }
 
-  /** There may be blocks. */
+  /** Re-enables the queues that were waiting for blocks. */
   feed(): void {
     if (this.starved.size === 0) return
     const list = [...this.starved]
@@ -107,7 +107,10 @@ export class KernelSockets {
   }
 }
 
-/** A block's bytes, where they lie, as Node takes them. @param mp - borrowed; not freed before Node is done with the answer */
+/**
+ * Returns a Buffer view of a block's bytes, without copying. @param mp - borrowed; must not be freed while Node uses
+ * the view
+ */
 export function viewOf(mp: BorrowedMblk, start: number, end: number): Buffer {
   const { bytes } = mp.dblk
   if (start === 0 && end === bytes.length && Buffer.isBuffer(bytes)) return bytes

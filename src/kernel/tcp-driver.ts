@@ -94,7 +94,7 @@ function accept(sockets: KernelSockets, q: AnyQueue, from: ListeningEnd): Kernel
     listening!.settings,
     'ESTABLISHED',
   )
-  // In a tick of its own: modules may be pushed on its stream by then.
+  // Data starts flowing in a later tick, so modules can be pushed on the stream first.
   socket.resume()
   return connection
 }
@@ -114,7 +114,7 @@ function writePut(q: Queue<KernelStream>, mp: Mblk): void {
   }
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(q: Queue<KernelStream>, mp: Mblk): void {
   const { state } = q
   const { command, argument } = readIoctl(mp)

@@ -1,4 +1,4 @@
-/** Options and settings of connections and listeners, as far as the kernel's sockets have them in Node. */
+/** Options and settings of connections and listeners, limited to those that Node's kernel sockets support. */
 import type { Socket } from 'node:net'
 import {
   formatAddress,
@@ -17,19 +17,19 @@ import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/setti
 import { CONNECT_FIELDS, LISTEN_FIELDS } from '../transport/tcp-options.ts'
 import { hostLinks, isHostZone } from './host-addresses.ts'
 
-/** Connections that may wait to be accepted, by default. */
+/** Default size of the accept queue. */
 const BACKLOG = 511
 
-/** Settings that can be other than by default. `receiveBytes` and `sendBytes` bound what waits on this side of the kernel. */
+/** Settings that may differ from their default. `receiveBytes` and `sendBytes` limit the buffers in this process. */
 const SUPPORTED: ReadonlySet<string> = new Set([
   'noDelay',
   'keepAlive',
   'keepIdleMs',
   'receiveBytes',
-  // The kernel tunes its own.
+  // Ignored: the kernel tunes its own buffer.
   'firstReceiveBytes',
   'sendBytes',
-  // Nothing is reported.
+  // Ignored: the kernel reports no trouble.
   'troubleReports',
 ])
 
@@ -88,7 +88,10 @@ export function kernelAddress(command: string, text: unknown): IpAddress {
   return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
 }
 
-/** The kernel calls an address of no link an invalid argument. @throws StackError `ERR_BAD_ADDRESS` */
+/**
+ * Checks an address's zone here, because the kernel reports an unknown link only as an invalid argument.
+ * @throws StackError `ERR_BAD_ADDRESS`
+ */
 function checkZone(text: string): void {
   if (isHostZone(text)) return
   const name = text.slice(text.indexOf('%') + 1)
@@ -101,14 +104,14 @@ export function socketName(address: IpAddress, port: number): SocketName {
   return { address: formatAddress(address), family: address.family, port }
 }
 
-/** A name as Node gives it; the unspecified address if it gives none. */
+/** Converts an address and port from Node to a socket name. A missing address becomes the unspecified address. */
 export function nodeName(address: string | undefined, port: number | undefined): SocketName {
   const parsed = parseAddress(address ?? '::') ?? UNSPECIFIED_V6
   const [w0, w1, w2, w3] = parsed.words
   return socketName(isMapped(w0, w1, w2) ? fromV4Word(w3) : parsed, port ?? 0)
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for what the kernel's sockets do not have in Node */
+/** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for a setting that Node's kernel sockets lack */
 export function readKernelSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
   if (given === undefined) return before
   const settings = readConnectionSettings(given, before)
@@ -122,7 +125,7 @@ export function readKernelSettings(given: unknown, before: ConnectionSettings): 
   return settings
 }
 
-/** Tells the socket what has changed. @param before - null: all is as the kernel has it */
+/** Applies changed settings to the socket. @param before - null if the socket has the kernel's defaults */
 export function applySettings(
   socket: Socket,
   before: ConnectionSettings | null,

@@ -14,7 +14,7 @@ import { KernelEndpoint } from './endpoint.ts'
 import type { KernelSockets } from './sockets.ts'
 import { kernelAddress } from './tcp-options.ts'
 
-/** Bytes of requests that may wait on one endpoint for room in Node. */
+/** High-water mark in bytes for requests queued on an endpoint while Node is full. */
 const SEND_HIWAT = 256 * 1024
 const SEND_LOWAT = 64 * 1024
 
@@ -71,13 +71,13 @@ function writePut(q: Queue<KernelEndpoint>, mp: Mblk): void {
   }
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(q: Queue<KernelEndpoint>, mp: Mblk): void {
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => request(q.state, command, argument))
 }
 
-/** @throws StackError what is wrong with it */
+/** @throws StackError if the request is invalid */
 function request(endpoint: KernelEndpoint, command: string, argument: unknown): unknown {
   switch (command) {
     case 'udp.bind':

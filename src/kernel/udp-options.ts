@@ -1,4 +1,4 @@
-/** Options and settings of endpoints, as far as the kernel's sockets have them in Node. */
+/** Options and settings of endpoints, limited to those that Node's kernel sockets support. */
 import { StackError } from '../base/errors.ts'
 import { HEAD_HIWAT } from '../streams/stream-head.ts'
 import { flag, integer } from '../transport/arguments.ts'
@@ -23,8 +23,9 @@ function text(given: Readonly<Record<string, unknown>>, name: string, otherwise:
 }
 
 /**
- * Settings on top of others. @param before - null for what a socket begins with
- * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for what the kernel's sockets do not have in Node
+ * Merges `given` into the current settings.
+ * @param before - null for a new socket's defaults
+ * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for a setting that Node's kernel sockets lack
  */
 export function readUdpSettings(
   given: EndpointSettings,
@@ -45,7 +46,7 @@ export function readUdpSettings(
     multicastLoopback: flag(asked, 'multicastLoopback', was.multicastLoopback),
     multicastInterface: text(asked, 'multicastInterface', was.multicastInterface),
     dontFragment: flag(asked, 'dontFragment', was.dontFragment),
-    // Allows what never happens here.
+    // Accepted but without effect: kernel sockets never deliver super-datagrams here.
     superDatagrams: flag(asked, 'superDatagrams', was.superDatagrams),
     receiveBytes: number('receiveBytes', RECEIVE_BYTES_MIN, RECEIVE_BYTES_MAX),
   }

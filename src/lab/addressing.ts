@@ -1,4 +1,4 @@
-/** Subnets cut out of pools, and hosts counted inside subnets; addresses are text at both ends. */
+/** Allocates subnets from pools and host addresses from subnets. Addresses are text, both in and out. */
 
 import { addressBytes, addressText, type IpPrefix, prefixBytes } from '../base/address-bytes.ts'
 import { StackError } from '../base/errors.ts'
@@ -13,7 +13,7 @@ export interface Pool {
 export const DEFAULT_POOLS = {
   /** One /24 and one /64 for each node. */
   nodes: { ipv4: '10.77.0.0/16', ipv6: 'fd77::/16' },
-  /** One /30 and one /64 for each link of two. */
+  /** One /30 and one /64 for each point-to-point link. */
   links: { ipv4: '10.76.0.0/16', ipv6: 'fd76::/16' },
   /** One /24 and one /64 for each segment. */
   segments: { ipv4: '10.78.0.0/16', ipv6: 'fd78::/16' },
@@ -46,12 +46,12 @@ export function subnetOf(cidr: string): string {
   return `${toText(networkOf(prefix), prefix.address.length)}/${prefix.length}`
 }
 
-/** `10.77.1.2/24` without its length. */
+/** Strips the prefix length: `10.77.1.2/24` gives `10.77.1.2`. */
 export function cidrAddress(cidr: string): string {
   return cidr.split('/')[0]!
 }
 
-/** The address of `fd00:0::1/64` in its usual form, `fd00::1`, to compare it with others. */
+/** The address in canonical form, for comparisons: `fd00:0::1/64` gives `fd00::1`. */
 export function usualHost(cidr: string): string {
   return addressText(prefixBytes(cidr).address)
 }
@@ -66,9 +66,9 @@ export function prefixLength(cidr: string): number {
 }
 
 /**
- * The n-th address of a subnet with the subnet's length.
- * @param n - 1 is the first that a host may have
- * @throws {@link StackError} `ERR_BAD_CONFIG` if the subnet has not so many
+ * The n-th address of a subnet, with the subnet's prefix length.
+ * @param n - 1 is the first host address
+ * @throws {@link StackError} `ERR_BAD_CONFIG` if the subnet is too small
  */
 export function hostAt(cidr: string, n: number): string {
   const prefix = prefixBytes(cidr)
@@ -83,7 +83,7 @@ export function hostAt(cidr: string, n: number): string {
 /**
  * The n-th subnet of a pool.
  * @param length - prefix length of the subnet, longer than the pool's
- * @throws {@link StackError} `ERR_BAD_CONFIG` if the pool has not so many
+ * @throws {@link StackError} `ERR_BAD_CONFIG` if the pool is too small
  */
 export function subnetAt(pool: string, length: number, n: number): string {
   const prefix = prefixBytes(pool)
@@ -94,7 +94,7 @@ export function subnetAt(pool: string, length: number, n: number): string {
   return `${toText(networkOf(prefix) + (BigInt(n) << BigInt(bits - length)), prefix.address.length)}/${length}`
 }
 
-/** The n-th IPv6 subnet for people: the number stands in the group behind the pool's, as `fd77:1::/64`. */
+/** The n-th IPv6 subnet in a readable form, with n in the group after the pool's prefix, as in `fd77:1::/64`. */
 export function readableV6Subnet(pool: string, n: number): string {
   const { length } = prefixBytes(pool)
   const numbered = subnetAt(pool, Math.min(length + 16, 64), n)
@@ -106,7 +106,7 @@ export interface NumberedPrefix {
   /** Bits of an address: 32 or 128. */
   readonly bits: number
   readonly length: number
-  /** Its first address. */
+  /** The prefix's first address. */
   readonly start: bigint
 }
 
@@ -115,7 +115,7 @@ export function numberPrefix(cidr: string): NumberedPrefix {
   return { bits: prefix.address.length * 8, length: prefix.length, start: networkOf(prefix) }
 }
 
-/** The first address of the prefix of that length around an address. */
+/** Clears an address's host bits for the given prefix length. */
 export function prefixStart(address: bigint, bits: number, length: number): bigint {
   const hostBits = BigInt(bits - length)
   return (address >> hostBits) << hostBits
@@ -142,7 +142,7 @@ export function isCidr(text: string): boolean {
   }
 }
 
-/** Host bits all zero: a network, not a host in it. */
+/** Whether all host bits are zero, so that the text names a network instead of a host. */
 export function isNetwork(cidr: string): boolean {
   const { address, length } = prefixBytes(cidr)
   return (

@@ -28,7 +28,7 @@ export interface Reached {
   readonly to: string
   readonly address: string
   readonly isReached: boolean
-  /** Null if no answer came. */
+  /** Round-trip time. Null if no answer came. */
   readonly milliseconds: number | null
   /** Pings without an answer. */
   readonly lost: number
@@ -40,7 +40,7 @@ export interface Reached {
 export interface AskedLab {
   readonly topology: Topology
   readonly directory: LabDirectory
-  /** Null for a lab in one process, where a stack stands for each kernel host. */
+  /** The lab's namespaces. Null for a single-process lab, where stacks replace the kernel hosts. */
   readonly site: NamespaceSite | null
 }
 
@@ -49,13 +49,13 @@ interface Target {
   readonly address: string
 }
 
-/** Asks each address once. @returns milliseconds, null without an answer */
+/** Pings each address once. @returns round-trip times in milliseconds, null where no answer came */
 type Ask = (addresses: readonly string[]) => Promise<readonly (number | null)[]>
 
-/** Each node asks each other one, at the first address of each family. */
+/** Pings every node from every other, at the first address of each family. */
 export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise<Reached[]> {
   const nodes = lab.topology.nodes.filter(({ kind }) => kind !== 'switch')
-  // Each question listens for the end.
+  // Each ping adds an abort listener.
   if (signal !== undefined) setMaxListeners(0, signal)
   const stopped = await stoppedNodes(lab, nodes)
   const turns = new Turns(ASKERS)
@@ -79,7 +79,7 @@ export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise
   return rows.flat()
 }
 
-/** Kernel hosts always run. */
+/** Lists the nodes that are not running. Kernel hosts always run. */
 async function stoppedNodes(
   { directory, site }: AskedLab,
   nodes: readonly LabNode[],
@@ -103,7 +103,7 @@ function askerOf({ topology, directory, site }: AskedLab, from: LabNode, signal?
   return addresses =>
     client.reach(addresses, TIMEOUT_MS, signal).catch(() => {
       signal?.throwIfAborted()
-      // It has ended meanwhile.
+      // The node has exited meanwhile.
       return addresses.map(() => null)
     })
 }

@@ -13,7 +13,9 @@ const SETTINGS = [
   ['ipv6', 'ndisc_notify'],
 ] as const
 
-/** To be called when the switches and stacks at the other ends of its links know of them. */
+/**
+ * Announces a kernel host's addresses. Call it once the switches and stacks at the other ends have set up its links.
+ */
 export function announceHost({ site, topology }: LabPlace, { name }: LabNode): void {
   const namespace = namespaceName(topology.name, name)
   const ends = linksOf(topology, name).flatMap(link => link.ends.filter(({ node }) => node === name))

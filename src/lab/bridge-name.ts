@@ -1,4 +1,4 @@
-/** How the bridges of a segment are called in the lab's fabric: one for all, or one for each part of a lab that falls into parts. */
+/** Names of a segment's bridges in the lab's fabric: one bridge, or one per group if the lab is partitioned. */
 import { createHash } from 'node:crypto'
 
 /** Longest name of a kernel interface. */
@@ -10,7 +10,7 @@ export function bridgeName(segment: { readonly name: string }, part = 0): string
   if (part === 0) return name
   const end = `.p${part}`
   if (name.length + end.length <= NAME_MAX) return name + end
-  // Names that begin alike are cut to different ones.
+  // Use a hash, so that long names with a common prefix stay distinct.
   const hash = createHash('sha256').update(name).digest('hex')
   return hash.slice(0, NAME_MAX - end.length) + end
 }

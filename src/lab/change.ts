@@ -20,14 +20,14 @@ import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
 
 export interface ChangePlan {
-  /** From before. */
+  /** The journal's state before the change. */
   readonly summary: JournalSummary
   readonly difference: Difference
-  /** Nodes that are no longer there. */
+  /** Nodes that the change removes. */
   readonly gone: readonly string[]
   /** Nodes to be started, or started again. */
   readonly starting: readonly LabNode[]
-  /** Stacks that go on. */
+  /** Stacks that keep running. */
   readonly running: readonly LabNode[]
 }
 
@@ -36,7 +36,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const { processes, started, stopped } = summary
   const { name: labName, nodes } = topology
   const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
-  // The commands of a kernel host may have done half of their work.
+  // Rebuild the namespaces of nodes that never started: a kernel host's commands may have run only partly.
   const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
   const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(pieceKey(piece)))
   const runs = ({ name }: LabNode): boolean => {
@@ -65,7 +65,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   }
 }
 
-/** @throws StackError of the first thing that fails; the signal's reason */
+/** @throws StackError from the first step that fails, or the signal's abort reason */
 export async function changeLab(
   lab: RunningLab,
   topology: Topology,
@@ -116,13 +116,13 @@ export function changeLines({ ending, restarting, added }: NodeChanges): string[
   )
 }
 
-/** Ends the processes of nodes that go or start again, and all others in namespaces that go. */
+/** Ends the processes of removed or restarted nodes, and all other processes in removed namespaces. */
 async function endNodes({ name: lab, site }: RunningLab, plan: ChangePlan): Promise<void> {
   const { difference, gone, starting, summary } = plan
   const ending = [...gone, ...starting.map(({ name }) => name)].flatMap(
     name => summary.processes.get(name) ?? [],
   )
-  // A command that was killed as it started a node may not have come to write down its process.
+  // A command killed while starting a node may not have recorded its process.
   const unknown = starting.filter(({ name }) => !summary.processes.has(name))
   const emptied = ownNamespaces(site, [
     ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
@@ -174,7 +174,7 @@ async function changeImpairments(
   }
 }
 
-/** Stacks that go on get the links, routes and names of now. */
+/** Sends the new links, routes and names to the stacks that keep running. */
 async function updateRunning(
   lab: RunningLab,
   before: Topology | null,

@@ -1,6 +1,6 @@
 /**
- * On an Ethernet, the addresses that a lab file gives to nodes are those on their links: nodes side by side have them in one
- * subnet, as machines at one switch do.
+ * On an Ethernet, the addresses that a lab file gives to nodes are placed on their links. Neighbouring nodes share a
+ * subnet, like machines on one switch.
  */
 import {
   cidrAddress,
@@ -16,7 +16,7 @@ import type { Numbers } from './numbers.ts'
 import { asRouted } from './switched.ts'
 import { type LabLink, type LinkEnd, linksOf, type Topology } from './topology.ts'
 
-/** An address of the file, and the link that it is on as soon as that is known. */
+/** An address from the lab file, and its link once that is known. */
 interface Chosen {
   readonly node: string
   readonly address: string
@@ -26,14 +26,14 @@ interface Chosen {
 
 type Refuse = (node: string, message: string) => void
 
-/** With the whole length, as 10.0.0.1/32, an address is the node's own and on no link. */
+/** A full-length address such as 10.0.0.1/32 belongs to the node itself, not to a link. */
 const isOnLink = (address: string): boolean => prefixLength(address) < (familyOf(address) === 4 ? 32 : 128)
 
 const isAlike = (one: string, other: string): boolean => familyOf(one) === familyOf(other)
 
 /**
- * Puts chosen addresses on the links that they belong to. The other nodes there get addresses in the same subnets.
- * @param chosenBy - what the file gives to a node; undefined for nothing
+ * Puts chosen addresses on their links. The other nodes on a link get addresses in the same subnets.
+ * @param chosenBy - returns a node's addresses from the file, or undefined
  */
 export function placeAddresses(
   topology: Topology,
@@ -41,7 +41,7 @@ export function placeAddresses(
   chosenBy: (node: string) => readonly string[] | undefined,
   refuse: Refuse,
 ): Topology {
-  // Switches are no borders of a subnet.
+  // A subnet extends across switches.
   const routed = asRouted(topology)
   const chosen = routed.nodes.flatMap(({ name: node }) =>
     (linksOf(routed, node).length === 0 ? [] : (chosenBy(node) ?? []))
@@ -78,7 +78,11 @@ export function placeAddresses(
   return { ...topology, nodes, links }
 }
 
-/** A subnet that two neighbours name is that of their link; what is left goes to the first link that has none. @returns the subnets of links */
+/**
+ * Assigns subnets to links. A subnet named by two neighbours goes to their link, any other to the first link without
+ * one.
+ * @returns the subnets of each link
+ */
 function chooseLinks(
   routed: Topology,
   chosen: readonly Chosen[],
@@ -125,7 +129,7 @@ function misfit(
   )
 }
 
-/** Everybody on a link has an address in each of its subnets: the chosen one, or the first that is free. */
+/** Gives each node on a link an address in each of its subnets: the chosen one, or else the first free one. */
 function addressedEnds(
   { ends }: LabLink,
   subnets: readonly string[],
@@ -141,7 +145,7 @@ function addressedEnds(
     taken.set(host, node)
   }
   const free = (subnet: string, node: string, device: string): string => {
-    // The last one is for broadcasts.
+    // The subnet's last address is reserved for broadcast.
     const isFree = (n: number): boolean =>
       hostAt(subnet, n + 1) !== '' && !taken.has(cidrAddress(hostAt(subnet, n)))
     try {
@@ -162,7 +166,7 @@ function addressedEnds(
   })
 }
 
-/** A subnet on two links would hide one of them. */
+/** Refuses a subnet that is on two links, because one link would hide the other. */
 function refuseTwice(links: readonly LabLink[], chosen: readonly Chosen[], refuse: Refuse): void {
   const ranges = links.flatMap(({ name, subnets }) =>
     subnets.map(subnet => ({ name, subnet, range: numberPrefix(subnet) })),

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
 
-/** Compiled: this file may be TypeScript under a test runner, but a process of its own needs JavaScript. */
+/** Path of a compiled file. A test runner may run this code as TypeScript, but a child process needs JavaScript. */
 export function compiledFile(path: string): string {
   const file = fileURLToPath(new URL(`../../dist/${path}`, import.meta.url))
   if (!existsSync(file)) {

@@ -1,9 +1,9 @@
 /** Errors in a lab file, collected so that its author sees them all at once. */
 
-/** Where in the file something is, as the keys that lead to it. */
+/** A location in the file, as the sequence of keys that leads to it. */
 export type LabKeyPath = readonly (string | number)[]
 
-/** Something that the file's shape allows and its meaning does not. */
+/** A semantic error in a file that passes the schema. */
 export interface Complaint {
   readonly path: LabKeyPath
   readonly message: string

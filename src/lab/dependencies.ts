@@ -46,6 +46,6 @@ export function endingTurn({ services, cluster }: Pick<LabNode, 'services' | 'cl
     (cluster !== undefined && anyService(services, 'usesClusterStore')) ||
     Object.values(services).some(service => typeof service === 'object' && Object.hasOwn(service, 'store'))
   if (!usesStore) return 2
-  // Others may use its own store.
+  // Other nodes may depend on this node's store.
   return Object.hasOwn(services, 'store') ? 1 : 0
 }

@@ -1,4 +1,4 @@
-/** A lab as a picture: an SVG that needs nothing else. */
+/** Draws a lab as a self-contained SVG. */
 import { cidrAddress } from './addressing.ts'
 import { linkAddresses, ownAddresses } from './own-addresses.ts'
 import type { LabNode, NodeKind, Topology } from './topology.ts'
@@ -23,7 +23,7 @@ const DISTANCE = 200
 const NEAR = (2 * DISTANCE) ** 2
 const [WIDTH, MARGIN] = [130, 30]
 const [NAME_HEIGHT, LINE_HEIGHT] = [28, 15]
-/** A node that has more interfaces or ports names these, and how many there are. */
+/** Maximum interfaces or ports listed per node. A node with more also shows their count. */
 const NAMED_MAX = 3
 
 const heightOf = ({ text }: Dot): number => NAME_HEIGHT + LINE_HEIGHT * text.length
@@ -54,7 +54,7 @@ const fewOf = (texts: readonly string[]): string[] =>
     ? [...texts]
     : [...texts.slice(0, NAMED_MAX - 1), `and ${texts.length - NAMED_MAX + 1} more`]
 
-/** Its own address, those on its links, and the ports of the host that lead to it. */
+/** A node's label: its own address, its link addresses, and the host ports forwarded to it. */
 function nodeText(topology: Topology, node: LabNode): string[] {
   const { name, ports = [] } = node
   const own = ownAddresses(node).slice(0, 1).map(cidrAddress)
@@ -86,7 +86,7 @@ function partsOf(topology: Topology): { dots: Dot[]; lines: Line[] } {
   return { dots: [...dots.values()], lines }
 }
 
-/** All push each other away, and links pull together (Fruchterman and Reingold, 1991). */
+/** Force-directed layout: nodes repel each other and links attract (Fruchterman and Reingold, 1991). */
 function arrange(dots: readonly Dot[], lines: readonly Line[]): void {
   for (let step = 0; step < STEPS; step++) {
     const reach = (DISTANCE * (STEPS - step)) / STEPS
@@ -96,7 +96,7 @@ function arrange(dots: readonly Dot[], lines: readonly Line[]): void {
         if (i === j) continue
         const [dx, dy] = [one.x - other.x, one.y - other.y]
         const square = Math.max(1, dx * dx + dy * dy)
-        // Else large labs would fly apart.
+        // Distant nodes do not repel, or large labs would fly apart.
         if (square > NEAR) continue
         forces[i]!.x += (dx * DISTANCE * DISTANCE) / square
         forces[i]!.y += (dy * DISTANCE * DISTANCE) / square

@@ -1,6 +1,6 @@
 /**
- * Labs in namespaces whose links carry frames between the stacks themselves: the kernel's devices are only the cables. So a module with a peer works on a link, and a
- * stack routes.
+ * Labs in namespaces whose links carry frames directly between the stacks, with the kernel's devices as mere cables. So
+ * modules that need a peer work on a link, and stacks do the routing.
  */
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute, cidrAddress } from './addressing.ts'
@@ -23,7 +23,7 @@ interface Spoiled {
 
 const OWN: Spoiled = { direction: 'out' }
 
-/** Each end spoils what it sends. The kernel spoils nothing, so that stacks do it as they get its frames. */
+/** Each end impairs its outgoing frames. A kernel host cannot, so stacks impair its frames on receipt. */
 export function spoiledAt({ nodes }: Topology, { ends, kind }: LabLink): Spoiled {
   const kernels = ends.filter(end => nodes.find(({ name }) => name === end.node)!.kind === 'linux')
   if (kernels.length === 0) return OWN
@@ -31,12 +31,12 @@ export function spoiledAt({ nodes }: Topology, { ends, kind }: LabLink): Spoiled
   return { direction: 'both', from: kernels.flatMap(({ addresses }) => macOfEnd(addresses) ?? []) }
 }
 
-/** On an Ethernet, those behind it in a list see frames. */
+/** Name of the "ether" module. Modules listed after it see frames instead of packets. */
 export const ETHER = 'ether'
 
 /**
- * Modules of a link, at one of its ends: the node's own are nearest to IP.
- * @param hasEther - packets become frames there: what impairs them stands below, or the questions for neighbours would get through
+ * The modules at one end of a link. The node's own modules are nearest to IP.
+ * @param hasEther - the link has the "ether" module, so "impair" goes below it to affect neighbour discovery too
  */
 export function endModules(
   node: LabNode,

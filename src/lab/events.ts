@@ -5,21 +5,21 @@ import { ACTIONS } from './actions.ts'
 import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
-/** Protocols of `commit`; the first one by default. */
+/** Protocols of `commit`. The first is the default. */
 export const COMMIT_PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 }
 
-/** @returns milliseconds, or null if it is no time as 200ms, 5s or 2min */
+/** Parses a time such as 200ms, 5s or 2min. @returns milliseconds, or null if the text is invalid */
 export function readTimeMs(text: string): number | null {
   const found = /^(\d+(?:\.\d+)?)(ms|s|min)$/.exec(text)
   return found === null ? null : Number(found[1]) * UNIT_MS[found[2]!]!
 }
 
 /**
- * Reads one event.
- * @param when - as `at 5s`
- * @param what - as `impair n1--n2 delay=20ms`
+ * Parses one event.
+ * @param when - such as `at 5s`
+ * @param what - such as `impair n1--n2 delay=20ms`
  * @throws RangeError that says what is wrong
  */
 export function readEvent(when: string, what: string, topology: Topology): LabEvent {
@@ -53,7 +53,7 @@ function readDuration(action: LabAction, text: string): number {
   return forMs
 }
 
-/** An event as it stands in a file. */
+/** Formats an event in lab file syntax. */
 export function eventText({ atMs, action, targets, options, forMs }: LabEvent): string {
   const values = Object.entries(options).map(pair => pair.join('='))
   const passing = forMs === undefined ? [] : [`for=${forMs}ms`]

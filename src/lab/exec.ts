@@ -9,7 +9,7 @@ import type { RunningLab } from './running-lab.ts'
 
 export interface ExecOptions {
   readonly stdio?: StdioOptions
-  /** Beside that of this process. */
+  /** Variables added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>
 }
 
@@ -27,7 +27,7 @@ export function kernelAdvice(lab: RunningLab, name: string): string | null {
 
 /**
  * @param command - the program and its arguments
- * @param signal - aborted: the program is asked to end
+ * @param signal - when aborted, the program is asked to exit
  * @returns the program's exit code
  * @throws StackError `ERR_NOT_FOUND` if there is no such program, `ERR_ACCESS` if it may not be run
  */

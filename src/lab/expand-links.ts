@@ -1,4 +1,4 @@
-/** The links of a lab file: what is written short or left out, as interfaces, subnets and addresses. */
+/** Expands the links of a lab file, filling in shorthand and omitted interfaces, subnets and addresses. */
 
 import { MTU_DEFAULT } from '../base/wire.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
@@ -8,10 +8,12 @@ import { hostsOfSegment, type Numbers } from './numbers.ts'
 import type { ImpairInput, LabInput, LinkInput } from './schema.ts'
 import type { LabLink, LabNode, LinkEnd } from './topology.ts'
 
-/** Nodes that a message lists; of more it names the nearest. */
+/** Maximum nodes listed in a message. With more, it suggests only the closest match. */
 const NAMED_MAX = 12
 const INTERFACE = /^[a-z][a-z0-9]{0,14}$/
-/** The kernel keeps settings for all interfaces, and for those to come, under these names. */
+/**
+ * Names that no interface may have. The kernel uses `all` and `default` for settings of all and of future interfaces.
+ */
 const RESERVED_INTERFACES = ['lo', 'all', 'default']
 
 export function poolOf(input: LabInput, name: PoolName): Pool {
@@ -27,7 +29,7 @@ interface RawLink {
   readonly modules?: LabLink['modules']
 }
 
-/** `n1 -- n2` and `n1--n2`. A name may have dashes inside: then the dashes count that leave two nodes. */
+/** Parses `n1 -- n2` or `n1--n2`. If a name contains dashes, splits where both sides are known nodes. */
 function shortLink(text: string, isNode: (name: string) => boolean): [string, string] | null {
   const ways: [string, string][] = []
   for (let at = text.indexOf('--'); at >= 0; at = text.indexOf('--', at + 1))
@@ -46,7 +48,7 @@ function rawLink(link: LinkInput, isNode: (name: string) => boolean): RawLink | 
   return { ...link, name: null, mtu: link.mtu, impair: link.impair }
 }
 
-/** @returns links with their places in the file */
+/** @returns the links, each with its location in the file */
 export function expandLinks(
   input: LabInput,
   nodes: readonly LabNode[],
@@ -111,7 +113,7 @@ const nodeOfEnd = (text: string): string => text.split(':')[0]!
 const hostNumber = (numbers: Numbers, segment: string, { node }: { readonly node: string }): number =>
   numbers.give(hostsOfSegment(segment), [node], 1)
 
-/** Two links between the same nodes: the second is `n1--n2-2`. */
+/** Makes a link name unique: a second link between the same nodes becomes `n1--n2-2`. */
 function freeName(wanted: string, taken: Set<string>): string {
   let name = wanted
   for (let n = 2; taken.has(name); n++) name = `${wanted}-${n}`

@@ -1,4 +1,4 @@
-/** Fills in what a lab file leaves open (addresses, interface names, defaults) and refuses what does not fit together. */
+/** Fills in what a lab file omits (addresses, interface names, defaults) and reports inconsistencies. */
 
 import { MTU_DEFAULT } from '../base/wire.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
@@ -44,8 +44,8 @@ interface Expanded {
 }
 
 /**
- * Gathers complaints; the topology is only good if there are none.
- * @param before - numbers of a lab that runs: its nodes and links keep them, unless that does not fit what the file says now
+ * Expands a lab and collects complaints. The topology is valid only if there are none.
+ * @param before - numbering of the running lab, which its nodes and links keep unless it conflicts with the new file
  */
 export function expandLab(input: LabInput, mode: LabMode, before?: GivenNumbers): Expanded {
   const anew = expand(input, mode, new Numbers())
@@ -113,7 +113,10 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   return { topology: events.length === 0 ? topology : { ...topology, events }, complaints }
 }
 
-/** @param number - of its subnets in the pools: from 1 for people, and 0 for the last, or a pool of 256 would fit 255 */
+/**
+ * @param number - index of the node's subnets in the pools. Starts at 1 for readability; the last node gets 0, so that
+ * a pool of 256 fits 256
+ */
 function expandNode(
   input: LabInput,
   name: string,
@@ -196,7 +199,7 @@ function checkNodes(topology: Topology, complain: Complain): void {
     complain(['nodes', circle[0]!, 'depends_on'], `nodes wait for each other: ${circle.join(' -> ')}`)
 }
 
-/** Each port of the host leads to one node. */
+/** Checks that no host port is forwarded twice. */
 function checkPorts({ nodes }: Topology, complain: Complain): void {
   const taken: { readonly node: string; readonly at: PortOnHost }[] = []
   for (const { name, ports = [] } of nodes)
@@ -208,7 +211,7 @@ function checkPorts({ nodes }: Topology, complain: Complain): void {
     }
 }
 
-/** `0.0.0.0` has the port at every IPv4 address, and `::` at every address. */
+/** Whether two host ports conflict. `0.0.0.0` covers every IPv4 address, and `::` every address. */
 function isSamePort(one: PortOnHost, other: PortOnHost): boolean {
   if (one.port !== other.port) return false
   const [a, b] = [one.address, other.address]
@@ -241,7 +244,7 @@ function checkAddresses(topology: Topology, complain: Complain): void {
   }
 }
 
-/** Two nodes in one subnet are what people know from machines at one switch; here each stack has a subnet of its own. */
+/** Explains an overlap. Users expect nodes to share a subnet as on a switch, but here each stack needs its own. */
 function overlapText(topology: Topology, node: LabNode, address: string, taken: Taken): string {
   const { subnet, owner, host } = taken
   if (host === usualHost(address)) return `${owner} has the address ${host} already`

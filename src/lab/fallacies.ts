@@ -12,5 +12,5 @@ export const FALLACIES = {
 
 export type FallacyName = keyof typeof FALLACIES
 
-/** Calls, guesses or changes that one story may have. */
+/** Maximum calls, guesses or changes per story. */
 export const TIMES_MAX = 10_000

@@ -16,12 +16,12 @@ import { type LabNode, namespaceName } from './topology.ts'
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
-/** A hundred nodes that are asked at once need seconds, on a machine that has much else to do. */
+/** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
 const CONTROL_TIMEOUT_MS = 10_000
 
 /** @returns whether a control socket answers */
 export function controlAnswers(socketPath: string): Promise<boolean> {
-  // Asking costs more than looking, and a node that starts has no socket for most of the time.
+  // Check for the file first: that is cheaper than connecting, and a starting node usually has no socket yet.
   if (!existsSync(socketPath)) return Promise.resolve(false)
   return new Promise(resolve => {
     const asked = request({ socketPath, path: '/', timeout: CONTROL_TIMEOUT_MS }, response => {

@@ -1,6 +1,6 @@
 /**
- * Ports of this host that lead into a lab. A socket belongs to the namespace that it was opened in, so the command opens
- * it and the node's process inherits it. A command inside a lab's user namespace gets it from its parent outside.
+ * Host ports forwarded into a lab. A socket stays in the namespace where it was opened, so the command opens it and the
+ * node's process inherits it. A command inside a lab's user namespace gets the socket from its parent outside.
  */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ const TRIES = 20
 export interface HostPorts {
   /** Open sockets, and the ports of the node that they lead to. */
   readonly published: readonly { readonly server: Server; readonly descriptor: number; readonly to: number }[]
-  /** As soon as the node's process has them. */
+  /** Closes the sockets. Call it once the node's process has inherited them. */
   readonly close: () => void
 }
 
@@ -30,7 +30,8 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
   }
   try {
     for (const at of ports) await openAt(at)
-    // Programs also look for localhost there. A host may have no IPv6, or the file another use for that port.
+    // Programs also try ::1 for localhost. Ignore failures: the host may lack IPv6, or the file may use that port
+    // otherwise.
     for (const at of ports)
       if (at.address === '127.0.0.1') await openAt({ ...at, address: '::1' }).catch(() => {})
   } catch (error) {
@@ -49,7 +50,7 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
   return { published, close }
 }
 
-/** A process that was killed lets go of its ports a moment after it has ended. */
+/** Listens with retries, because a killed process releases its ports shortly after it exits. */
 async function listen({ address, port }: PortOnHost): Promise<Server> {
   const server = createServer({ allowHalfOpen: true })
   for (let left = TRIES; ; left--)
@@ -87,7 +88,7 @@ export function listenFor(child: ChildProcess): void {
   })
 }
 
-/** The last request to the parent: there is one at a time, so that answers need no numbers. */
+/** The most recent request to the parent. Requests are serialized, so answers need no ids. */
 let lastRequest: Promise<unknown> = Promise.resolve()
 
 function listenOutside(at: PortOnHost): Promise<Server> {

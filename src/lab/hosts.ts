@@ -1,4 +1,4 @@
-/** The nodes of a lab know each other by name. */
+/** Name resolution files that let a lab's nodes find each other. */
 import { cidrAddress } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
@@ -14,7 +14,7 @@ const OWN = `127.0.0.1 localhost
 ::1 localhost ip6-localhost ip6-loopback
 `
 
-/** For programs in a node's namespace, in the place of /etc/hosts. */
+/** The text that replaces /etc/hosts for programs in a node's namespace. */
 export const hostsText = ({ name: lab, nodes }: Topology): string =>
   OWN +
   nodes
@@ -23,7 +23,7 @@ export const hostsText = ({ name: lab, nodes }: Topology): string =>
     )
     .join('')
 
-/** The same in the place of /etc/resolv.conf. */
+/** The text that replaces /etc/resolv.conf for programs in a node's namespace. */
 export const resolvText = ({ servers = [], search = [] }: NonNullable<LabNode['dns']>): string =>
   [
     ...servers.map(server => `nameserver ${server}\n`),

@@ -1,14 +1,14 @@
 /**
- * Which stack impairs what. A link of a lab is a veth pair, which delays and loses nothing; what its file asks for is
- * done by the module `impair` on the TUN link of the stacks, for the addresses whose path leads over that link:
- * what a stack sends is impaired as it leaves it, what a kernel sends to a stack is impaired as it arrives there.
+ * Decides which stack applies which impairment. A lab's links are veth pairs, which never delay or drop. So the
+ * `impair` module on each stack's TUN link does that, for the addresses routed over the impaired link. A stack's
+ * packets are impaired as they leave it, a kernel's packets as they arrive at a stack.
  */
 import { asHostRoute } from './addressing.ts'
 import { pathsFrom, prefixesOf } from './routes.ts'
 import type { ImpairInput } from './schema.ts'
 import type { LabLink, LabNode, Topology } from './topology.ts'
 
-/** In the journal: what a link was changed to while the lab ran stands under this, followed by its name. */
+/** Prefix of the journal key, followed by a link's name, that stores the link's impairment as changed at run time. */
 export const IMPAIR_FAULT = 'impair '
 
 /** One instance of `impair`, with the link's options from the file and the addresses that it applies to. */
@@ -18,7 +18,7 @@ export interface ImpairModule {
   readonly options: Readonly<Record<string, unknown>>
 }
 
-/** Addresses of the kernel in a node's namespace: what is sent from there has passed no stack. */
+/** The kernel's addresses in a node's namespace. Packets from them have not passed through any stack. */
 function kernelAddresses(topology: Topology, node: LabNode): string[] {
   const ends = topology.links.flatMap(link => link.ends.filter(end => end.node === node.name))
   const own = node.kind === 'linux' ? node.addresses : node.kernel

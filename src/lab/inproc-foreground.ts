@@ -1,4 +1,4 @@
-/** A lab in one process as other commands see it: its folder, its control sockets, how it is ended. */
+/** The external interface of a single-process lab: its folder, its control sockets and its shutdown. */
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { StackError } from '../base/errors.ts'
@@ -16,7 +16,7 @@ import { isInOneProcess, type LabNode, type Topology } from './topology.ts'
 
 export interface ForegroundOptions {
   readonly say: (text: string) => void
-  /** Aborted when the lab is to end. */
+  /** Aborted to stop the lab. */
   readonly signal: AbortSignal
   readonly state?: string
 }
@@ -24,7 +24,7 @@ export interface ForegroundOptions {
 /** Where a lab in one process can be found. */
 export interface LabSite {
   readonly sockets: NonNullable<InprocOptions['sockets']>
-  /** The lab is up: other commands reach it from now on. */
+  /** Makes the running lab reachable for other commands. */
   up(lab: LiveLab): Promise<void>
 }
 
@@ -54,7 +54,7 @@ export function runInForeground(topology: Topology, options: ForegroundOptions):
   })
 }
 
-/** The ports stay open while their node is stopped, and lead to it again when it has started. */
+/** Forwards host ports to a node. They stay open while it is stopped, and work again once it restarts. */
 async function forwardPorts(lab: InprocLab, node: LabNode): Promise<HostPorts> {
   const ports = await openHostPorts(node)
   const target = (): Node | null => (lab.names.includes(node.name) ? lab.node(node.name) : null)
@@ -63,7 +63,7 @@ async function forwardPorts(lab: InprocLab, node: LabNode): Promise<HostPorts> {
 }
 
 /**
- * Makes a lab's folder, and removes it behind `run`.
+ * Creates a lab's folder, and removes it after `run` ends.
  * @throws StackError `ERR_ALREADY` if a lab of that name is up
  */
 export async function withSite<T>(
@@ -96,7 +96,7 @@ export async function withSite<T>(
   }
 }
 
-/** A dead process leaves files only. */
+/** Takes over the folder of a dead single-process lab, which leaves only files behind. */
 function takeOver(directory: LabDirectory): void {
   const summary = summarize(readJournal(directory.journal))
   const dead = isInOneProcess(directory.readTopology()) && !(summary.owner !== null && isAlive(summary.owner))
@@ -108,7 +108,7 @@ function takeOver(directory: LabDirectory): void {
   directory.remove()
 }
 
-/** Something must keep the event loop alive while the lab is idle. */
+/** Waits for the abort signal, keeping the event loop alive while the lab is idle. */
 function untilAborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise(resolve => {

@@ -1,6 +1,6 @@
 /**
- * A whole lab in one process: no privilege, no device, any system. Kernel hosts are replaced by stacks at the same
- * addresses, and their commands are not run; there are no namespaces to run programs in.
+ * A whole lab in one process. It needs no privileges or devices and runs on any system. Kernel hosts are replaced by
+ * stacks with the same addresses, and their commands are not run. There are no namespaces to run programs in.
  */
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
@@ -18,25 +18,25 @@ import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 
-/** Runs the nodes of a lab: in the time of this process, or in that of a simulation. */
+/** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface NodePlace {
   start(config: NodeConfig): Promise<Node>
-  /** Ends a node in order. */
+  /** Stops a node gracefully. */
   stop(name: string): Promise<unknown>
-  /** Ends it as `kill -9` does. */
+  /** Kills a node, like `kill -9`. */
   kill(name: string): Promise<unknown>
 }
 
 export interface InprocOptions {
-  /** Told what is going on, a line each. */
+  /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
-  /** Where the sockets of a node are to be; none by default. */
+  /** Returns the paths of a node's sockets. Default: no sockets. */
   readonly sockets?: (node: string) => { readonly control: string; readonly ipc: string }
-  /** This process by default. */
+  /** Where the nodes run. Default: this process, in real time. */
   readonly place?: NodePlace
 }
 
-/** Nodes that run as any other of this process, joined by wires whose ends come and go. */
+/** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
 class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
@@ -44,7 +44,7 @@ class ThisProcess implements NodePlace {
   isWhole = true
 
   async start(config: NodeConfig): Promise<Node> {
-    // A port to other processes is all that a node of this process needs the shim for.
+    // An in-process node needs the shim only for its IPC port.
     const shim = config.ipc === undefined ? { shim: null } : {}
     const node = await Node.start(config, { wires: this.wires, ...shim })
     this.running.set(config.name, node)
@@ -74,7 +74,9 @@ export class InprocLab implements LiveLab {
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
   private readonly options: InprocOptions
   private readonly faults: WireFaults
-  /** One for all nodes: in large labs, checking and keeping one for each takes longer than all else. */
+  /**
+   * The hosts table shared by all nodes. In a large lab, validating and storing one per node would dominate startup.
+   */
   private readonly hosts: NodeConfig['hosts']
 
   private constructor(topology: Topology, options: InprocOptions) {
@@ -87,8 +89,8 @@ export class InprocLab implements LiveLab {
   }
 
   /**
-   * Starts all nodes.
-   * @throws StackError of the node that could not be started; nothing stays then
+   * Starts all nodes. Cleans up on failure.
+   * @throws StackError from the node that failed to start
    */
   static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
     const lab = new InprocLab(topology, options)
@@ -134,8 +136,8 @@ export class InprocLab implements LiveLab {
   }
 
   /**
-   * Changes what a link does to packets.
-   * @param impair - null mends it
+   * Sets a link's impairment.
+   * @param impair - null removes it
    * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`
    */
   impair(link: string, impair: ImpairInput | null): void {
@@ -143,15 +145,17 @@ export class InprocLab implements LiveLab {
   }
 
   /**
-   * Cuts a link, or joins it with what it did before.
-   * @param from - only what this node sends is lost
+   * Cuts a link, or restores it with its previous impairment.
+   * @param from - drop only the packets that this node sends
    * @throws StackError `ERR_NOT_FOUND`
    */
   setLink(link: string, state: 'up' | 'down', from?: string): void {
     this.faults.setLink(link, state, from)
   }
 
-  /** Cuts all that joins the groups; null heals it. @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` */
+  /**
+   * Cuts all links between the groups. Null heals the partition. @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND`
+   */
   setPartition(groups: Partition | null): void {
     this.faults.setPartition(groups)
   }
@@ -164,7 +168,7 @@ export class InprocLab implements LiveLab {
     return this.play(readEvent('at 0s', what, this.topology))
   }
 
-  /** Lets an event happen, whenever it was to. @throws StackError that says why it cannot */
+  /** Executes an event now, ignoring its scheduled time. @throws StackError if it cannot be executed */
   async play({ action, targets, options }: LabEvent): Promise<void> {
     const [first = ''] = targets
     switch (action) {
@@ -204,7 +208,7 @@ export class InprocLab implements LiveLab {
     this.faults.apply()
   }
 
-  /** Ends one node in order; its wires' other ends stay. */
+  /** Stops one node gracefully. The other ends of its wires stay attached. */
   stopNode(name: string): Promise<void> {
     return this.endNode(name, () => this.place.stop(name))
   }
@@ -222,7 +226,7 @@ export class InprocLab implements LiveLab {
     await how()
   }
 
-  /** @returns whether all memory came home */
+  /** @returns whether all memory was freed */
   async close(): Promise<boolean> {
     const turnOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
     for (const name of [...this.names].reverse().sort((a, b) => turnOf(a) - turnOf(b)))

@@ -1,6 +1,6 @@
 /**
- * A lab without namespaces: every node is a stack or a switch, every link a wire between two of them, a segment a wire
- * between each two of its members. Stacks pass packets on themselves, since there is no kernel between them to do it.
+ * Wiring of a lab without namespaces. Every node is a stack or a switch, a link is one wire, and a segment is a wire
+ * between each pair of its members. With no kernel between them, the stacks forward packets themselves.
  */
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute } from './addressing.ts'
@@ -10,7 +10,7 @@ import { ownAddresses } from './own-addresses.ts'
 import type { LabLink, LabNode, Topology } from './topology.ts'
 import { carriesFrames, wireRoutes } from './wire-routes.ts'
 
-/** One wire, of the two links that are its ends. */
+/** A planned wire between two nodes. */
 export interface PlannedWire {
   readonly name: string
   readonly link: LabLink
@@ -25,7 +25,7 @@ const ARENAS_BYTES = 512 * 1024 * 1024
 const ARENA_BYTES_MIN = 8 * 1024 * 1024
 const ARENA_BYTES_MAX = 64 * 1024 * 1024
 
-/** Characters that a node's links may be called with. */
+/** Maximum length of a node's link names. */
 const LINK_NAME_MAX = 15
 
 export function wiresOf(topology: Topology): PlannedWire[] {
@@ -50,15 +50,18 @@ export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, n
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
 
-/** In virtual time links carry what little a real second leaves time for, and a node that starts again takes new memory. */
+/**
+ * Arena size per node. Simulations get the minimum: their links carry little, and each restarted node allocates a new
+ * arena.
+ */
 function arenaBytes({ nodes, mode }: Topology): number {
   const share = mode === 'sim' ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
   return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
 }
 
 /**
- * The node file of a lab's node in mode inproc.
- * @param wires - all of the lab's
+ * Builds the node file for a lab node in inproc mode.
+ * @param wires - all wires of the lab
  * @param sockets - null for none
  */
 export function inprocConfigOf(
@@ -78,7 +81,7 @@ export function inprocConfigOf(
       mtu: wire.link.mtu,
       ethernet: carriesFrames(topology, wire.link),
       eager: true,
-      // The members of a segment have one address on all of its wires, which can stand on one only.
+      // A segment member has one address for all its wires, but it can be assigned to only one of them.
       addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],
       modules: endModules(node, wire.link, node.kind !== 'switch' && carriesFrames(topology, wire.link)),
     }

@@ -9,7 +9,7 @@ import type { LabNode } from './topology.ts'
 
 /** One line of the journal. */
 export type JournalEntry =
-  /** First of all. `pid` and `startTime` are those of the command that brings the lab up. */
+  /** The first entry. `pid` and `startTime` identify the command that brings the lab up. */
   | {
       readonly kind: 'lab'
       readonly name: string
@@ -19,32 +19,32 @@ export type JournalEntry =
     }
   /** Processes and devices live in a user namespace that this process holds open. */
   | { readonly kind: 'holder'; readonly pid: number; readonly startTime: string }
-  /** A namespace of this name is about to be made; nothing of this name was there before. */
+  /** A namespace is about to be created. None of this name existed before. */
   | { readonly kind: 'namespace'; readonly name: string }
   /** A link is about to be made in one of the lab's namespaces. */
   | { readonly kind: 'link'; readonly namespace: string; readonly name: string }
-  /** It is there, whole. */
+  /** A piece was created completely. */
   | { readonly kind: 'made'; readonly piece: LabPiece }
-  /** It is gone; `piece` is its key. */
+  /** A piece was removed. `piece` is its key. */
   | { readonly kind: 'removed'; readonly piece: string }
-  /** A link gets memory beside it. The first has the number 0, the next 1, and none is used again. */
+  /** A link gets shared memory. These entries are numbered from 0, and numbers are never reused. */
   | { readonly kind: 'memory'; readonly link: string }
   /** A process with the lab's mark is about to be started. */
   | { readonly kind: 'process'; readonly node: string }
   | { readonly kind: 'pid'; readonly node: string; readonly pid: number; readonly startTime: string }
-  /** A node's process runs, or the commands of a kernel host have run, as the file had it then. */
+  /** A node's process has started, or a kernel host's commands have run, with the configuration in `as`. */
   | { readonly kind: 'started'; readonly node: string; readonly as: NodeStart }
-  /** A node that runs has the links, routes and names of the changed file. */
+  /** A running node has applied the links, routes and names of the changed file. */
   | { readonly kind: 'settled'; readonly node: string }
-  /** A node is no longer in the file, and all of it is gone. */
+  /** A node that was dropped from the file has been removed completely. */
   | { readonly kind: 'left'; readonly node: string }
-  /** This command begins to make the lab like a changed file. */
+  /** A command has started applying a changed file to the lab. */
   | { readonly kind: 'change'; readonly pid: number; readonly startTime: string }
-  /** It has ended; with everything done, or not. */
+  /** The change has ended. `isWhole` says whether it completed. */
   | { readonly kind: 'changed'; readonly isWhole: boolean }
   /** A node was ended on purpose. */
   | { readonly kind: 'stopped'; readonly node: string }
-  /** All is there. */
+  /** The lab is completely up. */
   | { readonly kind: 'up' }
   /** A link was cut or joined on purpose, a node paused, an impairment changed. Shown by `lab status`. */
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown }
@@ -52,25 +52,25 @@ export type JournalEntry =
 /** The settings that a node is started with; other changes reach it while it runs. */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
 
-/** Called after an entry is written: where a test kills the command. */
+/** Called after each entry is written, so that a test can kill the command there. */
 export type JournalHook = (entry: JournalEntry) => void
 
 export class Journal {
   private fd: number
   private readonly hook: JournalHook | undefined
 
-  /** @param path - made if it is not there; its folder must be */
+  /** @param path - created if missing; its folder must exist */
   constructor(path: string, hook?: JournalHook) {
     this.fd = openSync(path, 'a', 0o600)
     this.hook = hook
   }
 
   /**
-   * The kernel has it when this returns, whatever happens to this process. It need not be on the disk: what the journal
-   * names does not outlive the machine either.
+   * Appends an entry, which survives a crash of this process. There is no sync, because the objects in the journal do
+   * not survive a reboot either.
    */
   write(entry: JournalEntry): void {
-    // The leading line end closes a line that a crash left torn.
+    // The leading newline terminates any partial line left by a crash.
     writeSync(this.fd, `\n${JSON.stringify(entry)}\n`)
     this.hook?.(entry)
   }
@@ -85,7 +85,7 @@ export class Journal {
   }
 }
 
-/** @returns null for a line that a crash has torn: what it was to announce was never made */
+/** @returns null for a line torn by a crash; the object it announced was never created */
 function parseLine(line: string): JournalEntry | null {
   try {
     const entry = JSON.parse(line) as JournalEntry
@@ -126,7 +126,7 @@ export interface JournalSummary {
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
   readonly pieces: ReadonlyMap<string, LabPiece>
-  /** Links that were announced after the last piece was whole. */
+  /** Links announced after the last completed piece. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
   /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>
@@ -134,9 +134,9 @@ export interface JournalSummary {
   readonly started: ReadonlyMap<string, NodeStart>
   /** For each node, the interfaces that were made since it was last notified of its links. */
   readonly newInterfaces: ReadonlyMap<string, ReadonlySet<string>>
-  /** The command that makes the lab like a changed file now. */
+  /** The command that is currently applying a changed file. */
   readonly changer: ProcessRecord | null
-  /** False if such a command did not come to its end. */
+  /** False if the last change did not complete. */
   readonly isWhole: boolean
   /** The latest process of each node. */
   readonly processes: ReadonlyMap<string, ProcessRecord>

@@ -4,7 +4,7 @@ import { type NamespaceSite, using } from './namespaces.ts'
 import { type PlannedRoute, routesOf } from './routes.ts'
 import { type LabNode, linksOf, namespaceName, type Topology } from './topology.ts'
 
-/** On an Ethernet, stacks have routes themselves. */
+/** Whether the kernel holds a node's routes. On an Ethernet, stacks hold their own. */
 const isOfKernel = ({ ethernet }: Topology, { kind }: LabNode): boolean =>
   ethernet !== true || kind === 'linux'
 
@@ -28,7 +28,7 @@ export function setRoutes(
   })
 }
 
-/** A kernel host speaks with its own address, whichever link a packet leaves by. */
+/** Adds a source address to a kernel host's route, so that it uses its own address on every link. */
 function withSource(route: PlannedRoute, node: LabNode): PlannedRoute & { readonly source?: string } {
   if (node.kind !== 'linux') return route
   const own = node.addresses.find(address => address.includes(':') === route.to.includes(':'))

@@ -60,7 +60,7 @@ export class LabDirectory {
     return { control: this.socket(node), ipc: join(this.path, `${node}${PORT_SUFFIX}`) }
   }
 
-  /** Where a lab in a user namespace binds its namespaces: `/run/netns` is root's. */
+  /** Directory for the namespaces of a lab in a user namespace, since only root can write to `/run/netns`. */
   get ownNamespaces(): string {
     return join(this.path, NAMESPACES)
   }
@@ -74,7 +74,7 @@ export class LabDirectory {
   }
 
   /**
-   * Takes the lab's name: only one command can. The folder appears with its journal's first line in it, or not at all.
+   * Atomically claims the lab's name. The folder appears with the journal's first line in it, or not at all.
    * @param owner - the command that brings the lab up
    * @returns false if the name is taken
    */
@@ -123,7 +123,7 @@ export class LabDirectory {
     writeFileSync(join(this.path, TOPOLOGY), `${JSON.stringify(topology, null, 2)}\n`, { mode: 0o600 })
   }
 
-  /** @returns null if the lab was left before it was written */
+  /** @returns null if the lab was abandoned before its topology was written */
   readTopology(): Topology | null {
     try {
       return JSON.parse(readFileSync(join(this.path, TOPOLOGY), 'utf8')) as Topology
@@ -132,7 +132,7 @@ export class LabDirectory {
     }
   }
 
-  /** For the memory that nodes share: outside of the state directory, which may be on a disk. */
+  /** Directory for the nodes' shared memory. It is outside the state directory, which may be on a disk. */
   get memory(): string {
     const name = createHash('sha256').update(`${process.geteuid?.()} ${this.path}`).digest('hex').slice(0, 16)
     return join(MEMORY_DIRECTORY, `putnext-lab-${name}`)
@@ -164,7 +164,7 @@ export class LabDirectory {
     return lstatSync(this.memory, { throwIfNoEntry: false })?.uid === process.geteuid?.()
   }
 
-  /** The journal goes last, so that a removal that is cut short can be taken up again. */
+  /** Removes the lab's files. The journal is removed last, so that an interrupted removal can be resumed. */
   remove(): void {
     if (this.hasMemory) rmSync(this.memory, { recursive: true, force: true })
     if (!existsSync(this.path)) return
@@ -182,14 +182,14 @@ function entriesOf(state: string): string[] {
     .sort()
 }
 
-/** Names of all labs that have left something, whole or not. */
+/** Names of all labs that have a journal, complete or not. */
 export function knownLabs(state: string = stateDirectory()): string[] {
   return entriesOf(state).filter(
     name => !name.startsWith('.') && existsSync(new LabDirectory(name, state).journal),
   )
 }
 
-/** Removes what commands have left that were killed before they had their lab's name. @returns how many */
+/** Removes leftovers of commands that were killed while claiming a lab's name. @returns the number removed */
 export function removeStaleClaims(state: string = stateDirectory()): number {
   let removed = 0
   for (const name of entriesOf(state)) {
@@ -201,7 +201,7 @@ export function removeStaleClaims(state: string = stateDirectory()): number {
   return removed
 }
 
-/** The process that holds a lab's user namespace, or null for a lab of root's. */
+/** The process that holds a lab's user namespace. Null for a lab started by root. */
 export function holderOf(directory: LabDirectory): ProcessRecord | null {
   return summarize(readJournal(directory.journal)).holder
 }

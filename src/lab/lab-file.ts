@@ -17,15 +17,15 @@ import type { LabMode, Topology } from './topology.ts'
 import { unitlessNumbers } from './unitless.ts'
 
 export interface LabFileOptions {
-  /** Instead of the file's own mode. */
+  /** Overrides the file's mode. */
   readonly mode?: string
-  /** Instead of the file's own seed. */
+  /** Overrides the file's seed. */
   readonly seed?: number
   /** Base directory for paths in the file; the working directory by default. */
   readonly directory?: string
-  /** Finds the lab of that name that runs: what the file leaves to us stays as it is there. */
+  /** Looks up the running lab of that name. Values that the file omits are kept from it. */
   readonly running?: (name: string) => Topology | null
-  /** Told what works, but may mean something else than it seems to, with its line. */
+  /** Called for valid but possibly misleading settings. The text includes the line number. */
   readonly warn?: (text: string) => void
 }
 
@@ -42,7 +42,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const { topology: expanded, complaints: misfits } = expandLab(
     { ...input, links },
     mode,
-    // In virtual time the same file gives the same run, whatever else is up.
+    // A simulation must give the same run for the same file, whatever other labs are up.
     mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
   )
   const { nodes, complaints: ofNodes } = placeModules(input, expanded.nodes, directory)
@@ -58,7 +58,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ),
   }
   refuse(file, complaints)
-  // Only a lab that fits together makes node files to be checked.
+  // Node files can be built and checked only for a consistent lab.
   refuse(file, checkNodes(placed))
   if (options.warn !== undefined)
     for (const { path, message } of unitlessNumbers(file.value))

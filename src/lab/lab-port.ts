@@ -1,4 +1,4 @@
-/** The port of a lab that runs in one process: other commands ask how its links are, and let things happen. */
+/** The control port of a single-process lab. Other commands use it to query the links and trigger events. */
 
 import { createServer, type Server } from 'node:http'
 import { StackError } from '../base/errors.ts'
@@ -16,16 +16,16 @@ export interface LiveLab {
   /** The current effect of its wires on packets. */
   linkStatus(): WireStatus
   /**
-   * Lets something happen now.
-   * @param what - as in a lab file: `cut n1--n2`
-   * @throws StackError or RangeError that says why not
+   * Executes an event now.
+   * @param what - the event in lab file syntax, such as `cut n1--n2`
+   * @throws StackError or RangeError if it cannot be executed
    */
   happen(what: string): Promise<void>
 }
 
-/** The process of a lab that is in one, and its socket. */
+/** Name used for a single-process lab's process and its socket. */
 export const WHOLE_LAB = '(lab)'
-/** A node that ends in order waits for its peers. */
+/** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
 const ANSWER_MS = 60_000
 
 /** @throws StackError as {@link listenOnSocket} */
@@ -46,7 +46,11 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
   return server
 }
 
-/** @param what - what is to happen; nothing if left out @returns the wires as they are then @throws StackError of the lab's */
+/**
+ * @param what - an event to execute; omit to only query
+ * @returns the resulting state of the wires
+ * @throws StackError from the lab
+ */
 export function askLab(directory: LabDirectory, what?: string): Promise<WireStatus> {
   return new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS).json('POST', '/', what)
 }

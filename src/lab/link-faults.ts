@@ -1,4 +1,4 @@
-/** Links cut and joined while a lab runs: single ones, or all between groups of nodes. */
+/** Cuts and restores links of a running lab, singly or between groups of nodes. */
 import { bridgeName } from './bridge-name.ts'
 import type { JournalSummary } from './journal.ts'
 import { setRoutes } from './kernel-routes.ts'
@@ -24,7 +24,7 @@ export function linkFaults(summary: JournalSummary): LinkFaults {
   return { down: new Set(down), partition }
 }
 
-/** A pair of which the ends are in different groups is cut; a segment falls into parts. */
+/** Whether a link is down. A partition cuts a pair whose ends are in different groups, but splits a segment instead. */
 export function isDown(link: LabLink, faults: LinkFaults): boolean {
   if (faults.down.has(link.name)) return true
   if (link.kind === 'segment') return false
@@ -32,14 +32,14 @@ export function isDown(link: LabLink, faults: LinkFaults): boolean {
   return groups[0] !== groups[1]
 }
 
-/** Takes a link down or up; what the journal remembers is put into effect. */
+/** Takes a link down or up. Records the change in the journal, then applies the journal. */
 export function setLink(lab: RunningLab, name: string, state: 'up' | 'down'): void {
   const link = lab.link(name)
   lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value: state }))
   applyLinkFaults(lab)
 }
 
-/** @param groups - null heals */
+/** @param groups - null heals the partition */
 export function setPartition(lab: RunningLab, groups: Partition | null): void {
   if (groups !== null) {
     for (const name of groups.flat()) lab.node(name)
@@ -49,7 +49,7 @@ export function setPartition(lab: RunningLab, groups: Partition | null): void {
   applyLinkFaults(lab)
 }
 
-/** Makes the kernel's links what the journal says; may be called at any time, again and again. */
+/** Applies the journal's link faults to the kernel's links. Idempotent, and safe to call at any time. */
 export function applyLinkFaults(lab: RunningLab): void {
   const faults = linkFaults(lab.summary())
   for (const link of lab.topology.links) {
@@ -67,7 +67,7 @@ export function applyLinkFaults(lab: RunningLab): void {
   }
 }
 
-/** Each group's ports go to a bridge of their own. */
+/** Splits a segment by moving each group's ports to a separate bridge. */
 function splitSegment(lab: RunningLab, link: LabLink, partition: Partition | null): void {
   lab.links(FABRIC, control => {
     for (const end of link.ends) {

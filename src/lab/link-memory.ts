@@ -1,9 +1,9 @@
-/** Memory beside the cables of a lab: between two stacks, large frames pass in it, and the kernel copies none. */
+/** Shared memory for a lab's links. Large frames between two stacks go through it, without kernel copies. */
 import { FILES_MAX } from '../driver/slots.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import type { LabLink, Topology } from './topology.ts'
 
-/** Links that ever were in a lab and could have memory. */
+/** Maximum links that can have shared memory over a lab's lifetime. */
 const LINKS_MAX = FILES_MAX / 2
 
 /** Whether a stack, or a switch, is at each end of the cable. */
@@ -13,9 +13,10 @@ export function joinsStacks({ nodes }: Topology, { kind, ends }: LabLink): boole
 }
 
 /**
- * Tells a node of the memory that it shares with its neighbours. Each end of a link has a file for what it sends.
- * @param numbers - of links, as the journal counts them
- * @param config - of the node of that name, in a lab whose links carry frames
+ * Adds the memory shared with its neighbours to a node's configuration. Each end of a link has a file for the frames it
+ * sends.
+ * @param numbers - link numbers from the journal
+ * @param config - the node's configuration, in a lab whose links carry frames
  */
 export function withLinkMemory(
   topology: Topology,

@@ -1,4 +1,4 @@
-/** The addresses that a node has now: some come from routers or DHCP servers, others it gave up since a neighbour has them. */
+/** A node's current addresses. Some come from routers or DHCP, and others may have been dropped as duplicates. */
 import { ControlClient } from '../node/control-client.ts'
 import { isReachable } from '../node/live-addresses.ts'
 import { cidrAddress, usualHost } from './addressing.ts'

@@ -13,12 +13,12 @@ import type { ImpairInput } from './schema.ts'
 import { findLink, type LabLink, type LabModule, type LabNode, type Topology } from './topology.ts'
 
 const IMPAIR = 'impair'
-/** Part of the cable: notes instead of large frames are below it. */
+/** The "bypass" module counts as part of the cable. Below it, notes replace the large frames. */
 const BYPASS = 'bypass'
-/** How a node calls its instances of it: the second is `impair#2`. */
+/** Matches the labels of "impair" instances. The second is `impair#2`. */
 const IMPAIR_LABEL = /^impair(?:#\d+)?$/
 
-/** A lab as it is now: with what links were changed to since it came up. */
+/** The topology with all impairment changes made since the lab came up. */
 export function asImpairedNow(topology: Topology, summary: JournalSummary): Topology {
   const links = topology.links.map((link): LabLink => {
     const changed = summary.faults.get(`${IMPAIR_FAULT}${link.name}`)
@@ -28,8 +28,8 @@ export function asImpairedNow(topology: Topology, summary: JournalSummary): Topo
 }
 
 /**
- * Makes a link bad, or differently bad; what it did before no longer holds.
- * @throws StackError `ERR_BAD_CONFIG` for options that are wrong, `ERR_NOT_SUPPORTED` for a link without a stack at its ends
+ * Sets a link's impairment, replacing any previous one.
+ * @throws StackError `ERR_BAD_CONFIG` for invalid options, `ERR_NOT_SUPPORTED` for a link without a stack at its ends
  */
 export async function impairLink(lab: RunningLab, name: string, impair: ImpairInput): Promise<void> {
   parseImpairOptions(impair)
@@ -43,7 +43,7 @@ export async function impairLink(lab: RunningLab, name: string, impair: ImpairIn
   await change(lab, link, impair)
 }
 
-/** Makes a link good, also if its file had it bad. */
+/** Removes a link's impairment, including one set in the lab file. */
 export async function clearImpairment(lab: RunningLab, name: string): Promise<void> {
   await change(lab, lab.link(name), null)
 }
@@ -65,7 +65,9 @@ async function changeStacks(lab: RunningLab, link: LabLink, impair: ImpairInput 
   }
 }
 
-/** On an Ethernet each end has the link for itself. The lab's instance stands lowest, and there may be others above it. */
+/**
+ * Changes the impairment at each end of an Ethernet link. The lab's instance is the lowest; others may sit above it.
+ */
 async function changeEnds(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {
   const { topology } = lab
   const before = findLink(asImpairedNow(topology, lab.summary()), link.name)!
@@ -118,7 +120,7 @@ export async function matchImpairments(
   const { streams } = await client.plumbing()
   const modules =
     streams.find(one => one.name === NODE_LINK)?.instances.filter(one => one.kind === 'module') ?? []
-  // The lab's instances stand lowest on the link, in the order of the topology, below those of the file.
+  // The lab's instances are the lowest on the link, in topology order, below those from the file.
   const selective = countLast(
     modules,
     ({ label, settings }) =>
@@ -135,7 +137,7 @@ export async function matchImpairments(
       })
     return
   }
-  // From below, since labels are numbers: impair#2 is called impair when the first is gone.
+  // Remove from the bottom up, because labels are renumbered: impair#2 becomes impair once the first is gone.
   for (const { label } of [...ours].reverse())
     await client.change({ op: 'remove', stream: NODE_LINK, module: label })
   const above = modules.filter(one => !ours.includes(one)).at(-1)?.label ?? 'head'

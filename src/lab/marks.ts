@@ -1,6 +1,7 @@
 /**
- * How a lab knows what is its own. A link bears the mark as its alias, a namespace as the alias of its loopback, a
- * process in its environment, unless it is in one of the lab's namespaces anyway; the number of a process counts only together with the time at which it started.
+ * Marks that identify a lab's own objects. A link carries the mark as its alias, and a namespace as the alias of its
+ * loopback. A process carries it in its environment, or is recognized by being in one of the lab's namespaces. A
+ * process id is valid only together with its start time.
  */
 
 import { readdirSync, readFileSync } from 'node:fs'
@@ -13,7 +14,7 @@ import type { ProcessRecord } from './journal.ts'
 /** The environment variable that every process of a lab has, and hands on to its children. */
 export const MARK_VARIABLE = 'PUTNEXT_LAB'
 
-/** @param id - made anew each time a lab is brought up */
+/** @param id - generated anew each time a lab is brought up */
 export function labMark(lab: string, id: string): string {
   return `putnext:${lab}:${id}`
 }
@@ -31,13 +32,13 @@ function startTimeOf(pid: number): string | null {
   return statFields(pid)?.[19] ?? null
 }
 
-/** A zombie has ended. */
+/** Whether the recorded process is still running. A zombie counts as ended. */
 export function isAlive(record: ProcessRecord): boolean {
   const fields = statFields(record.pid)
   return fields !== null && fields[19] === record.startTime && fields[0] !== 'Z' && fields[0] !== 'X'
 }
 
-/** Stopped by a signal. */
+/** Whether the recorded process is stopped by a signal. */
 export function isPaused(record: ProcessRecord): boolean {
   const fields = statFields(record.pid)
   return fields !== null && fields[19] === record.startTime && fields[0] === 'T'
@@ -48,7 +49,7 @@ export function recordOf(pid: number): ProcessRecord | null {
   return startTime === null ? null : { pid, startTime }
 }
 
-/** This process and those it was started by. */
+/** This process and its ancestors. */
 function ownFamily(): Set<number> {
   const family = new Set<number>()
   for (let pid = process.pid; pid > 1 && !family.has(pid); ) {
@@ -58,7 +59,7 @@ function ownFamily(): Set<number> {
   return family
 }
 
-/** Living processes, except this one and its ancestors; those of others stay unseen. */
+/** Lists live processes that match, except this one and its ancestors. Other users' processes are not visible. */
 function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
   const spared = ownFamily()
   return readdirSync('/proc')
@@ -74,21 +75,22 @@ export function markedProcesses(mark: string): ProcessRecord[] {
   return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
 }
 
-/** The number of the node's process that a process is the guard of; null if it is no guard. */
+/** The process id of the node that this process guards. Null if it is not a guard. */
 export function guardedBy({ pid }: ProcessRecord): number | null {
   const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${GUARD_VARIABLE}=`))
   return entry === undefined ? null : Number(entry.slice(GUARD_VARIABLE.length + 1))
 }
 
 /**
- * Servers such as sshd write their title over their environment, and with it the mark; the namespace that they are in stays.
+ * Finds processes by namespace, because servers such as sshd overwrite their environment, and the mark, with their
+ * title.
  * @param namespaces - identities, see `namespaceIdentity`
  */
 export function processesInside(namespaces: ReadonlySet<string>): ProcessRecord[] {
   return namespaces.size === 0 ? [] : processesThat(pid => namespaces.has(namespaceOf(pid) ?? ''))
 }
 
-/** Sends a signal to that process, and to no other that has its number now. */
+/** Signals the recorded process, but never another one that has reused its id. */
 export function signalProcess(record: ProcessRecord, signal: NodeJS.Signals): boolean {
   if (!isAlive(record)) return false
   try {
@@ -100,19 +102,19 @@ export function signalProcess(record: ProcessRecord, signal: NodeJS.Signals): bo
 }
 
 const POLL_MS = 10
-/** For a process that was killed to be gone. */
+/** Time in ms to wait for a killed process to disappear. */
 const KILLED_MS = 3_000
 
 /**
- * Ends processes: asks first, then insists.
- * @param list - asked anew each time, so that what they start meanwhile ends too
- * @returns those that are still there, which are not ours to end
+ * Ends processes with SIGTERM, then SIGKILL.
+ * @param list - called repeatedly, so that children started meanwhile are ended too
+ * @returns the survivors, which we are not permitted to end
  */
 export async function endProcesses(
   list: () => readonly ProcessRecord[],
   patienceMs = 2_000,
 ): Promise<ProcessRecord[]> {
-  /** When, by the number of the process. */
+  /** When SIGTERM was sent, by process id. */
   const asked = new Map<number, number>()
   for (;;) {
     const left = list()
@@ -126,7 +128,7 @@ export async function endProcesses(
       if (waited >= patienceMs) signalProcess(record, 'SIGKILL')
       else if (since === undefined) {
         signalProcess(record, 'SIGTERM')
-        // A paused process takes the signal only when it runs again.
+        // A paused process handles SIGTERM only once it is resumed.
         signalProcess(record, 'SIGCONT')
       }
     }

@@ -1,4 +1,4 @@
-/** Files of a user's own that nodes of a lab load: whether they do load is known before anything stops for them. */
+/** Checks that the user's module files load, before any node is stopped for them. */
 
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../node/check-modules.ts'
@@ -9,9 +9,10 @@ import { type LabModule, type LabNode, linksOf, type Topology } from './topology
 const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : Object.keys(push)[0]!)
 
 /**
- * Loads the files into this process, each once.
- * @param nodes - those of the lab that are to start
- * @throws StackError `ERR_BAD_CONFIG` of the first that does not load, with its line; `ERR_NOT_FOUND` for a module that no file has
+ * Loads each file once into this process.
+ * @param nodes - the nodes that will be started
+ * @throws StackError `ERR_BAD_CONFIG` with the line for the first file that fails to load; `ERR_NOT_FOUND` for a module
+ * that is in no file
  */
 export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
   for (const node of nodes) {
@@ -20,7 +21,7 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
       ...Object.values(node.autopush ?? {}).flat(),
       ...linksOf(topology, node.name).flatMap(({ modules = [] }) => modules),
     ].map(push => ({ module: fileOf(push) }))
-    // A lab file that was read has whole paths; all else are names.
+    // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux') await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/')
   }
   for (const file of new Set(nodes.flatMap(serviceFiles).filter(isAbsolute))) await importFile(file, '/')

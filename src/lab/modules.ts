@@ -1,4 +1,4 @@
-/** Modules of a user's own in a lab file: their files are found once, so that each node finds them again whenever it starts. */
+/** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { StackError } from '../base/errors.ts'
 import { registerBuiltinModules } from '../node/builtin-modules.ts'
@@ -35,8 +35,8 @@ function attemptInto(complaints: Complaint[]) {
 }
 
 /**
- * The links of a file, with the files of their modules.
- * @param directory - what paths are relative to
+ * Returns a lab file's links with their module files resolved.
+ * @param directory - base for relative paths
  */
 export function placeLinkModules(
   input: LabInput,
@@ -56,8 +56,8 @@ export function placeLinkModules(
 }
 
 /**
- * @param nodes - of the lab, without what the file says of all nodes
- * @param directory - what paths are relative to
+ * @param nodes - the lab's nodes, without the file's settings for all nodes
+ * @param directory - base for relative paths
  */
 export function placeModules(input: LabInput, nodes: readonly LabNode[], directory: string): PlacedModules {
   const complaints: Complaint[] = []
@@ -95,7 +95,7 @@ function fileOf(name: string, directory: string): string {
   return file
 }
 
-/** @param loads - whether files are loaded that may have a module of any name */
+/** @param loads - whether the node loads files that could define a module of any name */
 function placed(push: LabModule, directory: string, loads: boolean): LabModule {
   const [name, ...more] = typeof push === 'string' ? [push] : Object.keys(push)
   // Anything but the push of a single module is reported when the node's file is checked.

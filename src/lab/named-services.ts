@@ -1,9 +1,9 @@
-/** Services of a lab that are found by name: `lab up` waits until they are. */
+/** Makes `lab up` wait until a lab's named services can be found by name. */
 import { ControlClient } from '../node/control-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import type { LabNode } from './topology.ts'
 
-/** For a store that does not answer. */
+/** Timeout in ms for a store that does not answer. */
 const STORE_MS = 5_000
 
 /** @param nodes - running nodes, whose stores' nodes run too. One that fails or is late does not hold up the others. */

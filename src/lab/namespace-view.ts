@@ -1,6 +1,7 @@
 /**
- * Programs in a node's namespace see that node's devices in /sys, and the files of /etc/netns/NAMESPACE in /etc, as under
- * `ip netns exec`; and they know the lab's nodes and their own name, and ask that node's DNS servers. So the program gets a mount and a UTS namespace of its own.
+ * Gives a program in a node's namespace its own mount and UTS namespaces. As under `ip netns exec`, it sees the node's
+ * devices in /sys and the files of /etc/netns/NAMESPACE in /etc. It also gets the node's host name, the lab's node
+ * names and the node's DNS servers.
  * @see ip-netns(8), mount_namespaces(7)
  */
 import { existsSync } from 'node:fs'
@@ -8,8 +9,8 @@ import { findProgram } from '../host/privilege.ts'
 import { namespaceName } from './topology.ts'
 
 /**
- * `$0` is the namespace's name, then come the node's name, its hosts, its name servers, and the program. A /sys that cannot be mounted anew would show the machine's devices, and
- * what is written there would change them: then an empty directory is better.
+ * Arguments: `$0` is the namespace's name, followed by the node's name, its hosts, its name servers and the program. If
+ * /sys cannot be remounted, an empty directory covers it, or the program could see and change the machine's devices.
  */
 const SCRIPT = `(echo "$1" > /proc/sys/kernel/hostname) 2>/dev/null
 if [ -e "$2" ]; then mount --bind "$2" /etc/hosts; fi
@@ -25,9 +26,9 @@ exec "$@"`
 export interface Seen {
   readonly lab: string
   readonly node: string
-  /** A file in the place of /etc/hosts. */
+  /** File that replaces /etc/hosts. */
   readonly hosts: string
-  /** The same of /etc/resolv.conf; need not be there. */
+  /** File that replaces /etc/resolv.conf. Need not exist. */
   readonly resolv: string
 }
 

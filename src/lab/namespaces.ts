@@ -23,7 +23,7 @@ import { FABRIC, namespaceName, type Topology } from './topology.ts'
 /** Where a lab's namespaces are and how they are marked. */
 export interface NamespaceSite {
   readonly shim: Shim
-  /** `/run/netns`, or a folder of one's own inside a user namespace. */
+  /** `/run/netns`, or a private folder inside a user namespace. */
   readonly directory: string
   readonly mark: string
 }
@@ -41,11 +41,11 @@ const SETTINGS: readonly (readonly [string, number])[] = [
   // Without this a link that goes down loses its IPv6 addresses, and `lab fault` takes links down.
   ['net.ipv6.conf.all.keep_addr_on_down', 1],
   ['net.ipv6.conf.default.keep_addr_on_down', 1],
-  // No link-local address by itself: the kernel would send its solicitations and reports into each TUN.
+  // Disable automatic link-local addresses, or the kernel would send solicitations and reports into each TUN.
   ['net.ipv6.conf.default.addr_gen_mode', 1],
 ]
 
-/** A kernel may have no IPv6, or an old one: some of these settings, or all, are missing then without harm. */
+/** Settings that may safely be missing, on a kernel that is old or has no IPv6. */
 const OPTIONAL = /^net\.ipv6\./
 
 export function using<T>(site: NamespaceSite, name: string, act: (control: LinkControl) => T): T {
@@ -149,10 +149,13 @@ function makePort(site: NamespaceSite, journal: Journal, piece: PieceOf<'port'>)
   finishEnd(site, end)
 }
 
-/** On an Ethernet a stack has the addresses. The kernel has only the device, and says nothing there. */
+/**
+ * Configures one end of a cable. On an Ethernet the stack has the addresses, and the kernel has only the device and
+ * sends nothing.
+ */
 function finishEnd(site: NamespaceSite, end: CableEnd): void {
   const { namespace, interface: device, addresses, isSilent } = end
-  // A kernel that speaks there does need its link-local address: it asks neighbours from it for packets that come from elsewhere.
+  // A kernel that uses the link needs a link-local address, as the source of solicitations for packets from elsewhere.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
   // A stack at the other end has a packet socket, which cannot receive super-packets of SCTP.
@@ -186,7 +189,7 @@ function makePiece(site: NamespaceSite, journal: Journal, piece: LabPiece): void
   journal.write({ kind: 'made', piece })
 }
 
-/** The namespaces of a lab, the fabric only if something needs it. */
+/** The namespaces of a lab. Includes the fabric only if a segment needs it. */
 export function namespacesOf(topology: Topology): string[] {
   const names = topology.nodes.map(node => namespaceName(topology.name, node.name))
   const needsFabric = topology.links.some(link => link.kind === 'segment')
@@ -224,7 +227,7 @@ export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
   signal?.throwIfAborted()
 }
 
-/** Removes a piece that may be gone already. The processes in a namespace have to have ended. */
+/** Removes a piece, if it still exists. A namespace's processes must have ended first. */
 export function removePiece(site: NamespaceSite, piece: LabPiece): void {
   if (piece.kind === 'namespace') removeNamespace(site, piece.name)
   else if (piece.kind === 'pair') removeLink(site, piece.ends[0]!.namespace, piece.ends[0]!.interface)
@@ -255,7 +258,7 @@ function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
   }
 }
 
-/** @returns the identities of those that are there and bear the lab's mark */
+/** @returns the identities of the named namespaces that exist and carry the lab's mark */
 export function ownNamespaces(site: NamespaceSite, names: readonly string[]): ReadonlySet<string> {
   const own = names.filter(name => ownerOf(site, name) === 'ours')
   return new Set(own.flatMap(name => namespaceIdentity(netnsPath(name, site.directory)) ?? []))

@@ -14,7 +14,7 @@ import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
 import { nodeConfigOf } from './node-file.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
 
-/** The keys of a node file that a lab file hands on, and what the lab calls them. */
+/** Maps the node file keys that come from a lab file to their names in the lab file. */
 const HANDED_ON: readonly (readonly [RegExp, string])[] = [
   [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
   [/^links\[0\]\.mtu$/, 'mtu'],
@@ -22,10 +22,10 @@ const HANDED_ON: readonly (readonly [RegExp, string])[] = [
 ]
 
 const SOCKETS = { control: 'control', ipc: 'ipc' }
-/** Routes that a stack has before any are set: of its loopback. */
+/** Number of routes that a stack starts with, for its loopback. */
 const LOOPBACK_ROUTES = 2
 
-/** @returns complaints about all nodes that have a stack of their own, which in one process are all */
+/** @returns complaints about every node that has its own stack, which in a single-process lab is every node */
 export function checkNodes(topology: Topology): Complaint[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
@@ -39,7 +39,7 @@ export function checkNodes(topology: Topology): Complaint[] {
   })
 }
 
-/** One link of a node is its own address. */
+/** Maximum wires per node. One link is reserved for the node's own address. */
 const WIRES_MAX = LINKS_MAX - 1
 
 function checkWires(topology: Topology, node: LabNode): Complaint | null {
@@ -51,7 +51,7 @@ function checkWires(topology: Topology, node: LabNode): Complaint | null {
   return { path: ['nodes', node.name], message }
 }
 
-/** A node in a namespace reads its file, whose modules list the addresses behind each link that is impaired. */
+/** Also checks the node file's size, since its modules list every address behind each impaired link. */
 function checkedFile(input: NodeConfigInput): NodeConfig {
   const config = checkNodeConfig(input)
   if (config.links[0]!.modules.length > 0 && JSON.stringify(input, null, 2).length > TEXT_BYTES_MAX)
@@ -95,7 +95,7 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
   }
 }
 
-/** Options of modules that come from files are checked when they are pushed: by the modules. */
+/** Checks only "impair" options. Modules from files check their own options when they are pushed. */
 function checkModules({ autopush }: NodeConfig, nodePath: readonly string[]): Complaint[] {
   return Object.values(autopush)
     .flat()

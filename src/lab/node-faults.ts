@@ -1,4 +1,4 @@
-/** Nodes killed, started, paused and continued while a lab runs. */
+/** Kills, starts, pauses and resumes the nodes of a running lab. */
 import { StackError } from '../base/errors.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
@@ -18,8 +18,8 @@ function running(lab: RunningLab, node: LabNode): ProcessRecord {
 }
 
 /**
- * Ends a node in order, or as a crash of its process does: then its guard resets its connections.
- * @param orderly - SIGTERM, and SIGKILL after two seconds
+ * Ends a node gracefully, or like a crash, after which its guard resets its connections.
+ * @param orderly - send SIGTERM first, and SIGKILL after two seconds
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
   const node = lab.stackNode(name)
@@ -32,14 +32,14 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
   const node = lab.stackNode(name)
   const record = running(lab, node)
-  // A node that runs would replace its guard.
+  // Stop the node first, or it would replace its killed guard.
   signalProcess(record, 'SIGSTOP')
   const guards = markedProcesses(lab.place.site.mark).filter(one => guardedBy(one) === record.pid)
   await endProcesses(() => guards.filter(isAlive), 0)
   await killNode(lab, name)
 }
 
-/** Starts a node that has ended, with its configuration of before. */
+/** Restarts an ended node with its previous configuration. */
 export async function startAgain(
   lab: RunningLab,
   name: string,

@@ -15,7 +15,7 @@ function asModules(impairments: readonly ImpairModule[]): ModuleInput[] {
   return impairments.map(({ options }) => ({ impair: options }))
 }
 
-/** Everything beyond the own subnet is behind the kernel's side of the device. */
+/** Default routes through the kernel's side of the device. */
 function defaultRoutes(node: LabNode): { to: string; via: string; link: string }[] {
   return node.kernel.map(address => ({
     to: familyOf(address) === 4 ? '0.0.0.0/0' : '::/0',
@@ -24,7 +24,7 @@ function defaultRoutes(node: LabNode): { to: string; via: string; link: string }
   }))
 }
 
-/** The seed of a node: another for each, the same each time. */
+/** A node's seed, which is distinct per node and stable across runs. */
 export function nodeSeed(topology: Topology, node: LabNode): number {
   return (topology.seed * 1_000 + topology.nodes.indexOf(node)) % Number.MAX_SAFE_INTEGER
 }

@@ -33,7 +33,7 @@ export interface LabPlace {
   readonly memories: ReadonlyMap<string, number>
 }
 
-/** Spawns in a namespace: a new process is in the namespace of the thread that makes it. */
+/** Spawns a process in a namespace, which it inherits from the spawning thread. */
 export function spawnInside(
   place: LabPlace,
   node: string,
@@ -47,7 +47,7 @@ export function spawnInside(
   return insideNamespace(site.shim, path, () => spawn(command, args, { ...options, env }))
 }
 
-/** @returns what is in it */
+/** @returns the configuration that was written */
 export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
   const config = configOf(place, node)
   // JSON is YAML, too.
@@ -71,7 +71,7 @@ function describeEnd(code: number | null, signal: NodeJS.Signals | null): string
   return signal === null ? `exit code ${code}` : `signal ${signal}`
 }
 
-/** Inherited descriptors come behind those that every process has. */
+/** First descriptor after stdin, stdout and stderr. */
 const FIRST_INHERITED = 3
 const publishing = (published: HostPorts['published']): string[] =>
   published.flatMap(({ to }, i) => ['--publish', `${FIRST_INHERITED + i}:${to}`])
@@ -86,8 +86,8 @@ function configOf({ directory, topology, memories }: LabPlace, node: LabNode): N
 }
 
 /**
- * Starts the process of a stack node. It goes on when this process ends.
- * @param published - of `openHostPorts`
+ * Starts a stack node's process, which outlives this one.
+ * @param published - sockets from `openHostPorts`
  * @throws StackError `ERR_HOST` if it cannot be started
  */
 export function startNode(
@@ -100,7 +100,7 @@ export function startNode(
   // A killed node leaves its socket files behind, with nothing listening.
   for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
   writeNodeFile(place, node)
-  // Services of a user's own import the package: they and the node have to have the same one.
+  // User services import the package, so the node must run unbundled to share the same copy.
   const main = serviceFiles(node).length > 0 ? compiledFile('cli/main.js') : nodeProgram()
   journal.write({ kind: 'process', node: node.name })
   withholdDescriptors()
@@ -135,7 +135,7 @@ export function startNode(
   return { record, ended: () => end }
 }
 
-/** The last lines that a node said, for an error's message. */
+/** The last lines of a node's log, for an error message. */
 export function logTail(directory: LabDirectory, node: string): string {
   try {
     return readFileSync(directory.log(node), 'utf8').trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')
@@ -145,7 +145,7 @@ export function logTail(directory: LabDirectory, node: string): string {
 }
 
 /**
- * Runs the commands of a kernel host, one after the other, their output into its log.
+ * Runs a kernel host's commands in order, writing their output to its log.
  * @throws StackError `ERR_HOST` at the first that fails
  */
 export async function runCommands(place: LabPlace, node: LabNode, signal?: AbortSignal): Promise<void> {

@@ -7,13 +7,13 @@ const BUNDLE = 'bundle'
 
 let found: string | undefined
 
-/** `putnext`, from the bundle that `scripts/setup` makes if that is up to date: a node starts in half of the time then. */
+/** Path of `putnext`. Prefers the bundle from `scripts/setup` if it is up to date, which halves a node's start time. */
 export function nodeProgram(): string {
   found ??= newestProgram(join(compiledFile('cli/main.js'), '../..'))
   return found
 }
 
-/** @param dist - the folder of what is compiled */
+/** @param dist - the folder of compiled files */
 export function newestProgram(dist: string): string {
   const bundled = join(dist, BUNDLE, 'main.js')
   const made = statSync(bundled, { throwIfNoEntry: false })?.mtimeMs

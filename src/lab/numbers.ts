@@ -1,6 +1,6 @@
 /**
- * Numbers that a lab file leaves to us: of subnets in their pools, hosts in their subnets, interfaces of nodes. In order, as the file names what they are for; but
- * what a running lab has keeps its numbers when something is added in the middle.
+ * Assigns the numbers that a lab file omits: subnets in pools, hosts in subnets, and interfaces of nodes. They follow
+ * the order of the file, but a running lab keeps its numbers when something is inserted in the middle.
  */
 
 /** Numbers by category and name: `{ nodes: { n1: 1, n2: 2 } }`. */
@@ -18,7 +18,7 @@ export class Numbers {
   readonly given: Record<string, Record<string, number>> = {}
   private readonly kept: GivenNumbers
   private readonly taken = new Map<string, Set<number>>()
-  /** Below it, no number is free any more. */
+  /** Per pool, the lowest number that may still be free. */
   private readonly next = new Map<string, number>()
 
   /** @param kept - numbers that are in use, and are not given out again */

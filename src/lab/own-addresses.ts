@@ -14,7 +14,10 @@ export const linkAddresses = (topology: Topology, name: string): string[] =>
       .map(end => `${end.interface} ${cidrAddress(end.addresses[0]!)}`),
   )
 
-/** For people. Without Ethernet, the links of a stack's namespace are the kernel's. */
+/**
+ * A node's addresses for display. Without Ethernet, the links in a stack's namespace belong to the kernel and are
+ * omitted.
+ */
 export function addressesOf(topology: Topology, node: LabNode): string[] {
   const hasLinks = topology.ethernet === true || node.kind === 'linux'
   return [...ownAddresses(node).map(cidrAddress), ...(hasLinks ? linkAddresses(topology, node.name) : [])]

@@ -1,18 +1,18 @@
-/** A lab that falls into parts. */
+/** Network partitions of a lab. */
 import { StackError } from '../base/errors.ts'
 import type { Topology } from './topology.ts'
 
 /** Groups of nodes that cannot reach each other; nodes within a group can. */
 export type Partition = readonly (readonly string[])[]
 
-/** Which group a node is in: nodes that are not named are one more group together. */
+/** The index of a node's group. All unlisted nodes form one extra group. */
 export function groupOf(partition: Partition | null, node: string): number {
   if (partition === null) return 0
   const index = partition.findIndex(group => group.includes(node))
   return index < 0 ? partition.length : index
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` for groups that overlap or leave nothing apart */
+/** @throws StackError `ERR_BAD_ARGUMENT` if the groups overlap or separate no nodes */
 export function checkPartition(topology: Topology, groups: Partition): void {
   const named = groups.flat()
   const twice = named.find((name, i) => named.indexOf(name) !== i)

@@ -11,7 +11,7 @@ import { FABRIC, type LabLink, type LabNode, type LinkEnd, namespaceName, type T
 
 export interface CableEnd extends LinkEnd {
   readonly namespace: string
-  /** A stack speaks there, and the kernel says nothing. */
+  /** A stack uses this end, and the kernel sends nothing on it. */
   readonly isSilent: boolean
   /** Whether the node is a kernel host. */
   readonly isHost: boolean
@@ -45,13 +45,13 @@ export type LabPiece =
       readonly kind: 'pair'
       readonly name: string
       readonly ends: readonly CableEnd[]
-      /** Large frames pass beside it. */
+      /** Large frames bypass the cable through shared memory. */
       readonly hasMemory: boolean
     })
 
 export const pieceKey = ({ kind, name }: LabPiece): string => `${kind} ${name}`
 
-/** The pieces that one goes with. */
+/** The pieces that `piece` depends on. */
 function needsOf(piece: LabPiece): string[] {
   switch (piece.kind) {
     case 'namespace':
@@ -122,14 +122,14 @@ export function piecesOf(topology: Topology): LabPiece[] {
 
 export interface Difference {
   readonly stay: ReadonlySet<string>
-  /** The last one first. */
+  /** Pieces to remove, in reverse order of creation. */
   readonly gone: readonly LabPiece[]
   readonly missing: readonly LabPiece[]
 }
 
 /**
- * @param there - by their keys, in the order in which they were made
- * @param isSound - false for what has to be made again in any case
+ * @param there - existing pieces by key, in order of creation
+ * @param isSound - returns false for a piece that must be recreated in any case
  */
 export function differenceOf(
   there: ReadonlyMap<string, LabPiece>,

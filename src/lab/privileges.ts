@@ -18,7 +18,7 @@ const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
 type Access =
   /** This process may make namespaces and devices. */
   | { readonly way: 'direct' }
-  /** It may do so in a user namespace of its own. */
+  /** This process may create them inside its own user namespace. */
   | { readonly way: 'user-namespace' }
   | { readonly way: 'none'; readonly missing: string; readonly remedy: string }
 
@@ -54,7 +54,7 @@ export function judgeAccess(
   return { way: 'user-namespace' }
 }
 
-/** @throws StackError `ERR_PERMISSION` with what is missing and what helps */
+/** @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy */
 export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> {
   const programs = {
     unshare: findProgram(['unshare']) !== null,
@@ -73,7 +73,7 @@ export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
 }
 
 /**
- * Runs this very command once more with other words in front of it, its streams passed on.
+ * Re-runs this command with `before` as a prefix, passing its streams through.
  * @returns its exit code
  */
 function runAgain(before: readonly string[], signal: AbortSignal): Promise<number> {
@@ -113,6 +113,6 @@ export function runInLab(lab: string, signal: AbortSignal): Promise<number> | nu
     })
   }
   const enter = ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', '--']
-  // Entering a mount namespace leaves one at its root.
+  // Entering a mount namespace changes to its root directory, so change back.
   return runAgain([...enter, 'sh', '-c', 'cd "$0" && exec "$@"', process.cwd()], signal)
 }

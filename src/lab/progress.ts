@@ -3,11 +3,11 @@
  * it waits for.
  */
 
-/** Up to here each node has a line of its own. */
+/** Largest lab in which each node gets its own progress line. */
 const SMALL_LAB = 12
-/** A count comes no more often than this. */
+/** Minimum interval between count updates, in ms. */
 const COUNT_EVERY_MS = 1_000
-/** Silence lasts no longer than this. */
+/** Longest time without any output, in ms. */
 const SILENCE_MS = 5_000
 const NAMED_MAX = 4
 
@@ -15,12 +15,12 @@ export class LabProgress {
   private readonly total: number
   private readonly say: (text: string) => void
   private readonly now: () => number
-  /** By node: what is waited for, in the order of its beginning. */
+  /** Description of each node's pending step, in start order. */
   private readonly waiting = new Map<string, string>()
   private done = 0
   private saidAt: number
 
-  /** @param now - milliseconds */
+  /** @param now - returns the time in milliseconds */
   constructor(total: number, say: (text: string) => void, now: () => number = () => performance.now()) {
     this.total = total
     this.say = say
@@ -37,12 +37,12 @@ export class LabProgress {
     return `${this.done} of ${this.total} nodes answer`
   }
 
-  /** @param what - as `n1 to answer` */
+  /** @param what - the awaited step, such as `n1 to answer` */
   begin(node: string, what: string): void {
     this.waiting.set(node, what)
   }
 
-  /** @param text - said of this node in a small lab */
+  /** @param text - the line printed for this node in a small lab */
   ready(node: string, text: string): void {
     this.waiting.delete(node)
     this.done++
@@ -50,7 +50,7 @@ export class LabProgress {
     else if (this.done === this.total || this.now() - this.saidAt >= COUNT_EVERY_MS) this.report(this.count)
   }
 
-  /** To be called now and then. */
+  /** Reports the pending nodes after a long silence. Call it periodically. */
   tick(): void {
     if (this.now() - this.saidAt < SILENCE_MS || this.waiting.size === 0) return
     const named = [...this.waiting.values()].slice(0, NAMED_MAX)

@@ -15,7 +15,7 @@ const SETTLE_MS = 50
 /** Why a lab is pruned, or left alone. */
 type LabCondition = 'whole' | 'coming up' | 'half made' | 'damaged'
 
-/** A node that was killed through `lab fault` is as its user wants it; any other that has ended is damage. */
+/** Classifies a lab. A node killed by `lab fault` is intentional; any other ended node makes the lab damaged. */
 export function conditionOf(directory: LabDirectory, summary: JournalSummary): LabCondition {
   if (!summary.up) return summary.owner !== null && isAlive(summary.owner) ? 'coming up' : 'half made'
   if (summary.changer !== null && isAlive(summary.changer)) return 'coming up'
@@ -38,20 +38,20 @@ export interface PrunedLab {
   readonly condition: LabCondition
   /** Null for a lab that was left alone. */
   readonly removal: Removal | null
-  /** Why it could not be removed, '' if it was. */
+  /** Why the lab could not be removed, or '' on success. */
   readonly error: string
 }
 
 export interface PruneOptions {
   readonly shim: Shim | null
   readonly state?: string
-  /** Healthy labs too. */
+  /** Also remove healthy labs. */
   readonly all?: boolean
-  /** Told what is waited for. */
+  /** Receives messages about long waits. */
   readonly say?: (text: string) => void
 }
 
-/** One lab that cannot be removed does not keep the others from it. */
+/** Prunes labs. A failure to remove one does not stop the others. */
 export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
   // A process that was just killed may not have ended yet, and would seem alive.
   await delay(SETTLE_MS)

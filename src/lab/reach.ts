@@ -10,7 +10,7 @@ import type { Shim } from '../host/shim.ts'
 const PROBE_PORT = 33_434
 const RETRY_MS = 50
 
-/** A socket stays in the namespace that it was made in, so it has to be made before this returns: nothing is looked up. */
+/** Creates the socket synchronously, without a lookup, so that it belongs to the current namespace. */
 function openProbe(address: string): Socket {
   const family = address.includes(':') ? 6 : 4
   const socket = createSocket({
@@ -18,7 +18,7 @@ function openProbe(address: string): Socket {
     lookup: (host, _options, found) => found(null, host, family),
   })
   socket.bind({ port: 0, exclusive: true })
-  // Throws if there is no socket yet.
+  // Throws if the socket was not created synchronously.
   socket.address()
   return socket
 }
@@ -31,7 +31,7 @@ interface Question {
   readonly signal: AbortSignal | undefined
 }
 
-/** @returns milliseconds since the last question, null without an answer */
+/** @returns milliseconds since the last probe was sent, or null without an answer */
 function answerTo(socket: Socket, question: Question): Promise<number | null> {
   const { address, deadlineMs, repeats, signal } = question
   return new Promise(resolve => {
@@ -72,7 +72,11 @@ function askAll(
   return Promise.all(sockets.map((socket, i) => answerTo(socket, { ...question, address: addresses[i]! })))
 }
 
-/** Asks each address once. @param namespace - path @returns milliseconds, null without an answer */
+/**
+ * Probes each address once.
+ * @param namespace - path of the namespace
+ * @returns round-trip times in milliseconds, null where no answer came
+ */
 export function timesTo(
   shim: Shim,
   namespace: string,
@@ -85,9 +89,9 @@ export function timesTo(
 }
 
 /**
- * Asks until there is an answer.
- * @param namespace - path
- * @returns those that did not answer in time
+ * Probes each address until it answers.
+ * @param namespace - path of the namespace
+ * @returns the addresses that did not answer in time
  */
 export async function findUnreachable(
   shim: Shim,

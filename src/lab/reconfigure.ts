@@ -19,9 +19,11 @@ import { bringUp, type UpOptions } from './up.ts'
 import { forThisKernel } from './without-ipv6.ts'
 
 /**
- * If it fails or is interrupted, the lab stays half way, and its status says what there is: the same call goes on from there.
- * @returns `up` if it came up anew as a whole, `changed` if only some nodes or links did, `already` if there was nothing to do
- * @throws StackError `ERR_BUSY` if another command changes the lab or a node is paused, and as {@link bringUp}
+ * After a failure or interruption the lab stays partly changed, as its status shows. Calling this again resumes the
+ * change.
+ * @returns `up` if the whole lab was brought up anew, `changed` if only some nodes or links were, `already` if there
+ * was nothing to do
+ * @throws StackError `ERR_BUSY` if another command is changing the lab or a node is paused, and as {@link bringUp}
  */
 export async function reconfigure(
   asked: Topology,

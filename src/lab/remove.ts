@@ -1,4 +1,4 @@
-/** Takes a lab away, however much of it is there: what the journal names, if it bears the lab's mark. */
+/** Removes a lab, complete or not: every object in its journal that carries the lab's mark. */
 import { realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { StackError } from '../base/errors.ts'
@@ -49,7 +49,9 @@ function nextToEnd(
   return [inTurn(0), inTurn(1), others, living].find(group => group.length > 0) ?? []
 }
 
-/** Only the holder of a user namespace, and what else is in there, sees the lab's namespaces under their names. */
+/**
+ * Finds a lab's namespaces through the holder process, since their names are visible only inside its user namespace.
+ */
 function namespacesThrough(
   holder: ProcessRecord,
   directory: LabDirectory,
@@ -78,7 +80,7 @@ export async function removeLab(
 ): Promise<Removal> {
   const { lab } = directory
   const summary = summarize(readJournal(directory.journal))
-  // Seen from outside of its user namespace, a lab's namespaces are empty files: they end with their processes.
+  // From outside the user namespace, a lab's namespaces look like empty files. They disappear with their processes.
   const outside = summary.holder !== null && !isInside()
   const site = outside ? null : siteOf(directory, summary, shim)
   const namespaces = new Set(

@@ -8,7 +8,7 @@
  */
 import { type NumberedPrefix, numberPrefix, prefixStart, prefixText } from './addressing.ts'
 
-/** Somewhere to go: a prefix that overlaps no other. */
+/** A destination prefix that overlaps no other. */
 export interface RouteDestination {
   readonly prefix: string
 }
@@ -22,7 +22,7 @@ interface Branch {
 }
 
 export class RouteTree<D extends RouteDestination> {
-  /** In the order of their addresses, family by family. */
+  /** Destinations sorted by family, then by address. */
   private readonly destinations: readonly D[]
   private readonly roots: readonly Branch[]
 
@@ -43,9 +43,7 @@ export class RouteTree<D extends RouteDestination> {
     this.roots = parts.flatMap(([first, end]) => (first === end ? [] : [branch(ranges, first!, end!)]))
   }
 
-  /**
-   * @param wayTo - the link to a destination; null for one of one's own, or one that is not reached: no route covers it
-   */
+  /** @param wayTo - returns the link to a destination, or null if it is local or unreachable and must get no route */
   routes(wayTo: (destination: D) => string | null): { to: string; link: string }[] {
     const ways = this.destinations.map(wayTo)
     const withoutBefore = [0]
@@ -68,7 +66,7 @@ function branch(ranges: readonly NumberedPrefix[], first: number, end: number): 
   const { bits } = low
   const different = low.start ^ ranges[end - 1]!.start
   const length = bits - different.toString(2).length
-  // The first bit in which they differ parts them.
+  // Split at the first bit in which the addresses differ.
   const start = prefixStart(low.start, bits, length)
   const border = start + (1n << BigInt(bits - length - 1))
   let middle = first

@@ -10,7 +10,7 @@ export interface Hop {
   readonly node: string
 }
 
-/** For each other node that can be reached: the hops on the way, the last of which is the node itself. */
+/** For each reachable node, the hops of the path to it. The last hop is that node. */
 type Paths = ReadonlyMap<string, readonly Hop[]>
 
 /** A route of a namespace. */
@@ -21,8 +21,8 @@ export interface PlannedRoute {
 }
 
 /**
- * Fewest links win; between equals, the link that stands first in the file. Nodes that do not forward are only at the end of a path.
- * @param usable - which links count; all by default
+ * Finds shortest paths. Ties go to the link listed first in the file. A node that does not forward can only end a path.
+ * @param usable - selects the links to use; all by default
  */
 export function pathsFrom(
   topology: Topology,
@@ -60,7 +60,7 @@ export function prefixesOf(node: LabNode): readonly string[] {
   return prefixes
 }
 
-/** Every node asks for those of every other. */
+/** Cache of each node's prefixes, since every node needs those of every other. */
 const prefixesMade = new WeakMap<LabNode, readonly string[]>()
 
 function route(start: LabNode, first: Hop, to: string): PlannedRoute[] {
@@ -91,7 +91,10 @@ export function routesOf(lab: Topology, start: LabNode): PlannedRoute[] {
   return [...toNodes, ...toLinks, ...(out === undefined ? [] : route(start, out, '0.0.0.0/0'))]
 }
 
-/** A link's subnet is behind the nearest of its ends that forward. Without any, only that end itself is reached there. */
+/**
+ * The first hop towards a link's subnet, through its nearest forwarding end. If no end forwards, only that end itself
+ * is reachable.
+ */
 function firstHopTowards(paths: Paths, link: LabLink, deadEnds: ReadonlySet<string>): Hop | undefined {
   const ways = link.ends.flatMap(end => {
     const path = paths.get(end.node)

@@ -1,4 +1,4 @@
-/** A lab that is up in namespaces, found by its name: its journal, its place, what state it is in. */
+/** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
 import { StackError } from '../base/errors.ts'
 import { LinkControl } from '../host/links.ts'
 import { netnsPath } from '../host/namespace.ts'
@@ -25,8 +25,8 @@ export class RunningLab {
   private readonly id: string
 
   /**
-   * @param state - the state directory, if not the usual one
-   * @throws StackError `ERR_NOT_FOUND` if no such lab is there, `ERR_BUSY` if it is not up yet or only half there
+   * @param state - overrides the state directory
+   * @throws StackError `ERR_NOT_FOUND` if there is no such lab, `ERR_BUSY` if it is not completely up
    */
   constructor(name: string, shim: Shim, state?: string) {
     this.directory = new LabDirectory(name, state)
@@ -77,7 +77,7 @@ export class RunningLab {
     }
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, naming what there is */
+  /** @throws StackError `ERR_NOT_FOUND`, listing the existing nodes */
   node(name: string): LabNode {
     const node = this.topology.nodes.find(one => one.name === name)
     if (node !== undefined) return node
@@ -87,7 +87,10 @@ export class RunningLab {
     })
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, naming what there is; a pair is also found with its ends turned round */
+  /**
+   * Finds a link. A pair's ends may be named in either order. @throws StackError `ERR_NOT_FOUND`, listing the existing
+   * links
+   */
   link(name: string): LabLink {
     const link = findLink(this.topology, name)
     if (link !== undefined) return link

@@ -7,7 +7,7 @@ import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
 import { isCidr } from './addressing.ts'
 
-/** A namespace is called LAB-NODE, and a node's name is also an interface's (at most 15 bytes). */
+/** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
 export const NODES_MAX = 256
 const LINKS_MAX = 1_024
@@ -33,7 +33,7 @@ const mtu = v.pipe(
 
 const setting = v.optional(v.union([v.string(), v.number()]))
 
-/** Written `10ms`, `0.5%`, `20mbit`; what each may be is known to the module `impair`, which reads it. */
+/** Values such as `10ms`, `0.5%` and `20mbit`. The `impair` module parses and validates them. */
 const impairSchema = v.pipe(
   v.strictObject({
     delay: setting,
@@ -72,13 +72,15 @@ const autopush = v.pipe(
   ),
 )
 
-/** A list, as of a balancer's farms, comes first: it would pass as a record, and lose that it is one. */
+/** Try the list type first, as for a balancer's farms. A list would also match the record type and be converted. */
 const serviceMap = v.record(
   v.string(),
   v.union([v.boolean(), v.string(), v.array(v.unknown()), v.record(v.string(), v.unknown())]),
 )
 
-/** The names of services, or as in a node file `{echo: true, discard: {port: 9009}}`; made into the latter. */
+/**
+ * A list of service names, or a map as in a node file: `{echo: true, discard: {port: 9009}}`. Normalized to the map.
+ */
 const services = v.pipe(
   v.union([v.array(v.string()), serviceMap], 'must be a list of services, or {NAME: true}'),
   v.transform(value =>
@@ -92,7 +94,7 @@ const services = v.pipe(
   ),
 )
 
-/** `8080:80` or `ADDRESS:8080:80`. */
+/** A forwarded host port: `8080:80` or `ADDRESS:8080:80`. */
 const portOnHost = v.pipe(
   v.string('must be text, as "8080:80"'),
   v.rawTransform(({ dataset, addIssue, NEVER }) => {
@@ -182,7 +184,7 @@ const nodeSchema = v.strictObject({
   ),
 })
 
-/** Also such that need a peer. */
+/** A link's modules, which may include modules that need a peer. */
 const linkModules = v.pipe(
   v.optional(v.array(moduleSchema)),
   v.description('Modules pushed at each end of the link, nearest to IP first'),

@@ -2,8 +2,8 @@
 import { nodeOf, type Topology } from './topology.ts'
 
 /**
- * On an Ethernet the stack passes packets on, and the kernel beside it only translates addresses: two devices of the namespace join them.
- * Their addresses are those that RFC 7335 sets aside for use within a host.
+ * The two devices that join a stack to the kernel in its namespace. On an Ethernet the stack forwards, and that kernel
+ * only does NAT. The addresses are those that RFC 7335 reserves for use within a host.
  */
 export const UPLINK_OF_STACK = {
   device: 'uplink1',
@@ -11,6 +11,6 @@ export const UPLINK_OF_STACK = {
   kernel: { device: 'uplink2', address: '192.0.0.1/29' },
 } as const
 
-/** Whether packets of the lab come to the kernel of a node's namespace only through the node's stack. */
+/** Whether lab packets reach the kernel in a node's namespace only through the node's stack. */
 export const hasStackBetween = (topology: Topology, node: string): boolean =>
   topology.ethernet === true && topology.uplink === node && nodeOf(topology, node).kind === 'stack'

@@ -1,6 +1,6 @@
 /**
- * Starts the nodes of a lab: each when those that it depends on are as they should be, and only a few at a time, so that the time
- * that one takes does not grow with the lab.
+ * Starts a lab's nodes, each once its dependencies are ready. Only a few start at a time, so that one node's start time
+ * does not grow with the lab.
  */
 import { setMaxListeners } from 'node:events'
 import { availableParallelism } from 'node:os'
@@ -22,12 +22,12 @@ interface StartOptions {
   readonly signal: AbortSignal | undefined
   /** The nodes to start, which do not run yet; all by default. */
   readonly nodes?: readonly LabNode[]
-  /** From a node's own start. */
+  /** Time in ms that a node may take to become healthy, counted from its own start. */
   readonly healthTimeoutMs: number | undefined
 }
 
 const TICK_MS = 1_000
-/** Nodes that start at a time, for each processor: one reads files while another one computes. */
+/** Concurrent starts per processor, so that one node reads files while another computes. */
 const STARTS_A_PROCESSOR = 2
 const SILENT = (): void => {}
 
@@ -36,13 +36,13 @@ interface Starting {
   readonly healthy: Promise<void>
 }
 
-/** @throws StackError of the first node that does not come up, when none is at work any more */
+/** @throws StackError from the first node that fails, once all other starts have settled */
 export async function startNodes(place: LabPlace, journal: Journal, options: StartOptions): Promise<void> {
   const nodes = options.nodes ?? place.topology.nodes
   if (nodes.length === 0) return
   const failure = new AbortController()
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
-  // Every command that runs listens, and a lab may have hundreds of them.
+  // Each running command adds an abort listener, and a lab may have hundreds.
   setMaxListeners(0, signal)
   const turns = new Turns(STARTS_A_PROCESSOR * availableParallelism())
   const progress = new LabProgress(nodes.length, options.say)
@@ -74,7 +74,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
       }),
     )
     signal.throwIfAborted()
-    // Commands may wait for each other, and need no processor while they do.
+    // A kernel host's commands are not throttled: they may wait for each other, and use no processor meanwhile.
     const what = await (node.kind === 'linux'
       ? startKernelHost(node, hasStarted)
       : turns.take(() => startStack(node, hasStarted)))
@@ -89,7 +89,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
       hasStarted = resolve
     })
     const healthy = bring(node, hasStarted)
-    // The first that fails ends the others, and they must not end this process.
+    // The first failure aborts the other starts. Their rejections must not crash this process.
     healthy.catch((error: unknown) => failure.abort(error))
     const started = Promise.race([begun, healthy])
     started.catch(SILENT)

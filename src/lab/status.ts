@@ -1,4 +1,4 @@
-/** How a lab is doing, node by node and link by link. */
+/** The status of a lab's nodes and links. */
 import { cidrAddress } from './addressing.ts'
 import { controlAnswers } from './health.ts'
 import { IMPAIR_FAULT } from './impairments.ts'
@@ -22,9 +22,9 @@ import {
 interface NodeStatus {
   readonly name: string
   readonly kind: NodeKind
-  /** `up` for a kernel host, which has no process; `dead` if it was not made whole */
+  /** Process state. `up` for a kernel host, which has no process, or `dead` if its setup did not complete. */
   readonly state: ProcessState | 'up'
-  /** The control port answers; a paused node's does not. */
+  /** Whether the control port answers. A paused node's does not. */
   readonly healthy: boolean
   readonly pid: number | null
   readonly namespace: string
@@ -100,7 +100,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   }
 }
 
-/** Not yet, while a changed file is put into effect. */
+/** Whether a link exists yet. It may not while a changed file is being applied. */
 const isMade = ({ name, kind, ends }: LabLink, { pieces }: JournalSummary): boolean => {
   if (kind === 'pair') return pieces.has(`pair ${name}`)
   const members = [...pieces.values()].filter(piece => piece.kind === 'port' && piece.bridge === name)
@@ -131,7 +131,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   }
 }
 
-/** A lab in one process: what its control sockets answer. */
+/** Builds the status of a single-process lab by querying its control sockets. */
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = summarize(readJournal(directory.journal))
   const { impaired, down, partition } = await askLab(directory)

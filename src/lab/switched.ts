@@ -1,4 +1,4 @@
-/** Nodes that switches join are side by side in one subnet, however many switches are between them. */
+/** Nodes joined by switches share one subnet, however many switches are between them. */
 import { hostAt } from './addressing.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'
 import type { LabLink, LabNode, LinkEnd, Topology } from './topology.ts'
@@ -64,7 +64,7 @@ export function joinSwitched(
   for (const link of loops) onLoop(link)
   const groups = new Map<string, { readonly subnets: readonly string[]; readonly hosts: string }>()
   const joined = new Map<LabLink, number>()
-  // Segments count as well, in the order of the file: so nothing changes when a link is added at its end.
+  // Number segments too, in file order, so that appending a link changes no existing subnet.
   const next = (...names: string[]): number => numbers.give('subnets', names, 0)
   for (const [link, place] of links) {
     const name = groupOf(link)
@@ -91,7 +91,7 @@ export function joinSwitched(
 
 const made = new WeakMap<Topology, Topology>()
 
-/** The lab as IP sees it: without switches, and with one segment for all that a group of them joins. */
+/** The lab as IP sees it: each group of connected switches is replaced by one segment. */
 export function asRouted(topology: Topology): Topology {
   const switches = topology.nodes.filter(isSwitch).map(({ name }) => name)
   if (switches.length === 0) return topology

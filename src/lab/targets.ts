@@ -10,7 +10,7 @@ function looksLikeFile(word: string): boolean {
   return word.includes('/') || /\.ya?ml$/.test(word)
 }
 
-/** @param word - `pair`, or the path of a lab file */
+/** @param word - a lab's name, such as `pair`, or the path of a lab file */
 export function labNameOf(word: string): string {
   return looksLikeFile(word) && existsSync(word) ? readLab(word).name : word
 }
@@ -22,9 +22,9 @@ export interface LabTarget {
 
 /**
  * @param word - `LAB/NAME`, or `NAME` if only one lab has it
- * @param namesIn - the names that a lab has
- * @param hasAlias - whether a lab accepts the name although it is not among those
- * @throws StackError `ERR_NOT_FOUND`, naming what there is
+ * @param namesIn - returns a lab's names
+ * @param hasAlias - whether a lab also accepts a name that `namesIn` does not list
+ * @throws StackError `ERR_NOT_FOUND`, listing the existing names
  */
 function resolve(
   word: string,

@@ -1,4 +1,4 @@
-/** A lab as plain values with everything filled in: what the file said, and what it left to us. */
+/** A fully expanded lab as plain values: the file's settings plus all derived ones. */
 
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import type { LabAction } from './actions.ts'
@@ -6,7 +6,7 @@ import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'
 
 export type LabMode = 'netns' | 'inproc' | 'sim'
-/** A switch passes frames on, and has no addresses. */
+/** The kind of a node. A switch forwards frames and has no addresses. */
 export type NodeKind = 'stack' | 'linux' | 'switch'
 
 export interface Dependency {
@@ -15,7 +15,7 @@ export interface Dependency {
   readonly condition: 'healthy' | 'started'
 }
 
-/** A module's name, or the whole path of its file; or one of these with options, as `{name: {options}}`. */
+/** A module's name or the absolute path of its file, optionally with options: `{name: {options}}`. */
 export type LabModule = string | Readonly<Record<string, unknown>>
 
 export interface PortOnHost {
@@ -32,17 +32,17 @@ export interface LabNode {
   readonly addresses: readonly string[]
   /** The addresses that are on its links; absent for none. */
   readonly onLinks?: readonly string[]
-  /** The kernel's side of the TUN device; empty for `linux`. */
+  /** Addresses on the kernel's side of the TUN device. Empty for `linux`. */
   readonly kernel: readonly string[]
   readonly mtu: number
   readonly offload: boolean
-  /** As in a node file. */
+  /** Services, in the format of a node file. */
   readonly services: Readonly<Record<string, boolean | string | Readonly<Record<string, unknown>>>>
-  /** As in a node file; nearest to IP first. */
+  /** Modules in the format of a node file, nearest to IP first. */
   readonly modules: readonly LabModule[]
-  /** Whole paths of the module files that the node loads; absent for none. */
+  /** Absolute paths of the module files that the node loads. Absent if there are none. */
   readonly load?: readonly string[]
-  /** As in a node file, by driver; absent for none. */
+  /** Auto-pushed modules by driver, in the format of a node file. Absent if there are none. */
   readonly autopush?: Readonly<Record<string, readonly LabModule[]>>
   /**
    * DNS servers for the node and programs in its namespace, as in a node file; absent to use those from DHCP and
@@ -51,11 +51,11 @@ export interface LabNode {
   readonly dns?: NonNullable<NodeConfigInput['dns']>
   /** As in a node file; absent for none. */
   readonly cluster?: NonNullable<NodeConfigInput['cluster']>
-  /** Programs of other processes may use its sockets. */
+  /** Whether other processes may use the node's sockets. */
   readonly ipc: boolean
-  /** Addresses that it takes packets for, while another node answers for them. */
+  /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */
   readonly silent?: readonly string[]
-  /** False for a stack that passes on no packets for others; absent for the usual. */
+  /** False for a stack that does not forward packets. Absent for the default. */
   readonly forward?: boolean
   /** Ports of the host that lead to servers on the node; absent for none. */
   readonly ports?: readonly PortOnHost[]
@@ -69,7 +69,7 @@ export interface LinkEnd {
   readonly node: string
   /** Name of the interface in the node's namespace. */
   readonly interface: string
-  /** As `10.76.0.1/30`, one of each family. */
+  /** Addresses such as `10.76.0.1/30`, one per family. */
   readonly addresses: readonly string[]
 }
 
@@ -83,7 +83,7 @@ export interface LabLink {
   readonly subnets: readonly string[]
   readonly mtu: number
   readonly impair: ImpairInput | null
-  /** Pushed at both ends, nearest to IP first; absent for none. */
+  /** Modules pushed at both ends, nearest to IP first. Absent if there are none. */
   readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
 }
 
@@ -93,11 +93,11 @@ export type { LabAction }
 export interface LabEvent {
   readonly atMs: number
   readonly action: LabAction
-  /** Links, nodes, or groups of nodes as `n1,n2`. */
+  /** Links, nodes, or groups of nodes such as `n1,n2`. */
   readonly targets: readonly string[]
   /** Options, written as `loss=1%`. */
   readonly options: Readonly<Record<string, string>>
-  /** After this time it is undone; absent for never. */
+  /** Time in ms after which the event is undone. Absent for never. */
   readonly forMs?: number
 }
 
@@ -107,9 +107,9 @@ export interface Topology {
   readonly mode: LabMode
   readonly nodes: readonly LabNode[]
   readonly links: readonly LabLink[]
-  /** From which the addresses and interfaces follow that the file leaves to us; absent in a lab that no file describes. */
+  /** The numbering from which omitted addresses and interfaces are derived. Absent for a lab without a file. */
   readonly numbers?: GivenNumbers
-  /** Links carry frames between the stacks; absent if they carry packets, or a kernel passes them on. */
+  /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */
   readonly ethernet?: boolean
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
@@ -117,7 +117,7 @@ export interface Topology {
   readonly events?: readonly LabEvent[]
 }
 
-/** There are no namespaces then, and no process of a node. */
+/** Whether the lab runs in one process, without namespaces or node processes. */
 export function isInOneProcess(topology: Topology | null): boolean {
   return topology !== null && topology.mode !== 'netns'
 }

@@ -1,4 +1,4 @@
-/** Lets so many run at a time; the others wait their turn. */
+/** Limits how many tasks run at once. The others wait in a queue. */
 export class Turns {
   private free: number
   private readonly queue: (() => void)[] = []

@@ -1,8 +1,8 @@
-/** Numbers without a unit that a lab file gives to links: they work, but few readers know what they mean. */
+/** Finds link settings in a lab file that are numbers without a unit. They work, but are easy to misread. */
 import { withUnits } from '../module/impair/impair-options.ts'
 import type { Complaint, LabKeyPath } from './complaints.ts'
 
-/** @param value - of the file, or a part of it: wherever something is impaired, its settings stand under this key */
+/** @param value - the file's content or a part of it; impairment settings are always under the key `impair` */
 export function unitlessNumbers(value: unknown, path: LabKeyPath = []): Complaint[] {
   if (typeof value !== 'object' || value === null) return []
   const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value)

@@ -20,13 +20,13 @@ import { forThisKernel } from './without-ipv6.ts'
 
 export interface UpOptions {
   readonly shim: Shim
-  /** The state directory, if not the usual one. */
+  /** Overrides the state directory. */
   readonly state?: string
-  /** This process is in a user namespace made for the lab, which must stay when it ends. */
+  /** This process is in a user namespace created for the lab, which must outlive the process. */
   readonly inUserNamespace?: boolean
-  /** Told what is going on, a line each. */
+  /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
-  /** Aborted: what was made is removed, and the call throws the signal's reason. */
+  /** When aborted, the partial lab is removed and the call throws the signal's reason. */
   readonly signal?: AbortSignal
   /** For tests: see {@link JournalHook}. */
   readonly onJournal?: JournalHook
@@ -37,8 +37,9 @@ export interface UpOptions {
 const SILENT = (): void => {}
 
 /**
- * @returns `already` if this very lab is up, and nothing was done
- * @throws StackError for what the host refuses or a node that does not come up; nothing is left then
+ * Cleans up on failure.
+ * @returns `already` if this exact lab is already up and nothing was done
+ * @throws StackError if the host refuses an operation or a node does not come up
  */
 export async function bringUp(asked: Topology, options: UpOptions): Promise<'up' | 'already'> {
   const topology = forThisKernel(asked, options.say)
@@ -63,7 +64,10 @@ export async function bringUp(asked: Topology, options: UpOptions): Promise<'up'
   }
 }
 
-/** Someone has the name: this lab, another one, a command at work, or what a dead command left, which is removed. */
+/**
+ * Handles a name that is taken: by this lab, by another, by a running command, or by a dead command's leftovers, which
+ * it removes.
+ */
 async function alreadyUp(directory: LabDirectory, topology: Topology, options: UpOptions): Promise<boolean> {
   const summary = summarize(readJournal(directory.journal))
   if (!summary.up) {

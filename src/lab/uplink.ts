@@ -1,6 +1,6 @@
 /**
- * The way out of a lab: from the namespace of one node to this host, which passes packets on with its own address. nftables does the translation, on both
- * sides, so that the host sees one address for the whole lab.
+ * A lab's uplink: from one node's namespace to this host, which forwards the packets from its own address. nftables
+ * does NAT on both sides, so the host sees one address for the whole lab.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
@@ -19,7 +19,7 @@ import { prefixesOf } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
 import { namespaceName, type Topology } from './topology.ts'
 
-/** In the node's namespace. */
+/** Name of the uplink device in the node's namespace. */
 export const UPLINK_DEVICE = 'uplink0'
 const FORWARD = 'net.ipv4.ip_forward'
 /** Name of a marker file: forwarding was off on the host until this lab turned it on. */
@@ -48,7 +48,7 @@ function endsOf(lab: string): Ends {
   }
 }
 
-/** @throws StackError without nftables, or what the host refuses */
+/** @throws StackError if nftables is missing or the host refuses an operation */
 export function makeUplink(site: NamespaceSite, directory: LabDirectory, topology: Topology): void {
   const { name, uplink } = topology
   if (uplink === undefined) return
@@ -94,7 +94,7 @@ function joinStack(control: LinkControl, namespace: string, mark: string, topolo
   leadIntoStack(control, topology)
 }
 
-/** The kernel beside the stack finds all of the lab behind it. May be called again. */
+/** Routes all lab prefixes from the namespace's kernel through the stack. Idempotent. */
 function leadIntoStack(control: LinkControl, topology: Topology): void {
   const { address, kernel } = UPLINK_OF_STACK
   const prefixes = [
@@ -107,7 +107,7 @@ function leadIntoStack(control: LinkControl, topology: Topology): void {
   control.addRoutes(routes, { replace: true })
 }
 
-/** The lab of an uplink that stays has got other nodes or links. */
+/** Updates an existing uplink's routes after the lab's nodes or links changed. */
 export function updateUplink(site: NamespaceSite, topology: Topology): void {
   const { name, uplink } = topology
   if (uplink === undefined || !hasStackBetween(topology, uplink)) return

@@ -1,10 +1,10 @@
-/** A command that waits for seconds says what it waits for; a quick one says nothing. */
+/** Reports what a command is waiting for, but only if the wait takes seconds. */
 
 const PATIENCE_MS = 1_500
 
 /**
- * @param what - as `n1 to answer`
- * @param work - what takes the time
+ * @param what - the awaited step, such as `n1 to answer`
+ * @param work - the promise to wait for
  */
 export async function reportIfSlow<T>(
   say: ((text: string) => void) | undefined,

@@ -9,9 +9,9 @@ import type { Topology } from './topology.ts'
 
 const IMPAIR = 'impair'
 
-/** How the links of a lab in one process are. */
+/** The state of the links in a single-process lab. */
 export interface WireStatus {
-  /** By the name of the link. */
+  /** Impairments by link name. */
   readonly impaired: Readonly<Record<string, ImpairInput>>
   readonly down: readonly string[]
   readonly partition: Partition | null
@@ -21,15 +21,15 @@ export class WireFaults {
   private readonly topology: Topology
   private readonly wires: readonly PlannedWire[]
   private readonly nodeOf: (name: string) => Node | null
-  /** By the name of the link; absent is nothing. */
+  /** Impairments by link name. Unimpaired links have no entry. */
   private readonly impaired = new Map<string, ImpairInput>()
-  /** By the name of the link: whose packets are lost, null for all. */
+  /** Cut links by name, each with the node whose packets are dropped, or null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
   /** The read queue of the instance that {@link applyTo} left at each end; null for none. */
   private readonly instances = new WeakMap<Stream, AnyQueue | null>()
 
-  /** @param nodeOf - null for one that does not run */
+  /** @param nodeOf - finds a node by name; null if it is not running */
   constructor(topology: Topology, wires: readonly PlannedWire[], nodeOf: (name: string) => Node | null) {
     this.topology = topology
     this.wires = wires
@@ -37,7 +37,7 @@ export class WireFaults {
     for (const link of topology.links) if (link.impair !== null) this.impaired.set(link.name, link.impair)
   }
 
-  /** @param impair - null mends the link @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+  /** @param impair - null removes the impairment @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   impair(link: string, impair: ImpairInput | null): void {
     this.mustBeLink(link)
     this.down.delete(link)
@@ -46,7 +46,7 @@ export class WireFaults {
     this.apply()
   }
 
-  /** @param from - only what this node sends is lost @throws StackError `ERR_NOT_FOUND` */
+  /** @param from - drop only the packets that this node sends @throws StackError `ERR_NOT_FOUND` */
   setLink(link: string, state: 'up' | 'down', from: string | null = null): void {
     this.mustBeLink(link)
     if (state === 'down') this.down.set(link, from)
@@ -54,7 +54,7 @@ export class WireFaults {
     this.apply()
   }
 
-  /** @param groups - null heals @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` */
+  /** @param groups - null heals the partition @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` */
   setPartition(groups: Partition | null): void {
     if (groups !== null) {
       const unknown = groups.flat().find(name => !this.topology.nodes.some(node => node.name === name))
@@ -75,7 +75,7 @@ export class WireFaults {
       throw new StackError('ERR_NOT_FOUND', `the lab ${this.topology.name} has no link ${name}`)
   }
 
-  /** Makes the ends what they are to be; of a node that has just started, too. */
+  /** Applies the current faults to all wire ends, including those of a node that has just started. */
   apply(): void {
     for (const wire of this.wires) {
       const [one, two] = wire.nodes.map(name => groupOf(this.partition, name))
@@ -100,11 +100,14 @@ export class WireFaults {
     this.instances.set(stream, impair === null ? null : (there ?? stream.bottom.next))
   }
 
-  /** The lab's instance at an end; its user may have pushed others. It stands lowest, so that nothing gets past it. */
+  /**
+   * Finds the lab's "impair" instance at an end; the user may have pushed others. It is the lowest, so nothing bypasses
+   * it.
+   */
   private instanceAt(stream: Stream, { link }: PlannedWire): AnyQueue | null {
     const known = this.instances.get(stream)
     if (known !== undefined) return known?.removed === true ? null : known
-    // A node starts with what the lab file says of its links.
+    // A node starts with the impairments that the lab file sets for its links.
     const lowest = stream.bottom.next!
     return link.impair !== null && lowest.info.name === IMPAIR ? lowest : null
   }

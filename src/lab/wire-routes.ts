@@ -5,14 +5,17 @@ import { type Hop, pathsFrom, prefixesOf } from './routes.ts'
 import { asRouted } from './switched.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
 
-/** An address of the lab, and whose it is. */
+/** An address in the lab, and the node that owns it. */
 interface WireDestination extends RouteDestination {
   readonly node: string
   /** The link, if the destination is an address on one. */
   readonly link: LabLink | null
 }
 
-/** Whether the ends of a link look for each other by ARP, as in a namespace. A segment is many wires with two ends each. */
+/**
+ * Whether a link's ends use Ethernet frames and ARP, as in a namespace. A segment does not: it is a set of
+ * point-to-point wires.
+ */
 export function carriesFrames({ ethernet, mode }: Topology, { kind }: LabLink): boolean {
   return ethernet === true && mode !== 'netns' && kind === 'pair'
 }
@@ -43,8 +46,8 @@ interface WireRoute {
 }
 
 /**
- * On a wire that carries packets there is one neighbour, so a route needs no next hop.
- * @param wireTo - what the node calls its wire of this link to that neighbour; null if switches are between them
+ * Computes a node's routes. A wire that carries IP packets has only one neighbour, so its routes need no next hop.
+ * @param wireTo - returns the name of the node's wire to a neighbour on a link; null if switches are between them
  */
 export function wireRoutes(
   lab: Topology,
@@ -80,6 +83,6 @@ export function wireRoutes(
   })
 }
 
-/** One of the lab file, and not what switches join. */
+/** Whether a link is a segment from the lab file, as opposed to one formed by switches. */
 const isSegment = ({ links }: Topology, link: LabLink): boolean =>
   link.kind === 'segment' && links.includes(link)

@@ -1,10 +1,10 @@
-/** A lab on a kernel that has no IPv6 (`ipv6.disable=1`, or built without) does with IPv4. */
+/** Restricts a lab to IPv4 on a kernel without IPv6 (`ipv6.disable=1`, or built without it). */
 import { existsSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { familyOf } from './addressing.ts'
 import type { Topology } from './topology.ts'
 
-/** `disable_ipv6` is another matter: that setting is each namespace's own, and a lab turns it off in its namespaces. */
+/** Whether the kernel has IPv6. Ignores `disable_ipv6`, which is per namespace and which a lab clears in its own. */
 export function kernelHasIpv6(): boolean {
   return existsSync('/proc/sys/net/ipv6/conf/all')
 }

@@ -1,4 +1,4 @@
-/** The one alarm of a machine's that a stack needs: for the earliest of its deadlines. */
+/** Keeps one machine alarm set for a stack's earliest deadline. */
 import type { Instant } from '../base/time.ts'
 import type { Timers } from '../base/timers.ts'
 import type { Alarm, Machine } from './machine.ts'
@@ -11,7 +11,7 @@ export class Deadline {
   private at = 0
   private closed = false
 
-  /** @param ring - lets the stack go, and calls {@link set} then: the alarm may come before its time */
+  /** @param ring - runs the stack and then calls {@link set}; the alarm may fire early */
   constructor(machine: Machine, timers: Timers, ring: () => void) {
     this.machine = machine
     this.timers = timers
@@ -21,7 +21,10 @@ export class Deadline {
     }
   }
 
-  /** To be called when the stack has gone. An alarm that is too early stays: what is due moves on with every call, and one is dear. */
+  /**
+   * Updates the alarm. Call it after each run of the stack. An early alarm is kept, because deadlines move with every
+   * call and setting one is expensive.
+   */
   set(): void {
     if (this.timers.idle || this.closed) return
     const due = this.timers.pollAt()

@@ -14,14 +14,17 @@
 export interface DiskFile {
   /** @returns bytes read, fewer than asked for only at the end of the file */
   read(into: Uint8Array, position: number): Promise<number>
-  /** Writes all of it. After an error any part may be there. `data` must stay as it is until then. */
+  /** Writes all of `data`, which must not change until this settles. After an error, any part may have been written. */
   write(data: Uint8Array, position: number): Promise<void>
-  /** As {@link write}, and this range is durable when it resolves. Cheapest where the file has its size already. */
+  /** Like {@link write}, but the range is durable when this resolves. Cheapest if the file does not have to grow. */
   writeDurably(data: Uint8Array, position: number): Promise<void>
   size(): Promise<number>
-  /** Cuts, or fills with zeros. Reserves no space on the disk: a later write may still find it full. To append, write at the {@link size}. */
+  /**
+   * Truncates the file or extends it with zeros. Reserves no disk space, so a later write may still fail. To append,
+   * write at {@link size}.
+   */
   resize(bytes: number): Promise<void>
-  /** All that was written before the call is durable when it resolves. */
+  /** Makes all earlier writes durable. */
   sync(): Promise<void>
   close(): Promise<void>
 }
@@ -31,12 +34,15 @@ export interface DiskLock {
   release(): Promise<void>
 }
 
-/** `read` an existing file; `write` an existing one, reading too; `make` a new one, which must not exist. */
+/**
+ * `read` opens an existing file for reading, `write` for reading and writing. `make` creates a file that must not
+ * exist.
+ */
 export type OpenMode = 'read' | 'write' | 'make'
 
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>
-  /** Replaces `to` if it exists; a crash leaves the one or the other. */
+  /** Renames atomically, replacing `to` if it exists. A crash leaves either the old or the new file. */
   rename(from: string, to: string): Promise<void>
   /**
    * Gives a file a second name. If several callers want the same name, even on different machines, exactly one gets it.
@@ -44,11 +50,11 @@ export interface Disk {
    */
   link(from: string, to: string): Promise<void>
   remove(path: string): Promise<void>
-  /** With those above it, durably. No error if it exists. */
+  /** Durably creates a folder and its parents. Succeeds if it already exists. */
   makeFolder(path: string): Promise<void>
   /** Names in a folder, sorted. */
   list(folder: string): Promise<string[]>
-  /** Names that were made, changed or removed in it before the call are durable when it resolves. */
+  /** Makes all earlier creations, renames and removals in the folder durable. */
   syncFolder(path: string): Promise<void>
   /** @throws StackError `ERR_BUSY` if the lock is already held */
   lock(path: string): Promise<DiskLock>

@@ -17,8 +17,8 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
 const FILE_MODE = 0o600
 const FOLDER_MODE = 0o700
 /**
- * A thread of the pool costs some 50 us a call. Where a synced write takes less than this, it is made on the spot, since the program waits for it
- * anyway; a slower disk would hold up everything else.
+ * Synced writes faster than this many ms run synchronously, which saves some 50 us per thread pool call. Slower ones
+ * use the pool, so that they do not block everything else.
  */
 const SPOT_MS_MAX = 0.4
 
@@ -45,7 +45,7 @@ const ADVICE: Advice = {
 export class HostDisk implements Disk {
   private readonly shim: Shim | null
 
-  /** @param shim - null for a machine without devices; locks need it all the same */
+  /** @param shim - null for a machine without devices; locks still need the shim */
   constructor(shim: Shim | null) {
     this.shim = shim
   }
@@ -124,9 +124,9 @@ export class HostDisk implements Disk {
 class HostFile implements DiskFile {
   private readonly path: string
   private readonly fd: number
-  /** The same file, whose writes return when they are durable; opened at the first of them. */
+  /** A second descriptor of the file with O_DSYNC, opened on the first durable write. */
   private syncedFd = -1
-  /** How long the last two synced writes took: one that is slow says little about the next. */
+  /** Durations of the last two synced writes. One slow write alone does not predict the next. */
   private lastMs = 0
   private beforeMs = 0
   private readonly isWritable: boolean
@@ -157,7 +157,7 @@ class HostFile implements DiskFile {
 
   writeDurably(data: Uint8Array, position: number): Promise<void> {
     return this.use(`write ${this.path}`, async () => {
-      // By the descriptor: the name may be another file's by now.
+      // Reopen through the descriptor, because the path may now name another file.
       if (this.syncedFd === -1 && this.isWritable)
         this.syncedFd = fs.openSync(`/proc/self/fd/${this.fd}`, O_RDWR | O_DSYNC)
       const start = performance.now()
@@ -192,7 +192,7 @@ class HostFile implements DiskFile {
     }
   }
 
-  /** Waits for what is under way. */
+  /** Waits for pending operations, then closes the file. */
   async close(): Promise<void> {
     if (this.isClosed) return
     this.isClosed = true
@@ -210,7 +210,7 @@ async function writeAll(fd: number, data: Uint8Array, position: number): Promise
     done += (await write(fd, data, done, data.length - done, position + done)).bytesWritten
 }
 
-/** Does something, and says in its error what it was. */
+/** Runs `act`, and adds the description `doing` to any error. */
 async function asked<T>(doing: string, act: () => Promise<T>): Promise<T> {
   try {
     return await act()

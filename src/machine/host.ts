@@ -7,9 +7,9 @@ import type { ProcessorUsage } from '../streams/runtime.ts'
 import { HostDisk } from './host-disk.ts'
 import type { Alarm, Life, Machine } from './machine.ts'
 
-/** Node's timers stand still while the machine sleeps: a deadline that came meanwhile is met so long after it at the latest. */
+/** Longest alarm in ms. Node's timers pause during suspend, so this bounds how late a deadline fires after resume. */
 const ALARM_MS_MAX = 60_000
-/** As long as a timer may be. */
+/** The longest delay that a Node timer supports. */
 const FOREVER_MS = 2 ** 31 - 1
 const LIFE_BITS_LOW = 2 ** 21
 
@@ -19,7 +19,7 @@ export class HostMachine implements Machine {
   readonly keepsProgram = true
   readonly processorUsage = (): ProcessorUsage => process.cpuUsage()
 
-  /** @param shim - null to do without devices, even where the shim is there; loaded by default */
+  /** @param shim - null to run without devices, even if the shim is available; loaded by default */
   constructor(shim: Shim | null = tryShim()) {
     this.shim = shim
     this.clock = shim === null ? new UptimeClock() : { now: () => instant(shim.now()) }

@@ -8,9 +8,9 @@ import type { Shim } from '../host/shim.ts'
 import type { ProcessorUsage } from '../streams/runtime.ts'
 import type { Disk } from './disk.ts'
 
-/** One start of a node. A node that starts again is not its former self. */
+/** One run of a node. A restarted node gets a new identity. */
 export interface Life {
-  /** Another one for each start, on any machine: part of every identity that must not outlive the node. */
+  /** Unique for each start on any machine. Part of every identity that must not outlive the node. */
   readonly number: number
   /** Randomness that no other life repeats: for client ids, secrets and ports. */
   readonly identity: Random
@@ -23,7 +23,7 @@ export interface Life {
 export type Alarm = object
 
 export interface Machine {
-  /** Monotonic, and it goes on while the machine sleeps: for everything that waits or measures. */
+  /** Monotonic clock that keeps running during suspend. Use it for all timeouts and measurements. */
   readonly clock: Clock
   /** The native shim that opens devices; null on a machine without devices. */
   readonly shim: Shim | null
@@ -33,27 +33,30 @@ export interface Machine {
   /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 
-  /** Milliseconds since 1970, UTC. May jump: only for what people or certificates read. */
+  /** Milliseconds since 1970, UTC. May jump, so use it only for display and certificates. */
   wallMs(): number
 
   beginLife(): Life
 
-  /** Calls back behind the microtasks that are due. */
+  /** Calls back after the pending microtasks. */
   soon<T>(callback: (of: T) => void, of: T): void
 
-  /** Keeps the program running, for what only an alarm may end. @returns lets it go */
+  /** Keeps the program running during a wait that only an alarm ends. @returns a function that releases the hold */
   hold(): () => void
 
   /** Calls back in the next turn of the event loop. */
   nextTurn<T>(callback: (of: T) => void, of: T): void
 
   /**
-   * Resolves when nothing else is due at this instant. A node waits for it before it imports code: an import takes real time only
-   * the first time, and a simulation must not run in another order because of that. Real machines do without it.
+   * Resolves when nothing else is due at this instant. A node awaits it before importing code, because only the first
+   * import takes real time, and that must not reorder a simulation. Real machines omit it.
    */
   atRest?(): Promise<void>
 
-  /** Calls back at `at` or a little later, or some time before if that is far away. An alarm alone does not keep the program running. */
+  /**
+   * Calls back at `at` or slightly later, or early if `at` is far away. An alarm alone does not keep the program
+   * running.
+   */
   setAlarm(at: Instant, callback: () => void): Alarm
 
   cancelAlarm(alarm: Alarm): void

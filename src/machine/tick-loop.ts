@@ -9,16 +9,16 @@ import { Runtime } from '../streams/runtime.ts'
 import { Deadline } from './deadline.ts'
 import type { Machine } from './machine.ts'
 
-/** Turns before the event loop has its own. */
+/** Maximum turns before yielding to the event loop. */
 const TURNS_MAX = 64
-/** Runs from ticks before the event loop has its turn: ticks that bring about ticks keep it from ever having one. */
+/** Maximum consecutive runs from ticks. Ticks that schedule more ticks would otherwise starve the event loop. */
 export const TICKS_MAX = 32
 
 export class TickLoop {
   readonly runtime: Runtime
   protected running = false
   protected closed = false
-  /** Runs from ticks since the event loop last had its turn. */
+  /** Number of runs from ticks since the event loop last ran. */
   protected ticks = 0
   protected readonly deadline: Deadline
   private readonly machine: Machine
@@ -58,7 +58,7 @@ export class TickLoop {
     }
   }
 
-  /** Lets the run queue go now. For callbacks of the event loop. */
+  /** Runs the run queue now. Call it from event loop callbacks. */
   run(): void {
     this.ticks = 0
     this.go()
@@ -79,7 +79,7 @@ export class TickLoop {
     this.deadline.set()
   }
 
-  /** The run queue has gone as far as it may. */
+  /** Hook called after the run queue has run. */
   protected turned(): void {}
 
   close(): void {

@@ -3,7 +3,7 @@ import { Timers } from '../base/timers.ts'
 import { Deadline } from './deadline.ts'
 import type { Machine } from './machine.ts'
 
-/** Timers that the machine's alarms expire. */
+/** Creates timers driven by the machine's alarms. */
 export function timersOf(machine: Machine): Timers {
   const timers = new Timers(() => deadline.set())
   const deadline: Deadline = new Deadline(machine, timers, () => {

@@ -1,4 +1,4 @@
-/** Looks into packets without changing or joining their blocks: what a filter asks for. */
+/** Reads packet fields for filters, without modifying or pulling up the blocks. */
 
 import {
   IPPROTO_SCTP,
@@ -22,11 +22,11 @@ function u16At(mp: BorrowedMblk, offset: number): number {
 
 /** Fields of one packet: filled by {@link readFields}, and reused for the next. */
 export interface FlowFields {
-  /** 4, 6, or 0 for what is no IP packet. */
+  /** IP version: 4 or 6, or 0 if it is not an IP packet. */
   version: number
   /** The transport's protocol number, -1 if it cannot be determined. */
   protocol: number
-  /** -1 where there are none: another protocol, a later fragment, a packet that is too short. */
+  /** The ports, or -1 for a protocol without ports, a non-first fragment or a truncated packet. */
   sourcePort: number
   destinationPort: number
 }

@@ -18,18 +18,18 @@ const KIND_DATA = 0
 const KIND_END = 1
 const KIND_RESET = 2
 const HEADER_BYTES = 5
-/** A frame longer than this is none of ours. */
+/** Maximum frame size in bytes. A longer frame is a protocol error. */
 const DATA_BYTES_MAX = 16 * 1024 * 1024
 const RESET_BYTES_MAX = 4_096
 const HIGH_WATER_BYTES = 256 * 1024
-/** How long a process that closes waits until its end is on its way. */
+/** Time in ms that a closing process waits for its end frame to be sent. */
 const CLOSE_MS = 1_000
-/** How long what a process left behind may take to go out. */
+/** Time in ms allowed for sending the data that a departed process left behind. */
 const LINGER_MS = 60_000
-/** How often a carrier that is not read is asked whether the other side is still there. */
+/** Interval in ms for probing whether the other side of a paused carrier is still there. */
 const PROBE_MS = 1_000
 
-/** An error with the code that programs of Node look for: `ECONNRESET`. */
+/** An error with a Node-style code, such as `ECONNRESET`. */
 interface CodedError extends Error {
   code?: string
 }
@@ -46,7 +46,7 @@ function header(kind: number, length: number): Buffer {
  * happens on {@link BridgedStream.resetAndDestroy}, or when the process dies.
  */
 export class BridgedStream extends Duplex {
-  /** Called when the other process has ended its data and then closed: it reads no more. Without it that is an error. */
+  /** Called when the other process ends its data and then closes. If unset, that is an error. */
   onHangUp: (() => void) | null = null
   private readonly carrier: Duplex
   private readonly head = Buffer.alloc(HEADER_BYTES)
@@ -62,8 +62,8 @@ export class BridgedStream extends Duplex {
   private probe: NodeJS.Timeout | null = null
 
   /**
-   * @param carrier - from now on this stream's own
-   * @param brokeOff - what it means, in words, if the carrier ends early
+   * @param carrier - the underlying stream, which this one takes over
+   * @param brokeOff - error message for a carrier that ends early
    */
   constructor(carrier: Duplex, brokeOff = 'the other side broke off') {
     super({ allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES })
@@ -136,14 +136,14 @@ export class BridgedStream extends Duplex {
 
   // ---- what node:http asks of a socket that it keeps
 
-  /** `timeout` is emitted when nothing has come or gone for so long; 0 for never. */
+  /** Emits `timeout` after `ms` without traffic in either direction. 0 disables it. */
   setTimeout(ms: number): this {
     if (this.idle !== null) clearTimeout(this.idle)
     this.idle = ms > 0 && !this.destroyed ? setTimeout(() => this.emit('timeout'), ms).unref() : null
     return this
   }
 
-  /** The socket to the node is one of this machine: it does not need to be asked whether it lives. */
+  /** Does nothing: the socket to the node is local and needs no keep-alive. */
   setKeepAlive(): this {
     return this
   }
@@ -180,13 +180,13 @@ export class BridgedStream extends Duplex {
     }
   }
 
-  /** A header is complete. */
+  /** Handles a complete frame header. */
   private begin(): void {
     const kind = this.head[0]!
     this.left = this.head.readUInt32BE(1)
     if (kind === KIND_DATA && this.left === 0) this.headBytes = 0
     else if (kind === KIND_DATA && this.left <= DATA_BYTES_MAX && !this.ended) {
-      // Its body follows.
+      // The frame's body follows.
     } else if (kind === KIND_END && this.left === 0 && !this.ended) {
       this.headBytes = 0
       this.ended = true
@@ -235,7 +235,7 @@ function readReset(text: string): { code: string; message: string } {
     const { code, message } = JSON.parse(text) as { code?: unknown; message?: unknown }
     if (typeof code === 'string' && typeof message === 'string') return { code, message }
   } catch {
-    // Below.
+    // Fall back to the default below.
   }
   return { code: 'ECONNRESET', message: 'reset' }
 }
@@ -244,7 +244,7 @@ function coded(code: string, message: string): CodedError {
   return Object.assign(new Error(message), { code })
 }
 
-/** Lets two streams be one: data, ends and resets of each go to the other. */
+/** Pipes two streams into each other, including their ends and resets. */
 export function joinStreams(socket: StreamSocket, bridged: BridgedStream): void {
   socket.pipe(bridged)
   bridged.pipe(socket)

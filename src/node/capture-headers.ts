@@ -2,5 +2,5 @@
 
 /** Header: the number of the capture, for `/capture/stop`. */
 export const CAPTURE_ID_HEADER = 'putnext-capture'
-/** Trailer: what was captured, as JSON. */
+/** Trailer: the capture's totals, as JSON. */
 export const CAPTURE_TOTALS_TRAILER = 'putnext-capture-totals'

@@ -11,12 +11,12 @@ import { describeStream, findStream, hasFramesBelow, instanceBelow } from './plu
 
 const CAPTURES_MAX = 64
 
-/** One capture that runs, or ran. */
+/** A running or finished capture. */
 interface RunningCapture {
   readonly id: string
-  /** Where it listens: `tun0`, `tun0/impair`. */
+  /** The capture point, such as `tun0` or `tun0/impair`. */
   readonly at: string
-  /** Settled when it has ended, by itself or by {@link Captures.stop}. */
+  /** Settles when the capture ends, on its own or through {@link Captures.stop}. */
   readonly done: Promise<CaptureTotals>
   readonly end: () => void
 }
@@ -31,9 +31,10 @@ export class Captures {
   }
 
   /**
-   * Begins a capture.
-   * @param sink - where it goes; a file that the request names if there is none
-   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` for options or a filter that are wrong, what opening the file throws
+   * Starts a capture.
+   * @param sink - the destination; defaults to the file named in the request
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` for invalid options or filter, or any error from opening the
+   * file
    */
   start(request: CaptureRequest, sink?: CaptureSink): RunningCapture {
     if (this.running.size >= CAPTURES_MAX)
@@ -55,14 +56,14 @@ export class Captures {
       this.running.delete(id)
       const totals = own === null ? null : (own.state as { totals: CaptureTotals }).totals
       settle(totals ?? { seen: 0, recorded: 0, bytes: 0, notRecorded: 0 })
-      // The sink is closed from within the module; taking it off has to wait until it has returned.
+      // The module itself is closing the sink, so remove the module only after it returns.
       setImmediate(end)
     }
     const target = sink ?? fileSink(request)
     try {
       own = insertCapture(stream, above, { ...moduleOptions(request, withEnd(target, ended)), frames })
     } catch (error) {
-      // No module took the sink over: a file would stay open for ever.
+      // No module took over the sink, so close it here or its file would leak.
       target.close?.()
       throw error
     }
@@ -87,7 +88,7 @@ export class Captures {
     return capture.done
   }
 
-  /** Ends them all. */
+  /** Ends all captures. */
   close(): void {
     for (const capture of [...this.running.values()]) capture.end()
   }
@@ -99,7 +100,7 @@ export class Captures {
   }
 }
 
-/** @returns the first link that can carry packets; the first of all if none can; undefined if there is none */
+/** @returns the first link that can carry packets, or else the first link; undefined if there are no links */
 function linkWithPackets({ links }: Node): string | undefined {
   const all = [...links.values()]
   return (all.find(link => link.isJoined()) ?? all[0])?.config.name
@@ -127,7 +128,7 @@ function fileSink({ file }: CaptureRequest): CaptureSink {
   return openCaptureFile(file)
 }
 
-/** The same sink, and a word when it is closed. */
+/** Wraps a sink so that `ended` is called when it closes. */
 function withEnd(sink: CaptureSink, ended: () => void): CaptureSink {
   return {
     startedAtUs: sink.startedAtUs,

@@ -1,4 +1,4 @@
-/** The check of the modules that a node pushes, for dry runs: their names are known only after their files have loaded. */
+/** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
 import { StackError } from '../base/errors.ts'
 import { type PushSpec, Registry } from '../streams/registry.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
@@ -11,8 +11,8 @@ const OF_RUNNING_NODE = ['ether', 'bypass']
 
 /**
  * @param files - the node's `modules`
- * @param pushes - the modules of each place, by a name for messages such as `link w0`
- * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as the start of the node would
+ * @param pushes - the modules to push, keyed by a location for messages, such as `link w0`
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
  */
 export async function checkModules(
   files: readonly string[],

@@ -40,7 +40,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 
-/** A switch has frames alone: nothing that needs an address. */
+/** A switch handles only frames, so its links must have no settings that need an address. */
 function switchLinks(config: NodeConfig): Contradiction[] {
   if (config.kind !== 'switch') return []
   const found: Contradiction[] = []

@@ -22,7 +22,7 @@ import type { LinkConfig, NodeConfig, RouteConfig } from './config-schema.ts'
 export type ConfigPath = readonly (string | number)[]
 type Say = (path: ConfigPath, message: string) => void
 
-/** A subnet that a link is on, and therefore a route. */
+/** A link's subnet, which implies a route. */
 interface Subnet {
   readonly link: string
   readonly prefix: Prefix
@@ -61,7 +61,7 @@ function checkLinks({ autopush, kind, links }: NodeConfig, say: Say): void {
         say(at('memory'), 'in and out must be different files')
     } else {
       const device = link.device ?? link.name
-      // A second link of the same name has its own message.
+      // Skip a link with a duplicate name, which gets its own error.
       if (count(`link ${link.name}`) === 1 && count(`device ${link.netns} ${device}`) > 1)
         say(at('device'), `a second device named ${device}`)
       for (const [j, { to, via }] of link.kernel.routes.entries())
@@ -102,7 +102,7 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
     const add = (text: string, path: ConfigPath): void => {
       const prefix = parsePrefix(text)!
       const address = formatAddress(prefix.address)
-      // Every link has its own fe80::1.
+      // Link-local addresses such as fe80::1 need to be unique only per link.
       const key = hasZone(prefix.address.words[0]) ? `${address}%${link.name}` : address
       const fault = addressFault(prefix, false)
       if (fault !== null) say(path, `${text} cannot be an address of a link: ${fault}`)
@@ -116,7 +116,7 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
       connect(network(prefix))
     }
     for (const [j, text] of link.addresses.entries()) add(text, ['links', i, 'addresses', j])
-    // An Ethernet makes itself a link-local address if there is room.
+    // An Ethernet link generates a link-local address if the address table has room.
     const hasLinkLocal = link.addresses.some(text => prefixContains(LINK_LOCAL, parsePrefix(text)!.address))
     if (hasFrames(link) && !hasLinkLocal && count < ADDRESSES_MAX) {
       count++

@@ -22,7 +22,7 @@ const ARENA_MAX_BYTES = 2 ** 31 - 1
 
 const NAME = /^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/
 const LINK_NAME = /^[a-z0-9](?:[a-z0-9_.-]{0,14})$/
-/** A Linux interface's name. */
+/** Matches a valid Linux interface name. */
 const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,14}$/
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
@@ -89,7 +89,7 @@ const address = v.pipe(
   described('An address'),
 )
 
-/** A module to push: its name, or one key, the name, with its options. */
+/** A module to push: its name, or `{name: options}`. */
 const modulePush = v.pipe(
   v.union(
     [v.string(), v.record(v.string(), v.unknown())],

@@ -1,4 +1,4 @@
-/** The part `services` of a node's configuration. All of it follows from the declarations of the services. */
+/** The `services` section of a node's configuration, derived from the services' declarations. */
 import * as v from 'valibot'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { ClusterConfig, ServiceInfo, ServicePort } from '../service/declaration.ts'
@@ -8,7 +8,7 @@ import { didYouMean } from './did-you-mean.ts'
 
 export type ServiceName = keyof typeof SERVICES
 
-/** In the order of their starts. */
+/** All declared services, in start order. */
 export const DECLARED = Object.entries(SERVICES) as [ServiceName, ServiceInfo][]
 
 const serviceMap = v.strictObject(
@@ -17,7 +17,7 @@ const serviceMap = v.strictObject(
   },
 )
 
-/** Services that need no more than their name. */
+/** Services that have no required options. */
 const BY_NAME = DECLARED.filter(([, { required }]) => required === undefined).map(([name]) => name)
 
 const serviceName = v.picklist(BY_NAME, ({ input }) => {
@@ -36,10 +36,10 @@ export const servicesSchema = v.pipe(
   v.description('Services of the node: [echo, iperf], or {echo: true, files: {directory: PATH}}'),
 )
 
-/** Checked: ports or null, the file server's options or null. */
+/** The validated `services` section: each service's port or options, or null if it is off. */
 export type ServicesConfig = v.InferOutput<typeof servicesSchema>
 
-/** The services that a configuration switches on, in the order of their starts. */
+/** The services that a configuration enables, in start order. */
 export const configured = (services: ServicesConfig) =>
   DECLARED.flatMap(([name, info]) => {
     const options: unknown = services[name] ?? null
@@ -62,7 +62,7 @@ export const servicePlaces = (
     (info.ports?.(options) ?? []).map(port => ({ service: name, ...port })),
   )
 
-/** `echo 7/tcp+udp`, `files 80/tcp`: for people. */
+/** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. */
 export function servicesText(services: ServicesConfig): string {
   const texts = new Map<string, string[]>()
   for (const { service, protocol, port } of servicePlaces(services)) {

@@ -38,7 +38,10 @@ const entries = Object.fromEntries(
 
 type TcpInput = Partial<Record<keyof TcpSettings, Written>>
 
-/** `tcp:` of a node. Sizes may be written as 64KiB, durations as 30s, switches as true and false. */
+/**
+ * Schema of a node's `tcp:` section. Accepts sizes such as 64KiB, durations such as 30s, and true or false for
+ * switches.
+ */
 export const tcpSchema = v.pipe(
   v.strictObject(entries) as unknown as v.GenericSchema<TcpInput>,
   v.rawTransform(({ dataset, addIssue, NEVER }): Partial<TcpSettings> => {

@@ -1,4 +1,4 @@
-/** A node's configuration: read, checked as a whole, and only then used. Nothing is applied of a file with a mistake. */
+/** Reads and validates a node's configuration as a whole. No part of an invalid file is applied. */
 import { readTextFile } from '../host/text-file.ts'
 import { contradictions, validNodeConfig } from './config-meaning.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'

@@ -1,4 +1,6 @@
-/** POST /capture: a capture as the body of the answer. POST /capture/start and /stop: one into a file of the node's. */
+/**
+ * POST /capture streams a capture as the response body. POST /capture/start and /stop capture to a file on the node.
+ */
 
 import type { ServerResponse } from 'node:http'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
@@ -20,7 +22,7 @@ export async function postCapture({ captures, node, body, response, signal }: Co
     [CAPTURE_ID_HEADER]: capture.id,
     trailer: CAPTURE_TOTALS_TRAILER,
   })
-  // A reader must know that packets are taken from now on, though none has come.
+  // Send the headers now, so that the client knows that the capture has started before any packet arrives.
   response.flushHeaders()
   sink.begin()
   signal.addEventListener('abort', capture.end, { once: true })

@@ -34,18 +34,21 @@ import type { StreamView } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
 import type { RpcCallLine } from './rpc-calls.ts'
 
-/** Without a name of a TLS server, `node:http` tests whether the host's name is an address: the first such test takes 10 ms. */
+/**
+ * Sets an empty TLS server name. Otherwise `node:http` checks whether the host is an IP address, which takes 10 ms the
+ * first time.
+ */
 const NO_SERVER_NAME = { servername: '' }
-/** A node answers at once, unless it is stopped or hangs. */
+/** Default timeout in ms. A node answers at once unless it is stopped or hung. */
 const ANSWER_MS = 5_000
 /** A node that answered within this time, in ms, is assumed not to hang. */
 const FRESH_MS = 1_000
-/** A process that is killed loses its connections before its socket. */
+/** Time in ms to wait for a killed process's socket to close, which happens after its connections do. */
 const DYING_MS = 100
 
 export interface PlumbingView {
   readonly streams: readonly StreamView[]
-  /** Names of what can be pushed. */
+  /** Names of the modules that can be pushed. */
   readonly modules: readonly string[]
 }
 
@@ -91,7 +94,7 @@ export class ControlClient {
     return this.json('GET', '/counters')
   }
 
-  /** @returns where programs of other processes attach to the node; opened at `path` if it was not open */
+  /** Opens the node's port for programs at `path`, unless it is already open. @returns the port's path */
   async programs(path: string): Promise<string> {
     return (await this.json<{ path: string }>('POST', '/programs', { path })).path
   }
@@ -104,7 +107,10 @@ export class ControlClient {
     return textOf(await this.send('GET', '/metrics'))
   }
 
-  /** Changes the plumbing. @returns the stream as it is then; for an ioctl, `{answer}`; for a load, `{loaded}`; for a reload, `{reloaded}` */
+  /**
+   * Changes the plumbing.
+   * @returns the updated stream; `{answer}` for an ioctl, `{loaded}` for a load, `{reloaded}` for a reload
+   */
   change(change: PlumbingRequest): Promise<{
     stream?: StreamView
     answer?: unknown
@@ -123,13 +129,13 @@ export class ControlClient {
     return this.json('POST', '/inject', request)
   }
 
-  /** @param impair - options of the module `impair`; null mends the link */
+  /** @param impair - options of the `impair` module; null removes the impairment */
   impair(link: string, impair: Readonly<Record<string, unknown>> | null): Promise<{ stream: StreamView }> {
     return this.json('POST', '/faults', { link, impair })
   }
 
   /**
-   * Has the node take over the links, routes and hosts of a changed configuration.
+   * Applies the links, routes and hosts of a changed configuration to the node.
    * @param reopen - links whose devices are new
    */
   configure(config: NodeConfigInput, reopen: readonly string[]): Promise<{ readonly links: string[] }> {
@@ -140,7 +146,7 @@ export class ControlClient {
     return this.follow('POST', '/ping', options, signal)
   }
 
-  /** One echo request to each address. @returns milliseconds, null without an answer */
+  /** Sends one echo request to each address. @returns round-trip times in milliseconds, null where no answer came */
   async reach(
     addresses: readonly string[],
     timeoutMs: number,
@@ -157,7 +163,7 @@ export class ControlClient {
     return this.follow('GET', `/events?follow=1&after=${after}`, undefined, signal)
   }
 
-  /** A capture as it is made: the stream is a pcapng file. */
+  /** Starts a live capture. The response stream is a pcapng file. */
   async capture(options: Partial<CaptureRequest>, signal?: AbortSignal): Promise<IncomingMessage> {
     await this.checkAnswers()
     return this.send('POST', '/capture', options, signal)
@@ -172,7 +178,7 @@ export class ControlClient {
     return this.json('POST', '/capture/stop', { id })
   }
 
-  /** @throws StackError `ERR_NOT_FOUND` if the node balances nothing */
+  /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
   farm(): Promise<BalancerStatus> {
     return this.json('GET', '/farm')
   }
@@ -181,7 +187,7 @@ export class ControlClient {
     return this.json('POST', '/farm', request)
   }
 
-  /** Answers when others find the services that the node announces. */
+  /** Resolves once the services that the node announces can be found by others. */
   announced(): Promise<{ announced: boolean }> {
     return this.json('GET', '/names/announced')
   }
@@ -276,7 +282,7 @@ export class ControlClient {
     })
   }
 
-  /** One request, and its answer. @throws StackError of the other end; `ERR_TIMED_OUT` if no answer comes in time */
+  /** Sends one request and parses the JSON response. @throws StackError from the node; `ERR_TIMED_OUT` on timeout */
   async json<T>(method: string, path: string, body?: unknown): Promise<T> {
     const late = AbortSignal.timeout(this.answerMs)
     try {
@@ -292,11 +298,12 @@ export class ControlClient {
     }
   }
 
-  /** @throws StackError what the node refused with; `ERR_NOT_FOUND` if no node listens */
+  /** @throws StackError from the node; `ERR_NOT_FOUND` if no node is listening */
   private send(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const text = body === undefined ? '' : JSON.stringify(body)
-      // Behind a body of known length, Node writes nothing once more: if the node has answered and hung up by then, that is EPIPE.
+      // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
+      // node has already closed.
       const length = text === '' ? { 'content-length': 0 } : { 'transfer-encoding': 'chunked' }
       const headers = { 'content-type': 'application/json', ...length }
       const options = { ...NO_SERVER_NAME, socketPath: this.path, method, path, headers, agent: false }
@@ -382,13 +389,13 @@ function gone(path: string, cause: unknown): StackError {
   })
 }
 
-/** Lines of JSON as they come; one that is an error is thrown. */
+/** Yields lines of JSON as they arrive. Throws if a line reports an error. */
 async function* lines<T>(path: string, response: IncomingMessage, signal?: AbortSignal): AsyncGenerator<T> {
   response.setEncoding('utf8')
   let rest = ''
   for await (const chunk of chunks(path, response, signal)) {
     const parts = chunk.split('\n')
-    // Only what is new is looked through: a line may come in many chunks.
+    // Split only the new chunk, because one line may span many chunks.
     parts[0] = rest + parts[0]
     rest = parts.pop()!
     for (const line of parts) {

@@ -5,13 +5,13 @@
 import type { Duplex } from 'node:stream'
 import { type LimitReporter, ServiceLimit } from '../service/service-limit.ts'
 
-/** Connections with something to do: commands that follow, capture, serve, carry a connection. */
+/** Maximum active connections: commands that follow events, capture, serve or carry a connection. */
 export const CONNECTIONS_MAX = 64
 /** Most connections that are being sent the "port is full" answer at once. Further ones are closed without it. */
 export const REFUSALS_MAX = 16
 
 export class ControlConnections {
-  /** Oldest first; whether each has asked for something that is not done. */
+  /** Connections, oldest first, each with whether it has a request in progress. */
   private readonly working = new Map<Duplex, boolean>()
   private readonly refused = new WeakSet<Duplex>()
   private readonly limit: ServiceLimit
@@ -48,7 +48,7 @@ export class ControlConnections {
   }
 
   ended(socket: Duplex): void {
-    // Behind the others: it was of use a moment ago.
+    // Move the connection to the end, as the most recently used.
     if (this.working.delete(socket) && !socket.destroyed) this.working.set(socket, false)
   }
 

@@ -9,10 +9,10 @@ export interface ControlContext {
   /** Counters of the control port itself. */
   readonly counters: Readonly<Record<string, number>>
   readonly url: URL
-  /** Checked against the route's schema; undefined if it has none. */
+  /** The request body, validated against the route's schema. Undefined if the route has none. */
   readonly body: unknown
   readonly response: ServerResponse
-  /** Aborted when the asker is gone or the port closes. */
+  /** Aborted when the client disconnects or the port closes. */
   readonly signal: AbortSignal
   readonly shutdown: () => void
 }

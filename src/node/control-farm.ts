@@ -13,7 +13,7 @@ export function balancerOf({ balancer, name }: Node): BalancerService {
   })
 }
 
-/** @returns what is so now @throws StackError */
+/** @returns the updated status @throws StackError */
 export function changeFarm(
   balancer: BalancerService,
   { backend, of, op, weight }: FarmRequest,

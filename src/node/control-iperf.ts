@@ -20,7 +20,7 @@ import { portInUse } from './port-in-use.ts'
 export async function postIperf({ node, body, response, signal }: ControlContext): Promise<void> {
   const request = body as IperfRequest
   const network = new TcpNetwork(node.runtime)
-  // The head goes out with the first line, so that a test which cannot begin gets a status of its own.
+  // Send the headers with the first line, so that a test that fails to start can still get an error status.
   const report = (line: IperfLine): void => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
@@ -58,7 +58,7 @@ async function serve(
   })
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` if more than one thing ends the test */
+/** @throws StackError `ERR_BAD_ARGUMENT` if more than one end condition is given */
 function parametersOf(request: Extract<IperfRequest, { role: 'client' }>): TestParameters {
   const { seconds, bytes, blocks, protocol } = request
   const isUdp = protocol === 'udp'

@@ -1,4 +1,7 @@
-/** Echo requests through the node's own stack. POST /ping: one after another, each result a line of JSON. POST /reach: to many addresses. */
+/**
+ * Echo requests through the node's own stack. POST /ping sends a series and streams each result as a JSON line. POST
+ * /reach pings many addresses.
+ */
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -38,7 +41,7 @@ async function pingSeries(
 }
 
 export async function postPing({ node, body, response, signal }: ControlContext): Promise<void> {
-  // The head goes out with the first result, so that a bad address still gets a status of its own.
+  // Send the headers with the first result, so that a bad address can still get an error status.
   await pingSeries(node.network, body as PingRequest, signal, line => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
@@ -48,10 +51,10 @@ export async function postPing({ node, body, response, signal }: ControlContext)
 /** Most concurrent probes: each may first have to resolve its neighbour, by asking every host on the link. */
 const AT_ONCE = 32
 
-/** @returns milliseconds for each address, null without an answer */
+/** @returns the round-trip time in milliseconds for each address, null where no answer came */
 export async function postReach({ node, body, signal }: ControlContext): Promise<(number | null)[]> {
   const { addresses, timeoutMs } = body as ReachRequest
-  // Each question listens for the end.
+  // Each ping adds an abort listener.
   setMaxListeners(0, signal)
   const answers: (number | null)[] = []
   let next = 0
@@ -61,7 +64,7 @@ export async function postReach({ node, body, signal }: ControlContext): Promise
       const question = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal }
       const result = await node.network.ping(question).catch((error: StackError) => {
         if (error.code === 'ERR_BAD_ADDRESS') throw error
-        // Its way out is full.
+        // The outgoing queue is full.
         return { kind: 'timeout' } as const
       })
       answers[at] = result.kind === 'reply' ? result.milliseconds : null

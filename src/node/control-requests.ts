@@ -36,7 +36,7 @@ export const plumbingRequest = v.variant('op', [push, insert, remove, pop, confi
 /** POST /inject: packets as Base64, of 65,535 bytes at the most. */
 export const injectRequest = v.strictObject({
   stream: text,
-  /** Below which instance; the top of the stream by default. */
+  /** Inject below this module instance. Default: the top of the stream. */
   module: v.optional(text),
   direction: v.optional(v.picklist(['up', 'down']), 'up'),
   packets: v.pipe(
@@ -61,7 +61,7 @@ export const reachRequest = v.strictObject({
   timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(60_000)), 2_000),
 })
 
-/** POST /faults: what a link does to packets from now on; null or nothing undoes it. */
+/** POST /faults: sets a link's impairment. Null or an omitted value removes it. */
 export const faultRequest = v.strictObject({
   link: text,
   impair: v.optional(v.nullable(v.record(v.string(), v.unknown())), null),
@@ -75,7 +75,7 @@ export const farmRequest = v.strictObject({
     text,
     v.check(given => readBackend(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
   ),
-  /** The virtual address, perhaps with a port, where the node has several. */
+  /** The virtual address, with an optional port. Needed if the node has several. */
   of: v.optional(
     v.pipe(
       text,
@@ -93,15 +93,15 @@ export const configRequest = v.strictObject({
   reopen: v.optional(v.array(text), []),
 })
 
-/** POST /capture/start: to a file. POST /capture: the answer is the capture. */
+/** POST /capture/start captures to a file. POST /capture returns the capture as the response. */
 export const captureRequest = v.strictObject({
   stream: v.optional(text),
-  /** Below which instance to listen; the top of the stream by default. */
+  /** Capture below this module instance. Default: the top of the stream. */
   module: v.optional(text),
   snaplen: v.optional(v.pipe(v.number(), v.integer(), v.minValue(64), v.maxValue(262_144))),
   filter: v.optional(v.pipe(v.string(), v.maxLength(1_000))),
   count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
-  /** At most three weeks: Node's timers count 31 bits of milliseconds, and end at once beyond that. */
+  /** Duration, at most three weeks. Node's timers hold 31 bits of milliseconds, and longer ones fire immediately. */
   seconds: v.optional(v.pipe(v.number(), v.minValue(0.001), v.maxValue(21 * 24 * 3_600))),
   file: v.optional(v.pipe(v.string(), v.nonEmpty())),
 })
@@ -109,7 +109,7 @@ export const captureRequest = v.strictObject({
 /** POST /capture/stop */
 export const captureStopRequest = v.strictObject({ id: text })
 
-/** The head of an upgrade to datagrams, from the query of GET /udp. */
+/** Query parameters of GET /udp, which upgrades to datagrams. */
 export const udpRequest = v.strictObject({
   /** Destination address; absent for an endpoint that listens. */
   to: v.optional(text),
@@ -121,7 +121,10 @@ export const udpRequest = v.strictObject({
 const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))
 const anyPort = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0)
 
-/** The head of an upgrade to a byte stream, from the query of GET /tcp: connects, or takes what a listener announced. */
+/**
+ * Query parameters of GET /tcp, which upgrades to a byte stream. It connects, or accepts a connection that a listener
+ * announced.
+ */
 export const tcpRequest = v.union(
   [
     v.strictObject({ accept: v.pipe(v.number(), v.integer(), v.minValue(1)) }),
@@ -140,7 +143,7 @@ export const tcpRequest = v.union(
 export const tcpListenRequest = v.strictObject({
   port: anyPort,
   address: v.optional(text),
-  /** Connections to take; then it stops listening. */
+  /** Number of connections to accept before the listener closes. */
   count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
 })
 
@@ -164,13 +167,13 @@ const intervalSeconds = v.optional(v.pipe(v.number(), v.minValue(0.1), v.maxValu
 /** POST /rpc */
 export const rpcRequest = v.strictObject({
   address: text,
-  /** Without it the rpcbind of that machine is asked. */
+  /** Server port. If omitted, it is looked up with the server's rpcbind. */
   port: v.optional(port),
   transport: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
   program: whole(0, 0xffff_ffff),
   version: whole(0, 0xffff_ffff),
   procedure: v.optional(whole(0, 0xffff_ffff), 0),
-  /** XDR. */
+  /** The call's arguments as base64-encoded XDR. */
   args: v.optional(v.pipe(v.string(), v.base64('must be base64')), ''),
   count: v.optional(whole(1, 1_000_000), 1),
   intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
@@ -186,7 +189,7 @@ export const iperfRequest = v.variant('role', [
     port: v.optional(port, IPERF_PORT),
     address: v.optional(text),
     intervalSeconds,
-    /** One test, and it ends. */
+    /** Stop the server after one test. */
     once: v.optional(v.boolean(), false),
   }),
   v.strictObject({
@@ -200,7 +203,7 @@ export const iperfRequest = v.variant('role', [
     bytes: v.optional(whole(1, Number.MAX_SAFE_INTEGER)),
     blocks: v.optional(whole(1, Number.MAX_SAFE_INTEGER)),
     omitSeconds: v.optional(whole(0, OMIT_SECONDS_MAX), 0),
-    /** 128 KiB; of UDP 1,448. */
+    /** Block size in bytes. Default: 128 KiB for TCP, 1,448 for UDP. */
     blockBytes: v.optional(whole(1, BLOCK_BYTES_MAX)),
     /** Rate limit per connection, 0 for none; the default for UDP is 1 Mbit/s. */
     bitsPerSecond: v.optional(whole(0, Number.MAX_SAFE_INTEGER)),
@@ -208,7 +211,7 @@ export const iperfRequest = v.variant('role', [
     maxSegment: v.optional(whole(0, 65_535), 0),
     windowBytes: v.optional(whole(0, 512 * 1024 * 1024), 0),
     intervalSeconds,
-    /** For the server to answer in each step. */
+    /** Timeout in ms for the server's answer in each step. */
     timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
   }),
 ])

@@ -1,4 +1,4 @@
-/** The table of what a control port answers. */
+/** The routing table of the control port. */
 
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
@@ -52,10 +52,10 @@ import { takeOver } from './take-over.ts'
 export interface ControlRoute {
   readonly method: 'GET' | 'POST'
   readonly path: string
-  /** For the list at `/`, and the manual. */
+  /** Description shown in the list at `/` and in the manual. */
   readonly summary: string
   readonly schema?: GenericSchema
-  /** @returns the JSON document to answer with, unless it wrote the answer itself */
+  /** @returns the JSON response, unless the handler wrote the response itself */
   readonly run: (context: ControlContext) => unknown
 }
 
@@ -258,7 +258,7 @@ function getMetrics({ node, response }: ControlContext): undefined {
   response.end(node.metrics())
 }
 
-/** The events that are kept; with `follow`, those to come as well, a line of JSON each. */
+/** Returns the retained events. With `follow`, also streams future ones, one JSON line each. */
 async function getEvents({ node, url, response, signal }: ControlContext): Promise<unknown> {
   const after = Number(url.searchParams.get('after') ?? 0) || 0
   const events = node.events.since(after)
@@ -323,7 +323,7 @@ async function reload(node: Node, file: string): Promise<Reloaded[]> {
   }
 }
 
-/** The module that spoils links. */
+/** Name of the module that impairs links. */
 const IMPAIR = 'impair'
 
 function impairLink(node: Node, { link, impair }: FaultRequest): unknown {

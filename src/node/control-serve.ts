@@ -1,11 +1,11 @@
-/** POST /serve: an HTTP server for the files of a directory, on the node's own stack for as long as the asker listens. */
+/** POST /serve: serves a directory over HTTP on the node's own stack, for as long as the client stays connected. */
 import type { RequestEntry } from '../service/files/file-server.ts'
 import { type FileService, startFileService } from '../service/files/file-service.ts'
 import type { ControlContext } from './control-context.ts'
 import type { ServeRequest } from './control-requests.ts'
 import { portInUse } from './port-in-use.ts'
 
-/** A line of POST /serve. */
+/** One line of the response to POST /serve. */
 export type ServeLine =
   | {
       readonly kind: 'listening'
@@ -17,7 +17,7 @@ export type ServeLine =
 
 export async function postServe({ node, body, response, signal }: ControlContext): Promise<void> {
   const report = (line: ServeLine): void => {
-    // A reader that is slow misses lines; requests are not held up by it.
+    // Drop lines for a slow reader instead of delaying requests.
     if (!response.destroyed && !response.writableNeedDrain) response.write(`${JSON.stringify(line)}\n`)
   }
   const { directory, ...options } = body as ServeRequest

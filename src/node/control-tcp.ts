@@ -15,10 +15,10 @@ import { portInUse } from './port-in-use.ts'
 
 /** Time after which an announced connection that has not been accepted is reset, in ms. */
 const UNTAKEN_MS = 10_000
-/** Announced connections of one node that wait to be taken; what comes beyond is reset. */
+/** Maximum announced but unaccepted connections per node. Further ones are reset. */
 const UNTAKEN_MAX = 64
 
-/** A line of POST /tcp/listen. */
+/** One line of the response to POST /tcp/listen. */
 export type ListenLine =
   | { readonly kind: 'listening'; readonly address: string; readonly port: number }
   | { readonly kind: 'connection'; readonly id: number; readonly address: string; readonly port: number }
@@ -28,7 +28,7 @@ interface Untaken {
   readonly timer: NodeJS.Timeout
 }
 
-/** Connections of a node that were announced and wait to be taken, by their id. */
+/** A node's announced but unaccepted connections, by id. */
 interface Waiting {
   readonly sockets: Map<number, Untaken>
   readonly limit: ServiceLimit

@@ -55,7 +55,7 @@ function join(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: U
   let peer: { address: string; port: number } | null = null
   endpoint.onDatagram = ({ from, port, data }) => {
     if (listens) peer = { address: from, port }
-    // A reader that is slow loses datagrams, as on any socket; nothing piles up here.
+    // Drop datagrams for a slow reader, as any socket does, instead of buffering them.
     if (!socket.writableNeedDrain) socket.write(frameDatagram(data))
   }
   const report = (error: Error): void => node.events.add('warn', 'udp.error', error.message)

@@ -16,7 +16,7 @@ import { type ControlRoute, ROUTES, UPGRADES } from './control-routes.ts'
 import { didYouMean } from './did-you-mean.ts'
 import type { Node } from './node.ts'
 
-/** A value of a store, 1 MiB, with its key as base64. */
+/** Maximum request body in bytes. Fits a 1 MiB store value and its key as base64. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024
 const HEADER_TIMEOUT_MS = 10_000
 /** Interval between checks for connections that have been idle too long, in ms. */
@@ -103,7 +103,8 @@ export class ControlPort {
     this.captures.close()
     for (const socket of this.upgraded) socket.destroy()
     const closed = new Promise<void>(resolve => this.server.close(() => resolve()))
-    // The answer to a request for shutdown is on its way: idle connections go at once, the others when they are done.
+    // The response to a shutdown request may still be in flight, so close only idle connections now and the rest when
+    // done.
     this.server.closeIdleConnections()
     const late = setTimeout(() => this.server.closeAllConnections(), 1_000)
     await closed
@@ -191,7 +192,7 @@ export class ControlPort {
   }
 }
 
-/** As many commands are at work as the port takes. */
+/** The control port has reached its limit of active commands. */
 class PortFull extends StackError {
   constructor() {
     super('ERR_BUSY', `${CONNECTIONS_MAX} commands are at work on this node, which is the most`, {
@@ -200,7 +201,7 @@ class PortFull extends StackError {
   }
 }
 
-/** The path is there, with other methods. */
+/** The path exists, but not with this method. */
 class WrongMethod extends StackError {}
 
 /** Converts an error for a client: a status, and a document from which {@link ControlClient} rebuilds the error. */
@@ -216,7 +217,7 @@ export function errorAnswer(error: unknown): { status: number; document: unknown
   }
 }
 
-/** @throws StackError for a request target such as `//`, which no URL has */
+/** @throws StackError for a request target that is not a valid URL, such as `//` */
 function urlOf(request: IncomingMessage): URL {
   const target = request.url ?? '/'
   try {
@@ -226,7 +227,7 @@ function urlOf(request: IncomingMessage): URL {
   }
 }
 
-/** A refusal that HTTP has a status of its own for. */
+/** Finds the route for a request. An unknown path or method throws an error that has its own HTTP status. */
 function findRoute(method: string, path: string, response: ServerResponse): ControlRoute {
   const here = ROUTES.filter(route => route.path === path)
   const found = here.find(route => route.method === method)

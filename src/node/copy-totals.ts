@@ -1,11 +1,14 @@
-/** How many bytes a node has copied, and how many it has moved for programs: what copies cost is the one over the other. */
+/** Bytes that a node has copied, and bytes that it has moved for programs. Their ratio shows the cost of copying. */
 import type { CopyCounts } from '../streams/mblk/copy.ts'
 import type { Node } from './node.ts'
 
 export interface CopyTotals {
-  /** By place: inside the stack, at the edge of the program, in the kernel's half of calls, into the shared memory of links, at the port for other processes. */
+  /**
+   * Copies by place: inside the stack, at the program's edge, in system calls, into the links' shared memory, and at
+   * the IPC port.
+   */
   readonly copies: CopyCounts
-  /** Payload that TCP and UDP took from programs or brought them, each byte once. */
+  /** Payload bytes that TCP and UDP received from or delivered to programs, each counted once. */
   readonly movedBytes: number
 }
 

@@ -5,7 +5,7 @@ import { u16 } from '../base/bytes.ts'
 export const DATAGRAMS_PROTOCOL = 'putnext-datagrams'
 const LENGTH_BYTES = 2
 
-/** One datagram as it goes over the stream. @param data - at most 65,535 bytes */
+/** Prefixes a datagram with its length. @param data - at most 65,535 bytes */
 export function frameDatagram(data: Uint8Array): Uint8Array {
   const framed = new Uint8Array(LENGTH_BYTES + data.length)
   framed[0] = data.length >> 8

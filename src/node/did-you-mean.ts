@@ -1,6 +1,6 @@
 /** "Did you mean": the known word that is closest to an unknown one. */
 
-/** Changes (a letter added, dropped, replaced, or two neighbours swapped) that make `a` of `b`. */
+/** Edits (insert, delete, replace, or swap adjacent letters) needed to turn `b` into `a`. */
 function editDistance(a: string, b: string): number {
   let before: number[] = []
   let last = Array.from({ length: b.length + 1 }, (_, i) => i)
@@ -19,7 +19,7 @@ function editDistance(a: string, b: string): number {
   return last[b.length]!
 }
 
-/** @returns the nearest of `known`, or null if none is near enough to be meant */
+/** @returns the closest word in `known`, or null if none is close enough to be a typo */
 export function nearest(word: string, known: readonly string[]): string | null {
   let best: string | null = null
   let bestDistance = Math.max(1, Math.floor(word.length / 3)) + 1
@@ -33,7 +33,7 @@ export function nearest(word: string, known: readonly string[]): string | null {
   return best
 }
 
-/** A sentence that names the nearest word, else all of them. */
+/** A hint that suggests the closest word, or else lists all known words. */
 export function didYouMean(word: string, known: readonly string[]): string {
   const near = nearest(word, known)
   if (near !== null) return `did you mean "${near}"?`

@@ -1,4 +1,4 @@
-/** Echo requests of a node's own: one endpoint of "icmp", on which every request has a sequence number of its own. */
+/** Sends a node's echo requests through one "icmp" endpoint, each with a unique sequence number. */
 
 import { destinationOf, formatAddress, fromWords, parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
@@ -20,7 +20,7 @@ import {
 import type { EchoRequest, EchoResult } from './network.ts'
 
 const SEQUENCES = 65_536
-/** Requests of one node that may wait for their replies. */
+/** Maximum pending echo requests per node. */
 const PENDING_MAX = 1_024
 
 interface Pending {
@@ -40,8 +40,8 @@ export class EchoClient {
   }
 
   /**
-   * Sends one echo request and waits for what becomes of it.
-   * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NO_BUFFERS`, `ERR_WOULD_BLOCK` if the way out is full
+   * Sends one echo request and waits for its result.
+   * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NO_BUFFERS`, `ERR_WOULD_BLOCK` if the outgoing queue is full
    */
   ping(request: EchoRequest): Promise<EchoResult> {
     const sequence = this.freeSequence()
@@ -50,7 +50,7 @@ export class EchoClient {
       const ended = (): void => this.settle(sequence, { kind: 'timeout', sequence: request.sequence })
       const timer = new Timer(ended)
       runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(request.timeoutMs)))
-      // A program that waits for nothing else waits for this.
+      // Keep the program running until the result arrives.
       runtime.keepalive?.ref()
       const end = (): void => {
         runtime.timers.cancel(timer)
@@ -73,7 +73,7 @@ export class EchoClient {
     })
   }
 
-  /** Ends what waits, as timeouts. */
+  /** Closes the client and settles all pending requests as timeouts. */
   close(): void {
     for (const [sequence, { request }] of [...this.pending])
       this.settle(sequence, { kind: 'timeout', sequence: request.sequence })

@@ -6,7 +6,7 @@ const EVENTS_MAX = 512
 /** An event as reported to the outside: numbered, and with the time of day. */
 export interface NodeEvent {
   readonly number: number
-  /** ISO 8601, UTC. */
+  /** Time of the event in ISO 8601, UTC. */
   readonly time: string
   readonly level: StackEvent['level']
   readonly name: string
@@ -19,7 +19,7 @@ export class EventLog {
   private next = 1
   private readonly wallMs: () => number
 
-  /** @param wallMs - the time of day; the host's by default */
+  /** @param wallMs - reads the wall clock; the host's by default */
   constructor(wallMs: () => number = Date.now) {
     this.wallMs = wallMs
   }
@@ -31,7 +31,7 @@ export class EventLog {
     for (const listener of this.listeners) listener(event)
   }
 
-  /** @returns what ends the listening */
+  /** @returns a function that unsubscribes */
   listen(listener: (event: NodeEvent) => void): () => void {
     this.listeners.add(listener)
     return () => this.listeners.delete(listener)

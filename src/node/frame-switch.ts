@@ -36,7 +36,7 @@ export class FrameSwitch {
     return this.state.counters
   }
 
-  /** The streams of the links stay open. */
+  /** Unlinks all ports. The links' streams stay open. */
   close(): void {
     for (const id of this.ports.values()) this.control.unlink(id)
     this.ports.clear()

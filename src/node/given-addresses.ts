@@ -1,4 +1,4 @@
-/** Links whose addresses come from others: a DHCP server, or routers. */
+/** Waits for links that get their addresses from a DHCP server or from routers. */
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -6,7 +6,7 @@ import type { LinkConfig } from './config.ts'
 import { type InterfacesView, liveAddresses } from './live-addresses.ts'
 import type { Network } from './network.ts'
 
-/** How long a node that starts waits for them; then it goes on without. */
+/** Time in ms that a starting node waits for those addresses before continuing without them. */
 const PATIENCE_MS = 10_000
 const LOOK_MS = 10
 
@@ -40,7 +40,7 @@ export function givenAddresses(
   }
   return new Promise(resolve => {
     const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS))
-    // The program has nothing else to wait for yet.
+    // Keep the program running, since nothing else does yet.
     runtime.keepalive?.ref()
     const look = new Timer(now => {
       const left = missing()

@@ -25,7 +25,7 @@ import type {
 } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
 
-/** Share of the memory for fragments that is left when the oldest datagrams had to go, and that one sender may have. */
+/** Fraction of the fragment memory limit that eviction reduces usage to, and that one sender may use. */
 const REASSEMBLY_SHARE = 0.75
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
@@ -34,7 +34,7 @@ class InetNetwork implements Network {
   readonly stack: InetStack
   private readonly runtime: Runtime
   private echo: EchoClient | null = null
-  /** Has the links, if this node is a switch. */
+  /** The switch that owns the links, if this node is a switch. */
   private readonly ports: FrameSwitch | null
   private readonly endpoints = new Set<DatagramEndpoint>()
   private readonly listeners = new Set<StreamListener>()
@@ -167,7 +167,7 @@ function ipOptions({
 
 function routeOptions({ to, via, link, metric }: RouteConfig): RouteOptions {
   return {
-    // Without a next hop, `default` means both families, as the stack itself has it.
+    // Without a next hop, `default` means both families, as it does in the stack.
     prefix: via === undefined ? to : prefixOf(to, via),
     ...(via === undefined ? {} : { gateway: via }),
     ...(link === undefined ? {} : { interface: link }),

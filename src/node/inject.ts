@@ -10,7 +10,7 @@ export interface Injected {
   readonly refused: number
 }
 
-/** @throws StackError `ERR_NOT_FOUND`, `ERR_PLUMBING` for a joint that is none */
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_PLUMBING` for an invalid joint */
 export function injectPackets(runtime: Runtime, request: InjectRequest): Injected {
   const { stream, module = 'head', direction, packets } = request
   const above = instanceBelow(findStream(runtime, stream), module)
@@ -18,7 +18,7 @@ export function injectPackets(runtime: Runtime, request: InjectRequest): Injecte
   if (to === null) throw new StackError('ERR_PLUMBING', `nothing is below ${module} of ${stream}`)
   let injected = 0
   for (const text of packets) {
-    // A module that throws is taken off.
+    // Check each time, because a module that throws is removed.
     if (to.removed || !canput(to)) break
     const bytes = Buffer.from(text, 'base64')
     const mp = messageFrom(runtime.arena, bytes, 0, bytes.length, 'edge')

@@ -1,6 +1,6 @@
 /**
- * Services with `kernel: true`. The kernel's sockets become drivers of the node's own runtime, and the ports of these
- * services lead to them. So a service is the same in both places, and sees the true addresses of its clients.
+ * Services with `kernel: true`. The kernel's sockets become drivers in the node's own runtime, and these services'
+ * ports are opened on them. So a service runs the same code either way, and sees its clients' real addresses.
  */
 import { StackError } from '../base/errors.ts'
 import { KernelListening } from '../kernel/listening.ts'
@@ -17,7 +17,7 @@ import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { configured, type ServicesConfig } from './config-services.ts'
 
-/** A node's loop wakes by itself when a callback has queued something. */
+/** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
   runtime,
   enter() {},
@@ -34,7 +34,7 @@ export class KernelServices {
   private readonly machine: Machine
   private readonly services: readonly Configured[]
 
-  /** Before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
+  /** Create it before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
   constructor(runtime: Runtime, machine: Machine, services: ServicesConfig) {
     if (!(machine instanceof HostMachine))
       throw new StackError('ERR_NOT_SUPPORTED', "a simulated node has no kernel's sockets", {
@@ -76,7 +76,7 @@ export class KernelServices {
     }
   }
 
-  /** After their streams were closed. */
+  /** Closes the kernel sockets. Call it after the services' streams are closed. */
   close(): Promise<void> {
     return this.sockets.close()
   }

@@ -1,4 +1,7 @@
-/** The kernel's side of a node's device: its addresses and routes, and what else of the kernel's is in their way. */
+/**
+ * Configures the kernel's side of a node's device (addresses and routes), and detects conflicts with its existing
+ * setup.
+ */
 
 import { formatAddress, type Prefix, parsePrefix, prefixContains } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
@@ -6,8 +9,8 @@ import type { LinkControl } from '../host/links.ts'
 import type { DeviceLinkConfig } from './config.ts'
 
 /**
- * The kernel answers EINVAL for such a name, as for much else.
- * @throws StackError if the name is that of an interface which is no TUN or TAP device, as `eth0`
+ * Checks the name first, because the kernel would report only a generic EINVAL.
+ * @throws StackError if the name belongs to an interface that is not a TUN or TAP device, such as `eth0`
  */
 export function refuseOtherDevice(
   control: LinkControl,
@@ -25,7 +28,7 @@ export function refuseOtherDevice(
   )
 }
 
-/** @param again - the device was set up like this before, so its addresses and routes may be there */
+/** @param again - the device was configured this way before, so its addresses and routes may already exist */
 export function setUpKernelSide(
   control: LinkControl,
   device: string,
@@ -53,19 +56,19 @@ export function setUpKernelSide(
 }
 
 /**
- * A bridge without a hardware address of its own borrows the lowest of its ports. If that were a node's, this machine
- * would change its address when the node ends, and the other nodes would send to the old one for half a minute.
+ * Adds a device to a bridge and pins the bridge's MAC address. Otherwise the bridge borrows its lowest port's address.
+ * If that were a node's, it would change when the node ends, and other nodes would use the old one for half a minute.
  */
 function joinBridge(control: LinkControl, device: string, bridge: string): void {
   const before = control.find(bridge)?.hardwareAddress
   control.setMaster(device, bridge)
   const after = control.get(bridge).hardwareAddress
   if (before === undefined || Buffer.compare(before, after) === 0) return
-  // A bridge whose last port has gone has no address at all.
+  // A bridge without ports has an all-zero address.
   control.set(bridge, { hardwareAddress: before.some(byte => byte !== 0) ? before : after })
 }
 
-/** `default` is the whole of the next hop's family. */
+/** Expands `default` to the zero-length prefix of the next hop's family. */
 export function prefixOf(to: string, via: string | undefined): string {
   if (to !== 'default') return to
   return via?.includes(':') === true ? '::/0' : '0.0.0.0/0'

@@ -27,7 +27,7 @@ export interface NodeLink {
   readonly stream: Stream
   /** False for a wire whose other end is not attached: it carries no packets. */
   readonly isJoined: () => boolean
-  /** Closes the stream; the device goes with it. */
+  /** Closes the stream, which removes the device. */
   readonly close: () => void
 }
 
@@ -36,7 +36,7 @@ const always = (): boolean => true
 /** Dependencies for opening links. */
 interface LinkSurroundings {
   readonly runtime: Runtime
-  /** Null where no device can be opened. */
+  /** The native shim. Null if no device can be opened. */
   readonly shim: Shim | null
   readonly wires: Wires
   readonly node: Pick<NodeConfig, 'kind' | 'name'>
@@ -45,8 +45,8 @@ interface LinkSurroundings {
 }
 
 /**
- * Opens a link and pushes its modules.
- * @throws StackError of the device, the kernel or a module, with the link's name; nothing stays open then
+ * Opens a link and pushes its modules. Cleans up on failure.
+ * @throws StackError from the device, the kernel or a module, with the link's name added
  */
 export function openLink(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
   try {
@@ -67,7 +67,7 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
 function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
   const ether = stream.modules.includes(ETHER) ? modules.findIndex(({ module }) => module === ETHER) : -1
   const [above, below] = ether < 0 ? [modules, []] : [modules.slice(0, ether), modules.slice(ether + 1)]
-  // Each goes to the top, so the lowest comes first.
+  // Each push goes on top, so push the lowest module first.
   for (const { module, options } of [...above].reverse()) stream.push(module, options)
   for (const { module, options } of [...below].reverse()) stream.insert(module, options, stream.find(ETHER))
 }
@@ -83,7 +83,7 @@ function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLin
   }
 }
 
-/** The same error, saying where: bad options of the configuration's are bad configuration. */
+/** Adds the location to an error. Invalid options from the configuration are reported as a configuration error. */
 export function withContext(where: string, error: unknown): StackError {
   if (!(error instanceof StackError)) {
     const text = error instanceof Error ? error.message : String(error)
@@ -101,7 +101,7 @@ export function withContext(where: string, error: unknown): StackError {
 export const servesOthers = ({ forwarding, kind, links }: NodeConfig): boolean =>
   (forwarding || kind === 'switch') && links.some(({ driver }) => driver !== 'wire')
 
-/** The path of a namespace that a configuration names; '' is the one we are in. */
+/** The path of a namespace named in a configuration, or '' for the current one. */
 function namespacePath(netns: string | undefined): string {
   if (netns === undefined) return ''
   return netns.includes('/') ? netns : netnsPath(netns)
@@ -134,7 +134,7 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
   const { device, namespace } = deviceOptions(config)
   const isShared = config.driver === 'ethernet'
   const place = isShared ? `${device}/${config.mac ?? node}` : device
-  // A dead node's device with the same subnet on the kernel's side would get this link's packets.
+  // Claim the subnets too: a dead node's device with the same kernel-side subnet would get this link's packets.
   const subnets = (isShared ? [] : config.kernel.addresses)
     .flatMap(text => parsePrefix(text) ?? [])
     .filter(({ address }) => !isLinkLocal(address))
@@ -146,7 +146,7 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
   return { namespace, names: [`device/${place}`, ...names] }
 }
 
-/** Equal for links that set up their device in the same way; null for links without a device of their own. */
+/** A key that is equal for links with the same device setup. Null for links without their own device. */
 export function deviceSetup(config: LinkConfig): string | null {
   if (config.driver !== 'tun' && config.driver !== 'tap') return null
   return JSON.stringify([config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen])
@@ -196,7 +196,7 @@ function openEthernetLink(config: EthernetLinkConfig, { runtime, shim, node }: L
   return { config, stream, isJoined: always, close: () => stream.close() }
 }
 
-/** Puts the module right above the driver: all others see packets. */
+/** Pushes "ether" right above the driver, so that all other modules see IP packets. */
 function pushEther(
   stream: Stream,
   { dhcp, slaac, eager }: Pick<WireLinkConfig, 'dhcp' | 'slaac' | 'eager'>,
@@ -207,7 +207,7 @@ function pushEther(
   stream.insert(ETHER, options, stream.bottom.next!)
 }
 
-/** The same when the node starts again, so that its neighbour need not learn another one. */
+/** Derives a MAC address that is stable across restarts, so that the neighbour need not relearn it. */
 function wireMac({ name, wire }: WireLinkConfig, node: string): string {
   const { high, low } = macOfName(JSON.stringify([wire, node, name]))
   return formatMac(high, low)

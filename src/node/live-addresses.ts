@@ -20,7 +20,7 @@ export function liveAddresses({ interfaces }: InterfacesView, link: string): str
   return [...addresses.filter(isReachable), ...addresses.filter(each => !isReachable(each))]
 }
 
-/** One by which others reach a node, without its prefix length; null if it has none. */
+/** An address at which other hosts reach the node, without its prefix length. Null if there is none. */
 export function ownAddress(node: {
   readonly config: NodeConfig
   readonly network: Pick<Network, 'describe'>
@@ -34,7 +34,7 @@ export function ownAddress(node: {
   return (configured ?? given())?.split('/')[0] ?? null
 }
 
-/** All by which others reach a node, without their prefix lengths. */
+/** All addresses at which other hosts reach the node, without prefix lengths. */
 export function currentAddresses({ network }: { readonly network: Pick<Network, 'describe'> }): string[] {
   const { interfaces } = network.describe() as InterfacesView
   const found = interfaces.flatMap(({ addresses }) => addresses.filter(isReachable))

@@ -41,13 +41,16 @@ export interface NodeLoopOptions {
   readonly machine?: Machine
   /** The stack's identity; a new life of the machine by default. */
   readonly life?: Life
-  /** For this host: null to do without a device, even where the shim is there; loaded by default. */
+  /** The native shim, loaded by default. Null runs without devices, even if the shim is available. */
   readonly shim?: Shim | null
-  /** Shared with other stacks of this process that are joined by wires; own by default. */
+  /** An arena shared with other wired stacks in this process. Default: a new one. */
   readonly arena?: Arena
   readonly random?: Random
   readonly onEvent?: (event: StackEvent) => void
-  /** How long to look for the next packet before sleeping, while that pays; 0 never looks. 0 by default on one core. */
+  /**
+   * Time in µs to poll for the next packet before sleeping, as long as polling pays off. 0, the default on one core,
+   * disables it.
+   */
   readonly spinUs?: number
 }
 

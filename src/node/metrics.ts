@@ -9,7 +9,7 @@ export interface Sample {
 
 /** All samples of one name. */
 export interface MetricFamily {
-  /** `putnext_...`; of a counter, ending in `_total`. */
+  /** Metric name, starting with `putnext_`. A counter's name ends in `_total`. */
   readonly name: string
   readonly help: string
   readonly type: 'counter' | 'gauge'

@@ -1,4 +1,4 @@
-/** Loads protocol modules of a user's own: ES modules that export one ModuleInfo or several. */
+/** Loads a user's protocol modules: ES modules that export one or more ModuleInfo objects. */
 
 import { spawnSync } from 'node:child_process'
 import { realpathSync, statSync } from 'node:fs'
@@ -10,7 +10,7 @@ import type { AnyModule } from '../streams/module.ts'
 import { findModuleFile, isModulePath, isTypeScript } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
 
-/** For Node to look at one file. */
+/** Timeout for Node to check one file, in ms. */
 const CHECK_TIMEOUT_MS = 10_000
 
 const isSide = (value: unknown): boolean =>
@@ -33,19 +33,19 @@ function isModuleInfo(value: unknown): value is AnyModule {
 
 /** The result of loading a module file. */
 interface ModuleFile {
-  /** At least one. */
+  /** Modules that the file exports; at least one. */
   readonly modules: readonly AnyModule[]
-  /** How stacks name the file. */
+  /** Names under which the file appears in stack traces. */
   readonly names: readonly string[]
-  /** Everything that it exports. */
+  /** All exports of the file. */
   readonly exported: Readonly<Record<string, unknown>>
 }
 
 /**
- * Loads a file of a user's own; anew, if it was edited since it was last loaded.
- * @param file - path, relative to `directory`, or the name of a package that is installed there
- * @param onImport - called when only the import itself is left to do
- * @throws StackError `ERR_NOT_FOUND` no such file or package, `ERR_BAD_CONFIG` it does not load
+ * Loads a user's file, or reloads it if it was edited since the last load.
+ * @param file - path relative to `directory`, or the name of a package installed there
+ * @param onImport - called just before the import itself
+ * @throws StackError `ERR_NOT_FOUND` if there is no such file or package, `ERR_BAD_CONFIG` if it fails to load
  */
 export async function importFile(
   file: string,
@@ -58,7 +58,7 @@ export async function importFile(
   providePutnext(path)
   onImport?.()
   try {
-    // The time is part of the address, so that a file that was edited is loaded anew.
+    // Put the modification time in the URL, so that an edited file is loaded again.
     const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
     const exported = (await import(`${pathToFileURL(path).href}${changed}`)) as Record<string, unknown>
     const real = realpathSync(path)
@@ -115,7 +115,7 @@ function lineOf(error: Error, path: string): string | null {
   return lineIn(stderr ?? '', path)
 }
 
-/** Where in a module's file something was thrown while it ran, as far as that is known. */
+/** Returns the position in a module's file at which `error` was thrown, as precisely as it is known. */
 export function whereThrown(error: unknown, path: string): string {
   const line = error instanceof Error ? lineIn(error.stack ?? '', realpathSync(path)) : null
   return line === null ? path : `${path}:${line}`

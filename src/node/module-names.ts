@@ -1,4 +1,7 @@
-/** Where a configuration pushes a module by its file or package, the file is loaded, and the module gets its own name there. */
+/**
+ * Loads the modules that a configuration pushes by file or package, and replaces each such reference with the module's
+ * name.
+ */
 import { StackError } from '../base/errors.ts'
 import type { PushSpec, Registry } from '../streams/registry.ts'
 import type { NodeConfig } from './config.ts'
@@ -14,7 +17,10 @@ interface ModuleSource {
   readonly load: (file: string) => Promise<string[]>
 }
 
-/** @throws StackError `ERR_NOT_FOUND` for a file that is not there, `ERR_BAD_CONFIG` for one that has several modules; what `load` throws */
+/**
+ * @throws StackError `ERR_NOT_FOUND` if a file is missing, `ERR_BAD_CONFIG` if a file has several modules; any error
+ * from `load`
+ */
 export async function nameModules({ links, autopush }: Pushing, source: ModuleSource): Promise<Pushing> {
   const names = new Map<string, string>()
   const named = async <T extends PushSpec>(specs: readonly T[]): Promise<T[]> => {

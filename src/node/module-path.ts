@@ -6,11 +6,11 @@ import { StackError } from '../base/errors.ts'
 
 /** The conditions of `exports` that apply to an `import`. */
 const CONDITIONS = ['node', 'import', 'module-sync', 'default']
-/** A package as `hop` or `@me/hop`, and a part of it as `hop/fast`. */
+/** Matches a package name such as `hop` or `@me/hop`, with an optional subpath as in `hop/fast`. */
 const PACKAGE = /^((?:@[^/\\]+\/)?[^./\\@][^/\\]*)(\/.+)?$/
 const FILE = /\.[cm]?[jt]s$/
 
-/** Whether a word is the path of a module, and not the name of one. */
+/** Whether `word` is a module's path rather than its name. */
 export function isModulePath(word: string): boolean {
   return word.includes('/') || FILE.test(word)
 }
@@ -18,9 +18,9 @@ export function isModulePath(word: string): boolean {
 export const isTypeScript = (path: string): boolean => /\.[cm]?ts$/.test(path)
 
 /**
- * @param name - a path, relative to `directory`, or the name of a package that is installed for it
- * @returns null if there is no such file and no such package
- * @throws StackError `ERR_BAD_CONFIG` for a package that offers nothing by that name
+ * @param name - a path relative to `directory`, or the name of a package installed there
+ * @returns null if there is no such file or package
+ * @throws StackError `ERR_BAD_CONFIG` if the package exports nothing under that name
  */
 export function findModuleFile(name: string, directory: string): string | null {
   const path = resolve(directory, name)
@@ -69,7 +69,7 @@ function offered(exports: unknown, part: string): unknown {
 function conditional(target: unknown): unknown {
   if (Array.isArray(target)) return conditional(target[0])
   if (!isRecord(target)) return target
-  // The first that holds counts, in the order of the package.
+  // The first matching condition wins, in the order the package lists them.
   const key = Object.keys(target).find(one => CONDITIONS.includes(one))
   return key === undefined ? undefined : conditional(target[key])
 }

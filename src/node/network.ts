@@ -23,7 +23,7 @@ export interface AttachOptions {
 export interface EchoRequest {
   readonly address: string
   readonly sequence: number
-  /** Bytes behind the ICMP header. */
+  /** Payload size after the ICMP header, in bytes. */
   readonly bytes: number
   readonly timeoutMs: number
   readonly ttl?: number
@@ -51,9 +51,9 @@ export interface Datagram {
 
 export interface DatagramOptions {
   readonly family: 4 | 6
-  /** 0 or nothing for any. */
+  /** Local port; 0 or omitted for any free port. */
   readonly port?: number
-  /** One of the node's addresses; all by default. */
+  /** Local address to bind to. Default: all of the node's addresses. */
   readonly address?: string
   /** The only peer: datagrams from others are not received, and its ICMP errors are reported. */
   readonly connect?: { readonly address: string; readonly port: number }
@@ -74,49 +74,52 @@ export interface StreamOptions {
   /** An IP address. */
   readonly address: string
   readonly port: number
-  /** One of the node's addresses; chosen by default. */
+  /** Local address, one of the node's. Default: chosen by the stack. */
   readonly localAddress?: string
-  /** 0 or nothing for any. */
+  /** Local port; 0 or omitted for any free port. */
   readonly localPort?: number
 }
 
 export interface Network extends StreamNetwork {
-  /** Puts a link below IP. @throws StackError */
+  /** Attaches a link below IP. @throws StackError */
   attach(stream: Stream, options: AttachOptions): void
   detach(name: string): void
   addRoute(route: RouteConfig): void
   removeRoute(route: RouteConfig): void
-  /** Interfaces, addresses, routes, endpoints: for people, as a JSON value. */
+  /** Describes interfaces, addresses, routes and endpoints as a JSON value, for display. */
   describe(): unknown
   counters(): PartCounters
   ping(request: EchoRequest): Promise<EchoResult>
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS` */
   openDatagrams(options: DatagramOptions): DatagramEndpoint
   /**
-   * Connects.
-   * @param signal - gives up
-   * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, `ERR_HOST_UNREACHABLE`, … and what is wrong with the options
+   * Opens a connection.
+   * @param signal - aborts the attempt
+   * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, `ERR_HOST_UNREACHABLE`, …, or an error for invalid options
    */
   openStream(options: StreamOptions, signal?: AbortSignal): Promise<StreamSocket>
-  /** Answers for an address that goes from node to node, until {@link releaseAddress}. @throws StackError */
+  /** Takes over a floating address (one that moves between nodes) until {@link releaseAddress}. @throws StackError */
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
   /** For the node's guard: see `InetStack.mirrorTo`. */
   mirrorTo?: InetStack['mirrorTo']
-  /** Makes it the front of others, once. */
+  /** Makes this network a load balancer in front of other nodes, once. */
   balance?(): Promise<PacketBalancer>
   /**
-   * Starts echo, discard, chargen, files, iperf and rpcbind in place of the node, which does so otherwise.
-   * @param directory - what paths in it are relative to
+   * Starts echo, discard, chargen, files, iperf and rpcbind. Without this method the node starts them itself.
+   * @param directory - base directory for relative paths in `services`
    */
   startServices?(services: NodeConfig['services'], directory: string): Promise<void> | void
   /** Whether gracefully closed connections still have data that the peer has not received. */
   isDelivering?(): boolean
-  /** Bytes that programs have written and peers do not have yet, on open connections too. */
+  /** Bytes that programs have written but peers have not acknowledged, including on open connections. */
   readonly unacknowledged?: number
-  /** Something that gets less as peers get what programs have ended in order; 0 when they have all. A node that ends waits for it, within bounds. */
+  /**
+   * Amount still undelivered on gracefully closed connections; 0 once peers have everything. A closing node waits a
+   * bounded time for it to reach 0.
+   */
   readonly unfinished?: number
-  /** Ends services and endpoints and takes the links from below IP; the links' streams stay open. */
+  /** Closes services and endpoints and detaches the links from IP. The links' streams stay open. */
   close(): void
 }
 

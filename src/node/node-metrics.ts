@@ -15,7 +15,7 @@ interface MetricsSource {
 }
 
 export function nodeMetrics(source: MetricsSource): string {
-  // Connections come and go: as labels they would never end.
+  // Leave out connections: they come and go, so their labels would grow without bound.
   const streams = describePlumbing(source.runtime, 0)
   const families = [
     ...processFamilies(source),
@@ -150,7 +150,7 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
   ]
 }
 
-/** Two samples must not have the same labels: streams may share a name, their values are added up. */
+/** Sums samples with equal labels. Label sets must be unique, but streams may share a name. */
 function unique(samples: readonly Sample[]): Sample[] {
   const found = new Map<string, Sample>()
   for (const sample of samples) {

@@ -1,6 +1,6 @@
 /**
- * A node: its links, its network, its services, made from a configuration as a whole or not at all. A program may have
- * several; `putnext node run` is one with a control port around it.
+ * A node: its links, network and services, created from a configuration entirely or not at all. A program may have
+ * several nodes; `putnext node run` runs one node with a control port.
  */
 
 import { readFileSync } from 'node:fs'
@@ -50,15 +50,17 @@ import { Wires } from './wires.ts'
 export interface NodeOptions {
   /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
   readonly machine?: Machine
-  /** Shared by nodes of this process that are joined by wires; an own one, of the configured size, by default. */
+  /**
+   * Arena shared by the nodes of this process that are joined by wires. Default: a new arena of the configured size.
+   */
   readonly arena?: Arena
-  /** Shared by the nodes that are joined. */
+  /** Wire registry, shared by the nodes to be joined. */
   readonly wires?: Wires
-  /** On this host: null to do without devices; loaded by default. */
+  /** Native shim for this host's devices; null to run without devices. Loaded by default. */
   readonly shim?: Shim | null
   /** Base directory for the configuration's module paths; the working directory by default. */
   readonly directory?: string
-  /** Where events go, from the first on. */
+  /** Log that receives all events, including those of startup. */
   readonly events?: EventLog
   readonly network?: NetworkFactory
 }
@@ -66,10 +68,10 @@ export interface NodeOptions {
 export interface LinkStatus {
   readonly name: string
   readonly driver: string
-  /** That it has now, from DHCP and routers too; those that only neighbours can reach come last. */
+  /** Current addresses, including those from DHCP and routers. Link-local addresses come last. */
   readonly addresses: readonly string[]
   readonly modules: readonly string[]
-  /** `up`, or what ended it. */
+  /** `up`, or the reason the link went down. */
   readonly state: string
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
@@ -81,7 +83,7 @@ export interface NodeStatus {
   readonly pid: number
   readonly uptimeSeconds: number
   readonly links: readonly LinkStatus[]
-  /** Names that it knows. */
+  /** Host names that the node knows. */
   readonly hosts: NodeConfig['hosts']
   /** Name servers for all other names. */
   readonly dns: NameServers
@@ -102,11 +104,11 @@ export const VERSION = (
 ).version
 
 export class Node {
-  /** As it is now: links, routes and names may change, see `take-over.ts`. */
+  /** Current configuration. Links, routes and names may change; see `take-over.ts`. */
   config: NodeConfig
-  /** Another number for each start of a node, with the same configuration too. */
+  /** Incarnation number: differs for each start of a node, even with the same configuration. */
   readonly life: number
-  /** Where programs on this node keep what has to last. */
+  /** Persistent storage for programs on this node. */
   readonly disk: Disk
   readonly loop: NodeLoop
   readonly events: EventLog
@@ -129,7 +131,7 @@ export class Node {
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
-  /** With peers of connections that the program leaves open as it ends. */
+  /** Bounds the wait for peers of connections that the program leaves open when it exits. */
   private patience: LeaveDeadline | null = null
 
   private constructor(config: NodeConfig, options: NodeOptions) {
@@ -163,8 +165,8 @@ export class Node {
 
   /**
    * Starts a node.
-   * @param config - checked, as from `readNodeConfig` or `checkNodeConfig`
-   * @throws StackError that says which part could not be had; nothing stays open then
+   * @param config - validated, for example by `readNodeConfig` or `checkNodeConfig`
+   * @throws StackError naming the part that failed to start; nothing stays open then
    */
   static async start(config: NodeConfig, options: NodeOptions = {}): Promise<Node> {
     const node = new Node(config, options)
@@ -180,13 +182,13 @@ export class Node {
   private async setUp(directory: string | undefined): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
-    // An older binary may lie in build/ when the sources are newer.
+    // The shim binary in build/ may be older than the sources.
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
     if (config.links.some(isGiven)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
-    // A router or a switch serves others, whether or not a program of its own waits for anything.
+    // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
     if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
       const { KernelServices } = await import('./kernel-services.ts')
@@ -202,18 +204,18 @@ export class Node {
   }
 
   /**
-   * Loads protocol modules from a file or an installed package, so that they can be pushed. A name that an earlier load brought is replaced:
-   * instances that are pushed already stay what they are.
+   * Loads protocol modules from a file or an installed package, so that they can be pushed. Replaces modules of the
+   * same name from an earlier load; instances already pushed keep the old version.
    * @returns the names of the modules
-   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_ADDR_IN_USE` if a module of the stack's own has that name
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_ADDR_IN_USE` if a built-in module has that name
    */
   loadModules(file: string, directory?: string): Promise<string[]> {
     return this.own.load(file, directory)
   }
 
   /**
-   * Loads modules as {@link loadModules}, and puts them in the place of all instances that run of earlier versions.
-   * @throws StackError also what a new instance throws as it opens; then everything is as it was
+   * Loads modules like {@link loadModules}, and replaces all running instances of their earlier versions.
+   * @throws StackError also if a new instance throws on open; nothing is changed then
    */
   reloadModules(file: string, directory?: string): Promise<Reloaded[]> {
     return this.own.reload(file, directory)
@@ -247,8 +249,8 @@ export class Node {
   }
 
   /**
-   * Opens the port for programs of other processes, if the configuration has not.
-   * @param path - of its socket, if it is not open yet
+   * Opens the IPC port for programs in other processes, unless the configuration already did.
+   * @param path - socket path, used only if the port is not open yet
    * @throws StackError as {@link Node.start}
    */
   async openPrograms(path: string): Promise<IpcPort> {
@@ -256,7 +258,7 @@ export class Node {
     return this.port
   }
 
-  /** The port for programs of other processes; null as long as it has none. */
+  /** The IPC port for programs in other processes; null until it is opened. */
   get ipc(): IpcPort | null {
     return this.port
   }
@@ -276,12 +278,15 @@ export class Node {
     return this.services.find(SERVICES.balancer)?.running.service ?? null
   }
 
-  /** Names that its sockets know. */
+  /** Host names that this node's sockets can resolve. */
   get hosts(): Hosts {
     return this.config.hosts
   }
 
-  /** For its sockets, and clients of RPC: in {@link hosts}, or as its name servers say; null if they do not answer. */
+  /**
+   * Resolves a name for this node's sockets and RPC clients, from {@link hosts} or the name servers. Resolves to null
+   * if the servers do not answer.
+   */
   findName(name: string, family: 0 | 4 | 6 = 0): Promise<readonly string[] | null> {
     return this.resolver.find(name, family)
   }
@@ -294,7 +299,7 @@ export class Node {
     return this.loop.runtime
   }
 
-  /** Counts sockets that keep the program running: an idle node does not. */
+  /** Counts the sockets that keep the process alive. An idle node alone does not keep it alive. */
   get keepalive(): Keepalive {
     return this.loop.holds.sockets
   }
@@ -388,12 +393,15 @@ export class Node {
     return this.services.find(SERVICES.election)?.running.server ?? null
   }
 
-  /** When others find the services that the configuration announces: their store may come later than this node. */
+  /**
+   * Resolves once other nodes can find the services that the configuration announces. Their store may start later than
+   * this node.
+   */
   async announced(): Promise<void> {
     await this.services.find(SERVICES.names)?.running.announced
   }
 
-  /** Ends everything in order. Calling it twice gives the same report. */
+  /** Shuts the node down gracefully. A second call returns the same report. */
   close(): Promise<CloseReport> {
     this.closing ??= this.end()
     return this.closing
@@ -406,7 +414,10 @@ export class Node {
     return this.closing
   }
 
-  /** Asked when the program would end: connections that it closed end by themselves, and open ones matter while their peers take something. */
+  /**
+   * Checked before the process exits. Closed connections finish by themselves; open ones delay the exit as long as
+   * their peers accept data.
+   */
   private isDelivering(): boolean {
     if (this.network.isDelivering?.()) return true
     const left = this.network.unacknowledged ?? 0
@@ -431,7 +442,7 @@ export class Node {
     return new Promise(resolve => void machine.setAlarm(after(machine.clock.now(), milliseconds(1)), resolve))
   }
 
-  /** @param delivers - waits until peers have what programs ended in order, as long as that gets less */
+  /** @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress */
   private async end(delivers = true): Promise<CloseReport> {
     const { runtime } = this
     this.delivered()

@@ -1,4 +1,4 @@
-/** The modules of a node that came from files: loaded, loaded anew, and put in the place of their earlier versions. */
+/** The modules that a node loaded from files: loading, reloading, and replacing their earlier versions. */
 import { StackError } from '../base/errors.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -39,7 +39,10 @@ export class OwnModules {
     return reloaded
   }
 
-  /** Loads what a configuration names, and what it pushes by file or package. @returns its links, with the names of modules */
+  /**
+   * Loads the modules that a configuration lists, or pushes by file or package.
+   * @returns the configuration's links, with module names in place of files and packages
+   */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
     const { registry } = this.runtime
     for (const file of config.modules) await this.load(file, directory)

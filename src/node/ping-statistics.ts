@@ -1,4 +1,4 @@
-/** The figures at the end of a series of echo requests. */
+/** Summary statistics for a series of echo requests. */
 import type { EchoResult } from './network.ts'
 
 /** The final summary, in the terms of ping(8). */
@@ -17,7 +17,7 @@ export interface PingSummary {
   } | null
 }
 
-/** Counts what came back. */
+/** Counts echo requests and replies. */
 export class PingStatistics {
   private readonly address: string
   private sent = 0

@@ -1,4 +1,7 @@
-/** The plumbing of a live node as values, and changed by words: what the control port and `putnext plumb` stand on. */
+/**
+ * Describes a running node's plumbing as plain values, and changes it by name. Used by the control port and
+ * `putnext plumb`.
+ */
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import {
@@ -29,7 +32,7 @@ export interface QueueView {
 
 /** A head, a module or a driver. */
 export interface InstanceView {
-  /** `capture`, `capture#2`; what commands call it by. */
+  /** Name that commands use for the instance: `capture`, `capture#2`. */
   readonly label: string
   readonly kind: 'head' | 'module' | 'driver'
   /** The name of its module, as registered. */
@@ -47,16 +50,16 @@ export interface StreamView {
   readonly under: string | null
   /** The stream's error, if any. */
   readonly error: string | null
-  /** From the top down. */
+  /** The stream's instances, from top to bottom. */
   readonly instances: readonly InstanceView[]
 }
 
-/** The label of the top of every stream, also of one that is linked and has a multiplexor there. */
+/** Label of the top of every stream, even a linked stream whose top is a multiplexor. */
 const HEAD = 'head'
 
 const queueView = (q: AnyQueue): QueueView => ({ bytes: q.bytes, full: q.zero.full })
 
-/** Asks a module something; one that throws has nothing to say, and its fault is its own. */
+/** Queries a module. If the module throws, returns `otherwise`: the fault affects only that module. */
 function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
   try {
     return question()
@@ -100,7 +103,7 @@ export function describeStream(stream: Stream): StreamView {
   return viewOf(stream, multiplexors(stream.runtime))
 }
 
-/** Streams without a name of their own (connections, of which there may be very many) that are shown. */
+/** Maximum number of unnamed streams shown. These are connections, and there may be very many. */
 export const UNNAMED_SHOWN_MAX = 256
 
 /** Whether Ethernet frames pass right below an instance, and not packets. */
@@ -110,7 +113,10 @@ export function hasFramesBelow({ under, instances }: StreamView, label: string):
   return ether >= 0 && instances.findIndex(one => one.label === label) >= ether
 }
 
-/** Open streams of a runtime, in the order of opening. @param unnamed - how many of those without a name of their own */
+/**
+ * Describes a runtime's open streams, in the order they were opened.
+ * @param unnamed - maximum number of unnamed streams to include
+ */
 export function describePlumbing(runtime: Runtime, unnamed = UNNAMED_SHOWN_MAX): StreamView[] {
   const above = multiplexors(runtime)
   const views: StreamView[] = []
@@ -119,7 +125,7 @@ export function describePlumbing(runtime: Runtime, unnamed = UNNAMED_SHOWN_MAX):
   return views
 }
 
-/** @throws StackError `ERR_NOT_FOUND`, naming what there is */
+/** @throws StackError `ERR_NOT_FOUND`, listing the existing streams */
 export function findStream(runtime: Runtime, name: string): Stream {
   const streams = [...runtime.streams]
   const found = streams.find(stream => stream.name === name)
@@ -155,7 +161,7 @@ export function pushModule(runtime: Runtime, stream: string, module: string, opt
   mustHaveStayed(target, module, before)
 }
 
-/** Puts a module right below another. @param below - its label; `head` for the top */
+/** Inserts a module directly below another. @param below - label of the other module; `head` for the top */
 export function insertModule(
   runtime: Runtime,
   stream: string,
@@ -178,7 +184,7 @@ function mustBePushable(runtime: Runtime, module: string): void {
   throw new StackError('ERR_NOT_FOUND', `no module named "${module}"`, { hint: didYouMean(module, names) })
 }
 
-/** A module may get a message as soon as it is there, throw, and be taken off again. */
+/** Throws if a module just pushed is already gone: it may get a message at once, throw, and be removed. */
 function mustHaveStayed(target: Stream, module: string, before: number): void {
   if (target.modules.length > before) return
   throw new StackError('ERR_MODULE_FAULT', `${module} threw at its first message, and was taken off`, {
@@ -187,8 +193,8 @@ function mustHaveStayed(target: Stream, module: string, before: number): void {
 }
 
 /**
- * The instance that something is to be put right below.
- * @param label - `head`, or the name of the multiplexor above, for the top
+ * Finds the instance directly below which a module is to be inserted.
+ * @param label - for the top: `head`, or the name of the multiplexor above
  * @throws StackError `ERR_NOT_FOUND`; `ERR_PLUMBING` for the driver
  */
 export function instanceBelow(stream: Stream, label: string): AnyQueue {
@@ -197,7 +203,7 @@ export function instanceBelow(stream: Stream, label: string): AnyQueue {
   throw new StackError('ERR_PLUMBING', `nothing goes below ${label}: it is the end of the stream`)
 }
 
-/** Takes a module off, wherever it is. @param label - as {@link InstanceView} has it */
+/** Removes a module from any position in a stream. @param label - as in {@link InstanceView} */
 export function removeModule(runtime: Runtime, stream: string, label: string): void {
   const target = findStream(runtime, stream)
   target.remove(target.find(label))
@@ -235,8 +241,8 @@ interface Asker {
 }
 
 /**
- * Stands on a stream for the time of one request. A stream that is linked has no head of its own to ask from, and
- * the multiplexor above does not wait for our answers.
+ * A module pushed for the duration of one request. A linked stream has no head to send the request from, and the
+ * multiplexor above does not expect our replies.
  */
 function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
   return {
@@ -313,7 +319,7 @@ export async function requestOf(
   }
 }
 
-/** Names of what can be pushed. */
+/** Names of the modules that can be pushed. */
 export function pushableModules(runtime: Runtime): string[] {
   return runtime.registry.names().filter(name => !isDriver(runtime.registry.find(name)))
 }

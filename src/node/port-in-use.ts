@@ -3,8 +3,8 @@ import { StackError } from '../base/errors.ts'
 import { type ServicesConfig, servicePlaces } from './config-services.ts'
 
 /**
- * @param error - what listening failed with
- * @returns an error that names the port, and the node's own service if that has it; any other error unchanged
+ * @param error - the error from listening
+ * @returns an error that names the port, and the node's own service if one uses it; any other error unchanged
  */
 export function portInUse(
   error: unknown,

@@ -1,4 +1,4 @@
-/** Ports of the host that lead to servers on a node. */
+/** Forwards ports of the host to servers on a node. */
 import { createServer, type Server } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { resetSocket } from '../base/reset-socket.ts'
@@ -6,12 +6,12 @@ import { connect } from '../socket/net.ts'
 import { ownAddress } from './live-addresses.ts'
 import type { Node } from './node.ts'
 
-/** At the same time, for each port. */
+/** Maximum concurrent connections per port. */
 const CONNECTIONS_MAX = 1_024
 
 /**
- * @param fd - of a listening socket that the parent process opened, perhaps in another namespace
- * @param port - of the node
+ * @param fd - listening socket that the parent process opened, possibly in another namespace
+ * @param port - target port on the node
  */
 export function publish(node: Node, fd: number, port: number): Server {
   return forwardConnections(createServer({ allowHalfOpen: true }), () => node, port).listen({ fd })
@@ -33,8 +33,8 @@ export function forwardConnections(server: Server, target: () => Node | null, po
 }
 
 /**
- * Where a port of a node is served: by the farm that it balances there, or else by itself. Servers on all addresses are at its own one, too. With direct
- * return, a farm does not answer its balancer.
+ * Returns the address that serves a node's port: that of the farm the node balances on that port, else the node's own,
+ * which also reaches wildcard listeners. Skips direct-return farms, which do not reply to their balancer.
  */
 export function publishedHost(node: Pick<Node, 'config' | 'network'>, port: number): string {
   const { balancer } = node.config.services

@@ -1,4 +1,4 @@
-/** A module that was edited takes the place of what runs of it: all instances of a node, or none. */
+/** Replaces the running instances of an edited module: all instances on a node, or none. */
 import { StackError } from '../base/errors.ts'
 import { fallenOn } from '../streams/fallen.ts'
 import { dismiss } from '../streams/instance.ts'
@@ -25,7 +25,7 @@ interface Change {
 
 /**
  * @param modules - the new versions
- * @throws StackError what the `open` of an instance throws; all run on as they were
+ * @throws StackError if an instance's `open` throws; all old instances keep running
  */
 export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]): Reloaded[] {
   const byName = new Map(modules.map(info => [info.name, info]))
@@ -33,7 +33,7 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
   const current: AnyQueue[] = []
   const olds = [...runtime.streams].flatMap(stream => [
     ...stream.instances().map(({ queue }) => queue),
-    // Each goes below what stood above it then, so the last one that fell is the first.
+    // Each faulted module returns below its former upper neighbour, so restore them in reverse order of removal.
     ...fallenOn(stream).toReversed(),
   ])
   try {

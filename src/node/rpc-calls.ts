@@ -1,6 +1,6 @@
 /**
- * Remote calls whose arguments and results are bytes: what the commands `putnext rpc …` have a node do on its own stack, or do
- * themselves on the kernel's.
+ * Remote calls with raw bytes as arguments and results. The `putnext rpc …` commands run them on a node's stack, or
+ * directly on the kernel's.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
@@ -15,18 +15,18 @@ import type { ControlContext } from './control-context.ts'
 
 export interface RpcCallsRequest {
   readonly address: string
-  /** Without it rpcbind is asked. */
+  /** Server port. If omitted, it is looked up with rpcbind. */
   readonly port?: number | undefined
   readonly transport: 'tcp' | 'udp'
   readonly program: number
   readonly version: number
   readonly procedure: number
-  /** XDR, in base64. */
+  /** XDR-encoded arguments, in base64. */
   readonly args: string
-  /** How many calls, one after the other. */
+  /** Number of calls, made one after the other. */
   readonly count: number
   readonly intervalMs: number
-  /** For each, and for finding the port. */
+  /** Timeout for each call and for the port lookup, in ms. */
   readonly timeoutMs: number
   /** User id for AUTH_SYS; without it the call is anonymous (AUTH_NONE). */
   readonly uid?: number | undefined
@@ -34,7 +34,7 @@ export interface RpcCallsRequest {
 
 /** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
 export async function postRpc({ node, body, response, signal }: ControlContext): Promise<void> {
-  // The head goes out with the first result, so that a server that is not found has a status of its own.
+  // Send the HTTP header only with the first result, so that a missing server can still get its own status code.
   await rpcCalls({ runtime: node.runtime }, body as RpcCallsRequest, signal, line => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
@@ -49,7 +49,7 @@ export type RpcCallLine =
       /** Address and port of the server. */
       readonly from: string
       readonly milliseconds: number
-      /** XDR, in base64. */
+      /** XDR-encoded result, in base64. */
       readonly result: string
     }
   | {
@@ -59,7 +59,7 @@ export type RpcCallLine =
       readonly code: string
       readonly message: string
       readonly hint?: string | undefined
-      /** Whether it may have run; see `RpcError`. */
+      /** Whether the call may have run; see `RpcError`. */
       readonly outcome: RpcOutcome
       /** Status of the server's answer: `PROG_MISMATCH`, … */
       readonly status: string | null
@@ -125,7 +125,7 @@ function withPlace(error: unknown, { address, port, transport, program }: RpcCal
         : `"putnext rpc info ${address}" shows what an rpcbind there knows`
     return explained(`nothing listens at ${address} on ${transport} port ${port}`, hint)
   }
-  // The lookup's errors are those of its own calls.
+  // An error that is not from connecting comes from the lookup's own calls to rpcbind.
   if (!error.message.startsWith('connect:'))
     return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
   return explained(
@@ -168,7 +168,7 @@ function credentialsOf({ uid }: RpcCallsRequest): OpaqueAuth | null {
   return sysAuth({ stamp: 0, machineName: 'putnext', uid, gid: uid, gids: [] })
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` if the arguments are no XDR */
+/** @throws StackError `ERR_BAD_ARGUMENT` if the arguments are not valid XDR */
 function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8Array> {
   const { program, version, procedure, args } = request
   if (Buffer.from(args, 'base64').length % 4 !== 0)

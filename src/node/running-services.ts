@@ -1,4 +1,4 @@
-/** Starts the services that a node's configuration names, in the order of their list, and ends them in the reverse. */
+/** Starts the services in a node's configuration in list order, and stops them in reverse order. */
 import { resolve } from 'node:path'
 import type { SharedStore } from '../cluster/late-store.ts'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
@@ -41,8 +41,8 @@ export class RunningServices {
   }
 
   /**
-   * @param directory - what paths of the configuration are relative to
-   * @throws StackError; {@link close} and {@link release} end those that run already
+   * @param directory - base directory for relative paths in the configuration
+   * @throws StackError; {@link close} and {@link release} then stop the services already started
    */
   async start(services: ServicesConfig, directory: string): Promise<void> {
     const { network } = this.node
@@ -94,7 +94,7 @@ export class RunningServices {
     return parts
   }
 
-  /** A service that fails as it ends, as a store on a broken disk does, keeps no other one open. */
+  /** Closes all services, even if one fails to close, as a store on a broken disk does. */
   async close(): Promise<void> {
     for (const { name, running } of this.lastFirst())
       try {

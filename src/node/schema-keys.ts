@@ -1,4 +1,4 @@
-/** Which keys a schema has at a place of a file, for what is said of wrong ones. */
+/** Finds the keys that a schema allows at a path in a file, for error messages about wrong keys. */
 
 type Form = Partial<Record<'wrapped' | 'value' | 'item', unknown>> & {
   readonly type?: string
@@ -21,7 +21,7 @@ function formsAt(schema: unknown, path: KeyPath): Form[] {
   return formsAt(at.type === 'record' ? at.value : at.item, rest)
 }
 
-/** The keys that are known at a path; none where any may stand. */
+/** Returns the keys that the schema defines at a path; empty where any key is allowed. */
 export function knownKeys(schema: unknown, path: KeyPath): string[] {
   return [...new Set(formsAt(schema, path).flatMap(({ entries }) => Object.keys(entries ?? {})))]
 }
@@ -29,17 +29,18 @@ export function knownKeys(schema: unknown, path: KeyPath): string[] {
 const takesKey = (schema: unknown, path: KeyPath, key: string): boolean =>
   formsAt(schema, path).some(({ type, entries }) => type === 'record' || Object.hasOwn(entries ?? {}, key))
 
-/** A key that stands beside the one that it seems to belong below. */
+/** A key that is a sibling of the key it probably belongs under. */
 export interface Misplaced {
   readonly path: KeyPath
-  /** The key above it, which is empty. */
+  /** The empty preceding key that it probably belongs under. */
   readonly below: string
 }
 
 /**
- * Finds the usual slip in YAML, entries that are not indented: the key above them is empty then, and they are its neighbours.
- * @param value - of the whole file
- * @param path - where something is wrong
+ * Detects a common YAML mistake: entries that are not indented. Their intended parent key is then empty, and they are
+ * its siblings.
+ * @param value - the value of the whole file
+ * @param path - where the problem is
  */
 export function findMisplaced(schema: unknown, value: unknown, path: KeyPath): Misplaced | null {
   let at = value
@@ -55,7 +56,9 @@ export function findMisplaced(schema: unknown, value: unknown, path: KeyPath): M
   return null
 }
 
-/** The empty key above `key` that takes it, and all between. */
+/**
+ * Finds the nearest empty key before `key`, if the schema allows `key` and all keys in between only as its children.
+ */
 function emptyAbove(
   schema: unknown,
   mapping: Readonly<Record<string, unknown>>,

@@ -12,7 +12,7 @@ const SOCKET_SUFFIX = '.sock'
  */
 export const PORT_SUFFIX = '.ipc'
 
-/** For a moment a node that starts has a file on which it does not listen yet. */
+/** Age at which an unanswered socket file is stale, in ms. A starting node briefly has the file before it listens. */
 const STALE_AFTER_MS = 60_000
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -31,7 +31,7 @@ export function stateDirectory(env: Environment = process.env): string {
   return ownTemporaryDirectory()
 }
 
-/** Everybody may make directories in /tmp, so one that is there has to be ours. @throws StackError `ERR_ACCESS` */
+/** Any user can create directories in /tmp, so check that an existing one is ours. @throws StackError `ERR_ACCESS` */
 function ownTemporaryDirectory(): string {
   const user = process.geteuid?.() ?? -1
   const path = join(tmpdir(), `putnext-${user}`)
@@ -42,18 +42,21 @@ function ownTemporaryDirectory(): string {
   })
 }
 
-/** Where a node's control socket is, by default. @param lab - of a node that belongs to one */
+/** Returns the default path of a node's control socket. @param lab - the node's lab, if any */
 export function controlSocketPath(node: string, lab?: string, env: Environment = process.env): string {
   const directory = lab === undefined ? stateDirectory(env) : join(stateDirectory(env), lab)
   return join(directory, `${node}${SOCKET_SUFFIX}`)
 }
 
-/** Where the port for programs of other processes is if a node file says `ipc: true`. */
+/** Returns the IPC socket path for a node whose file has `ipc: true`. */
 export function defaultPortPath(node: string, env: Environment = process.env): string {
   return join(stateDirectory(env), `${node}${PORT_SUFFIX}`)
 }
 
-/** The same for a node that has none in its configuration: beside its control socket, so that it goes with the lab. */
+/**
+ * Returns the IPC socket path for a node that configures none: next to its control socket, so it is removed with the
+ * lab.
+ */
 export function portPathBeside(control: string): string {
   return control.replace(/\.sock$/, '') + PORT_SUFFIX
 }
@@ -76,9 +79,9 @@ export function knownNodes(env: Environment = process.env): string[] {
 }
 
 /**
- * The control socket that NODE on a command line means: a path of a socket, `LAB/NODE`, or a node's name; the name
- * alone also finds a lab's node if no other has it.
- * @throws StackError `ERR_NOT_FOUND`, naming what there is
+ * Resolves a NODE command-line argument to a control socket. NODE is a socket path, `LAB/NODE`, or a node name. A bare
+ * name also matches a lab's node if it is unique.
+ * @throws StackError `ERR_NOT_FOUND`, listing the known nodes
  */
 export function resolveNode(node: string, env: Environment = process.env): string {
   if (node.startsWith('/') || node.startsWith('./') || node.endsWith(SOCKET_SUFFIX)) return node
@@ -101,9 +104,9 @@ export function resolveNode(node: string, env: Environment = process.env): strin
 }
 
 /**
- * The port for programs of other processes (`attach` of `putnext/ipc`) of a node whose file, or lab file, says `ipc: true`.
- * @param node - `LAB/NODE`, or the name alone if no other has it
- * @throws StackError `ERR_NOT_FOUND`: no such node, or it has no such port
+ * Returns the IPC socket path (for `attach` of `putnext/ipc`) of a node whose node file or lab file has `ipc: true`.
+ * @param node - `LAB/NODE`, or the bare name if it is unique
+ * @throws StackError `ERR_NOT_FOUND` if there is no such node, or it has no IPC port
  */
 export function programPortPath(node: string, env: Environment = process.env): string {
   const path = resolveNode(node, env).replace(/\.sock$/, PORT_SUFFIX)

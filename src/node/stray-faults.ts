@@ -6,13 +6,13 @@ import type { Instant } from '../base/time.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
-/** Between two events about errors that take nothing off. */
+/** Minimum interval between events for errors that remove no module, in µs. */
 const QUIET_US = 60_000_000
 
 /** A module file of a node. */
 interface Loaded {
   readonly runtime: Runtime
-  /** How stacks name it: the address that it was imported from, and its path. */
+  /** Names of the file in stack traces: its import URL and its path. */
   readonly names: readonly string[]
   /** The modules that the file exports. */
   readonly modules: readonly AnyModule[]
@@ -20,10 +20,10 @@ interface Loaded {
 
 /** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
 const loaded = new Set<Loaded>()
-/** When a runtime last had an event about an error that took nothing off. */
+/** When each runtime last logged an error that removed no module. */
 const reportedAt = new WeakMap<Runtime, Instant>()
 
-/** Has the modules of a file answer for its stray errors until their node ends. */
+/** Attributes a file's stray errors to its modules, until their node closes. */
 export function answersFor(runtime: Runtime, names: readonly string[], modules: readonly AnyModule[]): void {
   for (const one of loaded) if (one.runtime === runtime && one.names[0] === names[0]) return
   const file = { runtime, names, modules }
@@ -72,7 +72,7 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
   return queues.filter(({ info }) => modules.includes(info as AnyModule))
 }
 
-/** Nothing is taken off: the module is off already, or it may be any of several. */
+/** Reports an error without removing a module: the module is already removed, or it could be any of several. */
 function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown): void {
   const now = runtime.clock.now()
   const last = reportedAt.get(runtime)

@@ -1,4 +1,4 @@
-/** TCP of a node as other parts use it: sockets in the shape of node:net, with errors in the stack's own words. */
+/** A node's TCP as other components use it: node:net-style sockets that fail with the stack's own errors. */
 import { isIP } from 'node:net'
 import { ERROR_CODES, StackError } from '../base/errors.ts'
 import { connect, createServer, type Socket } from '../socket/net.ts'
@@ -7,7 +7,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import { asStackError } from './bridged-stream.ts'
 import type { StreamOptions } from './network.ts'
 
-/** Bytes that a socket buffers each way: what it copies at once. */
+/** Socket buffer size in each direction, in bytes. Also the amount copied at once. */
 const HIGH_WATER_BYTES = 256 * 1024
 
 function checkAddress(address: string | undefined): void {
@@ -53,7 +53,7 @@ export function openStreamSocket(
 }
 
 function socketError(error: Error, address: string, port: number): StackError {
-  // Where the stack knows a way out its own words say more than those of a socket.
+  // Prefer the stack's error if it has a hint: it is more useful than the socket's.
   if (error.cause instanceof StackError && error.cause.hint !== undefined) return error.cause
   const found = asStackError(error, ERROR_CODES)
   if (found.code !== 'ERR_CONN_REFUSED') return found

@@ -1,4 +1,7 @@
-/** A node that runs gets the links, routes and names of a changed configuration. All else stays, and so do connections over links that stay. */
+/**
+ * Applies the links, routes and names of a changed configuration to a running node. Everything else is kept, including
+ * connections over unchanged links.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import type { NodeConfig } from './config.ts'
@@ -13,15 +16,16 @@ function unless(code: ErrorCode, act: () => void): void {
 }
 
 /**
- * Packets see the old routes or the new ones, since nothing else runs meanwhile. May be called again after it threw.
- * @param reopen - links that stay in the configuration, and whose devices are new
- * @throws StackError of a link that does not open, or a route that leads nowhere
+ * Atomic for packets: nothing else runs meanwhile, so they see either the old routes or the new ones. May be called
+ * again after it threw.
+ * @param reopen - links that stay in the configuration but have new devices
+ * @throws StackError if a link fails to open or a route leads nowhere
  */
 export function takeOver(node: Node, config: NodeConfig, reopen: readonly string[]): void {
   const { links, routes, hosts } = config
   for (const route of node.config.routes)
     if (!routes.some(one => isDeepStrictEqual(one, route)))
-      // It went with its link.
+      // The route may already have been removed with its link.
       unless('ERR_NOT_FOUND', () => node.network.removeRoute(route))
   const stay = new Set(links.map(({ name }) => name).filter(name => !reopen.includes(name)))
   for (const name of [...node.links.keys()]) if (!stay.has(name)) node.removeLink(name)

@@ -1,4 +1,7 @@
-/** The packages that can take the types off TypeScript, each as Node itself does it: what is only a type is imported with `import type`. */
+/**
+ * Packages that can strip types from TypeScript. Each is set to behave like Node: types must be imported with
+ * `import type`.
+ */
 
 /** @throws SyntaxError whose stack names the line */
 export type Transpiler = (text: string, path: string) => string
@@ -46,14 +49,14 @@ const firstLine = (text: string): string => text.trim().replace(/^x /, '').split
 
 const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length
 
-/** By the name of the file that is imported, the best first. */
+/** Transpilers by import specifier, in order of preference. */
 export const transpilers: Readonly<Record<string, (library: never) => Transpiler>> = {
-  // Node's own. It leaves everything in its place.
+  // The type stripper that Node itself uses. It preserves source positions.
   amaro: (library: Amaro) => (text, path) => {
     try {
       return library.transformSync(text, { mode: 'strip-only', filename: path }).code
     } catch (error) {
-      // "x what", then the place as ",-[line:column]".
+      // The error text is "x message", followed by the position as ",-[line:column]".
       const { message = String(error) } = error as { message?: string }
       const line = /-\[(\d+):/.exec(message)?.[1]
       throw mistake(path, line === undefined ? undefined : Number(line), firstLine(message))
@@ -70,7 +73,7 @@ export const transpilers: Readonly<Record<string, (library: never) => Transpiler
     }
   },
   typescript: (library: TypeScript) => (text, path) => {
-    // ESNext and ES2022.
+    // Module 99 is ESNext; target 9 is ES2022.
     const compilerOptions = { module: 99, target: 9, verbatimModuleSyntax: true, inlineSourceMap: true }
     const options = { fileName: path, reportDiagnostics: true, compilerOptions }
     const { outputText, diagnostics = [] } = library.transpileModule(text, options)

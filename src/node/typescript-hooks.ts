@@ -1,4 +1,4 @@
-/** Runs in Node's thread for loaders, where Node itself reads no TypeScript: takes the types off module files. */
+/** Strips types from module files. Runs in Node's loader thread, on versions of Node that cannot read TypeScript. */
 import { readFileSync } from 'node:fs'
 import type { LoadHook } from 'node:module'
 import { fileURLToPath } from 'node:url'
@@ -6,7 +6,7 @@ import { type Transpiler, transpilers } from './transpilers.ts'
 
 let strip: Transpiler | null = null
 
-/** @param found - the package that does it, and the address of its file */
+/** @param found - name of the transpiler package, and the URL of its file */
 export async function initialize(found: { readonly name: string; readonly url: string }): Promise<void> {
   const exported = (await import(found.url)) as Record<string, unknown>
   strip = transpilers[found.name]!((exported['default'] ?? exported) as never)

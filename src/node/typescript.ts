@@ -8,13 +8,15 @@ import { transpilers } from './transpilers.ts'
 
 let taught = false
 
-/** Node strips types; or something else reads TypeScript, as it has read this file. */
+/**
+ * Whether TypeScript can already be imported: Node strips types, or another loader has loaded this file as TypeScript.
+ */
 const isUnderstood = (): boolean =>
   Boolean((process.features as { typescript?: unknown }).typescript) || isTypeScript(import.meta.url)
 
 /**
- * @param path - the module's; what takes the types off is looked for beside it, then beside Putnext
- * @throws StackError `ERR_NOT_SUPPORTED` if there is nothing that can
+ * @param path - the module's path; a transpiler is searched for next to it, then next to Putnext
+ * @throws StackError `ERR_NOT_SUPPORTED` if no transpiler is found
  */
 export function teachTypeScript(path: string): void {
   if (path.includes(`${sep}node_modules${sep}`))
@@ -39,11 +41,11 @@ function findTranspiler(places: readonly string[]): { name: string; url: string 
       try {
         const require = createRequire(place)
         const file = require.resolve(name)
-        // From its seventh version on it has no such interface.
+        // TypeScript 7 and later have no `transpileModule`.
         if (name === 'typescript' && !('transpileModule' in require(name))) continue
         return { name, url: pathToFileURL(file).href }
       } catch {
-        // It is not installed there.
+        // The package is not installed there.
       }
     }
   return null

@@ -8,13 +8,13 @@ export class Wires {
   private readonly free = new Map<string, DriverInfo[]>()
   private readonly defaults: WireOptions
 
-  /** @param defaults - for every wire, where its first end asks for nothing else */
+  /** @param defaults - options for every wire, unless its first end overrides them */
   constructor(defaults: WireOptions = {}) {
     this.defaults = defaults
   }
 
   /**
-   * An end of a wire, which is made when its first end is asked for; `options` are then its own.
+   * Returns a free end of a wire. The first request creates the wire, with its `options`.
    * @throws StackError `ERR_BUSY` if both ends are taken
    */
   take(name: string, options: WireOptions): DriverInfo {

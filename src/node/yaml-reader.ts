@@ -21,10 +21,10 @@ import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.t
 import { readValues } from './yaml-values.ts'
 
 export interface ConfigProblem {
-  /** Counted from 1. */
+  /** Line number, from 1. */
   readonly line: number
   readonly column: number
-  /** As `nodes.n1.mtu`; '' for the whole file. */
+  /** Key path such as `nodes.n1.mtu`; '' for the whole file. */
   readonly where: string
   readonly message: string
 }
@@ -49,18 +49,18 @@ export class ConfigError extends StackError {
   }
 }
 
-/** A parsed file that still knows where everything stands. */
+/** A parsed file that keeps the source position of every value. */
 export class ConfigFile {
   readonly name: string
-  /** Plain values; `x-` keys are gone. */
+  /** The content as plain values, without `x-` keys. */
   readonly value: unknown
   private readonly document: Document
   private readonly root: Node | null
   private readonly lines: LineCounter
 
   /**
-   * @param name - for messages, as the user gave it
-   * @throws {@link ConfigError} for text that is not YAML, or has a key twice
+   * @param name - file name as the user gave it, for messages
+   * @throws {@link ConfigError} if the text is not YAML or has a duplicate key
    */
   constructor(name: string, text: string) {
     this.name = name
@@ -86,8 +86,8 @@ export class ConfigFile {
   }
 
   /**
-   * Where a value stands; for one that is missing, where it should be.
-   * @param atKey - the key itself, not what stands behind it
+   * Returns the position of a value, or where it should be if it is missing.
+   * @param atKey - return the position of the key instead of its value
    */
   positionOf(path: ConfigPath, atKey = false): { line: number; column: number } {
     let node: unknown = this.root
@@ -205,13 +205,13 @@ function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[]
   const inner = issue.issues ?? []
   const depth = ({ path }: v.BaseIssue<unknown>): number => path?.length ?? 0
   const isList = Array.isArray(issue.input)
-  // A list is an object too, for valibot.
+  // valibot treats a list as an object too.
   const inside = inner.filter(({ path }) => path !== undefined && (path[0].type === 'array') === isList)
   // Where either a list or a mapping is allowed, the intended one is clear: report all of its issues.
   if (isList || inner.some(one => depth(one) === 0 && one.type === 'array')) return inside
   const [nearest] = inside.sort((a, b) => depth(b) - depth(a) || Number(isOfKey(a)) - Number(isOfKey(b)))
   if (nearest === undefined) return []
-  // Each mapping that may stand here lacks its key: the schema's own words name them all, if it has any.
+  // Every mapping allowed here lacks its key. Prefer the schema's own message, if any, which names all those keys.
   const isUnclear = isOfKey(nearest) && inside.filter(isMissing).length > 1
   return isUnclear && !isStandard(issue) ? [] : [nearest]
 }
@@ -251,7 +251,7 @@ const inYamlWords = (types: string): string =>
     word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,
   )
 
-/** The end of a message about text that stands where a mapping, a list or one of some words belongs. */
+/** Returns advice to append to a message about a string found where a mapping, a list or a keyword is expected. */
 function adviceFor({ input, expected }: v.BaseIssue<unknown>): string {
   if (typeof input !== 'string' || expected === null) return ''
   const slip = /Object|Array/.test(expected) ? slipIn(input) : null
@@ -264,7 +264,7 @@ function adviceFor({ input, expected }: v.BaseIssue<unknown>): string {
   )
 }
 
-/** For schemas that have a bound on a number and no message of their own. */
+/** Returns the message for a number out of range, if the schema has no custom message. */
 function rangeText({ type, message, requirement, received }: v.BaseIssue<unknown>): string | null {
   if (!message.startsWith('Invalid ')) return null
   if (type === 'integer' || type === 'safe_integer') return `must be a whole number, not ${received}`
@@ -272,7 +272,7 @@ function rangeText({ type, message, requirement, received }: v.BaseIssue<unknown
   return `must be at ${type === 'min_value' ? 'least' : 'most'} ${String(requirement)}, not ${received}`
 }
 
-/** For schemas that name a limit and no message. */
+/** Returns the message for too many entries, if the schema has no custom message. */
 function tooManyText(issue: v.BaseIssue<unknown>): string | null {
   if (issue.type !== 'max_length' && issue.type !== 'max_entries') return null
   const { requirement } = issue as { requirement?: unknown }

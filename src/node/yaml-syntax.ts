@@ -1,9 +1,9 @@
-/** From text to the nodes of YAML, with bounds: a file that is too deep or too long is refused as soon as that shows. */
+/** Parses text into YAML nodes, with limits: a file that is too deep or too long is rejected as early as possible. */
 import { Composer, type CST, type Document, LineCounter, Parser } from 'yaml'
 
-/** Lists and mappings within each other. */
+/** Maximum nesting depth of lists and mappings. */
 export const DEPTH_MAX = 100
-/** Words, signs and line ends of a file. */
+/** Maximum number of tokens (words, punctuation and line ends) in a file. */
 const WORDS_MAX = 500_000
 /** Most problems reported for one file. */
 export const PROBLEMS_MAX = 50
@@ -15,7 +15,7 @@ export interface YamlFault {
 }
 
 interface YamlSyntax {
-  /** `null` if the text is no YAML: {@link faults} say why. */
+  /** The parsed document; `null` if the text is not valid YAML, and {@link faults} says why. */
   readonly document: Document | null
   readonly faults: readonly YamlFault[]
   readonly lines: LineCounter
@@ -128,7 +128,7 @@ const UNSEEN: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-/** `- a -- b` with settings below it: a word cannot have any. */
+/** Matches `- a -- b` with settings below it, which is invalid: a scalar cannot have settings. */
 const LINK_WITH_SETTINGS =
   /^ *- +([^\s#]+?) *-- *([^\s#]+) *(?:#.*)?(?=\r?\n(?: *(?:#.*)?\r?\n)* +(impair|modules|mtu):)/gm
 
@@ -145,7 +145,10 @@ function likelyCauses(text: string): YamlFault[] {
   return [...unseen, ...links]
 }
 
-/** YAML's reader stumbled on the line of a cause: what it says from there on is about the same mistake. */
+/**
+ * Merges known causes with the parser's faults. If the parser also failed on a cause's line, drops its faults from
+ * there on: they stem from the same mistake.
+ */
 function withCauses(
   causes: readonly YamlFault[],
   faults: readonly YamlFault[],
@@ -157,7 +160,7 @@ function withCauses(
   return [...causes, ...faults.filter(fault => lineOf(fault) < first)]
 }
 
-/** A text that is not YAML at all has a mistake at every character: the first ones will do. */
+/** Yields tokens, but stops after the first errors: text that is not YAML at all has an error at every character. */
 function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   let errors = 0
   for (const token of new BoundedParser(lines.addNewLine).parse(text)) {

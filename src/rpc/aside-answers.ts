@@ -7,9 +7,9 @@ import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
-/** Between two looks for blocks. At each look one answer goes in any case, so that all of them go. */
+/** Interval between checks for free blocks, in ms. Each check sends at least one reply, so all are sent eventually. */
 const LOOK_MS = 1
-/** Answers that go in one turn. */
+/** Maximum replies sent per turn. */
 const TURN_ANSWERS = 256
 
 export class AsideAnswers {
@@ -23,7 +23,7 @@ export class AsideAnswers {
     this.runtime = runtime
   }
 
-  /** Whether an answer has to wait for others, or for blocks. */
+  /** Whether a reply must wait behind other replies, or for free blocks. */
   get isToWait(): boolean {
     return this.waiting.length > 0 || this.runtime.arena.isLow
   }

@@ -11,7 +11,7 @@ export const AUTH_MAX_BYTES = 400
 const MACHINE_NAME_MAX = 255
 const GROUPS_MAX = 16
 
-/** `struct opaque_auth`: a flavor, and what only that flavor understands. */
+/** `struct opaque_auth`: a flavor and a flavor-specific body. */
 export interface OpaqueAuth {
   readonly flavor: number
   /** At most {@link AUTH_MAX_BYTES}. */
@@ -29,13 +29,13 @@ export interface SysCredentials {
   readonly machineName: string
   readonly uid: number
   readonly gid: number
-  /** At most 16. */
+  /** Group IDs; at most 16. */
   readonly gids: readonly number[]
 }
 
 /**
- * Credentials of the flavor AUTH_SYS: made once, used for every call.
- * @throws StackError `ERR_BAD_ARGUMENT` if the name or the groups are too long, or a number has not 32 bits
+ * Builds AUTH_SYS credentials. Build them once and reuse them for every call.
+ * @throws StackError `ERR_BAD_ARGUMENT` if the name or group list is too long, or a number does not fit in 32 bits
  */
 export function sysAuth(credentials: SysCredentials): OpaqueAuth {
   const { stamp, machineName, uid, gid, gids } = credentials
@@ -60,8 +60,9 @@ function bad(wanted: string): StackError {
 }
 
 /**
- * Reads the body of AUTH_SYS credentials. A name that is not UTF-8 is taken as Latin-1, since it only shows where a call came from.
- * @returns null if the body is not exactly that (the answer is AUTH_BADCRED)
+ * Parses the body of AUTH_SYS credentials. A name that is not UTF-8 is read as Latin-1, since it only shows where a
+ * call came from.
+ * @returns null if the body is malformed (the reply is AUTH_BADCRED)
  */
 export function readSysAuth(body: Uint8Array): SysCredentials | null {
   if (body.length < 20 || body.length > AUTH_MAX_BYTES) return null
@@ -82,8 +83,8 @@ export function readSysAuth(body: Uint8Array): SysCredentials | null {
 }
 
 /**
- * The short hand for credentials (AUTH_SHORT): a server gives one in the verifier of a reply, a client may send it
- * instead of its credentials, and sends those again when the answer is AUTH_REJECTEDCRED.
+ * Builds shorthand credentials (AUTH_SHORT). A server returns the handle in a reply's verifier. The client may send it
+ * instead of its full credentials, and falls back to those on AUTH_REJECTEDCRED.
  */
 export function shortAuth(handle: Uint8Array): OpaqueAuth {
   if (handle.length > AUTH_MAX_BYTES) {

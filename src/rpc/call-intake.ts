@@ -1,6 +1,6 @@
 /**
- * From a message to a call (RFC 5531 §9): header, credentials, program, whether it may run at all (at-most-once), whether it may run
- * now. Whatever is refused on the way is answered as the RFC says and counted.
+ * Turns a message into a call (RFC 5531 §9). Checks the header, credentials and program, then whether the call may run
+ * at all (at-most-once) and whether it may run now. Each rejection is answered as the RFC specifies, and counted.
  */
 import { allocb, dupmsg, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -28,13 +28,13 @@ import type { CallVerdict, SessionRecord } from './session.ts'
 import { NO_DEADLINE } from './session-wire.ts'
 import { AUTH_BADCRED, AUTH_BADVERF, AUTH_OK, PROG_MISMATCH, SYSTEM_ERR } from './status.ts'
 
-/** A waiting message that holds so many times its bytes is copied, so that it holds no more than it has. */
+/** A queued message whose blocks are this many times its size is copied, to release the excess memory. */
 const LOOSE_RATIO = 4
 /** Longest wait for a call whose caller does not state its timeout, in µs. */
 const UNSAID_WAIT_US = 5_000_000
 
 export class CallIntake {
-  /** Called when a call has to wait. */
+  /** Called when a call is queued. */
   onWaiting: () => void = () => {}
   private readonly runtime: Runtime
   private readonly settings: ServerSettings
@@ -63,7 +63,7 @@ export class CallIntake {
     this.dispatch = dispatch
   }
 
-  /** @param mp - consumed: as the channel gave it */
+  /** @param mp - consumed; the message as received from the channel */
   take(from: CallChannel, mp: Mblk): void {
     let envelope: Mblk | null = null
     let body: Mblk | null = mp
@@ -129,8 +129,9 @@ export class CallIntake {
   }
 
   /**
-   * A connection brings each call once, so what comes again comes by another one, from any port of the same address. A peer that waits for an answer
-   * does not ask again: nothing is dropped here.
+   * Handles a call received over a connection. A connection delivers each call once, so a duplicate arrives on another
+   * connection, from any port of the same address. The peer does not retransmit while it waits, so no call is dropped
+   * here.
    */
   private takeOfStream(from: CallChannel, body: Mblk, size: number, entry: ServerEntry, now: number): void {
     const { header, cache } = this
@@ -150,7 +151,7 @@ export class CallIntake {
     this.answerDuplicate(from, null, body, entry, verdict === 'unkept' ? 'shed' : verdict, record)
   }
 
-  /** Its client came back by another connection, or from another port: the answer goes there. */
+  /** Redirects a call's reply after its client retried on another connection or from another port. */
   private redirect(call: ServerCall | null, from: CallChannel, envelope: Mblk | null): void {
     if (call === null) return
     const copy = envelope === null ? null : dupmsg(envelope)
@@ -160,7 +161,7 @@ export class CallIntake {
     call.envelope = copy
   }
 
-  /** @param body - consumed, and the envelope */
+  /** @param body - consumed, as is `envelope` */
   private answerDuplicate(
     from: CallChannel,
     envelope: Mblk | null,
@@ -191,7 +192,7 @@ export class CallIntake {
 
   // ---- now or later
 
-  /** @param body - consumed, and the envelope: a call that is to be run once */
+  /** @param body - a call that must run only once; consumed, as is `envelope` */
   private admit(
     from: CallChannel,
     envelope: Mblk | null,
@@ -255,7 +256,7 @@ export class CallIntake {
     return this.auth.session === null ? UNSAID_WAIT_US : (call.deadlineAt - now) / 2
   }
 
-  /** The arguments alone, in blocks that they fill. @param mp - consumed */
+  /** Strips the header and returns the arguments in tightly fitting blocks. @param mp - consumed */
   private condense(mp: Mblk, headerBytes: number): Mblk {
     adjmsg(mp, headerBytes)
     const rest = dropEmptyHead(mp)

@@ -1,4 +1,4 @@
-/** From a call to its answer: decodes the arguments, asks the handler, encodes what it gives, remembers and sends it. */
+/** Runs a call: decodes the arguments, calls the handler, encodes the result, then caches and sends the reply. */
 import { StackError } from '../base/errors.ts'
 import { Timer } from '../base/timers.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -25,10 +25,10 @@ import { XdrDecoder } from './xdr/decoder.ts'
 import { XdrEncoder } from './xdr/encoder.ts'
 import { XdrError } from './xdr/error.ts'
 
-/** Names of counters, of the server and of the procedure, and of the trace. */
+/** Why a call was shed. Used as the server's and the procedure's counter name, and in traces. */
 type ShedReason = Extract<ServerCounter, `shed-${string}`>
 
-/** Waiting calls that are begun in one go. */
+/** Maximum queued calls started in one batch. */
 const PUMP_CALLS = 64
 
 export class CallRunner {
@@ -48,7 +48,7 @@ export class CallRunner {
   /** Queues that may have more to run. */
   private readonly pending = new Set<ServerQueue>()
   private readonly pumpTimer = new Timer(() => this.pumpPending())
-  /** Promises are on their way: the loop is to let them. */
+  /** Set when the loop has been asked to yield so that pending promises can run. */
   private letsPromisesRun = false
   private measured = 0
 
@@ -81,9 +81,9 @@ export class CallRunner {
   }
 
   /**
-   * Runs a call that counts as running in its queue.
-   * @param call - filled; the decoder stands before its arguments
-   * @param mp - consumed: the message that they are in
+   * Runs a call that its queue already counts as running.
+   * @param call - filled in; the decoder is positioned at its arguments
+   * @param mp - consumed; the message that holds the arguments
    */
   run(call: ServerCall, mp: Mblk): void {
     const { decoder } = this
@@ -119,7 +119,7 @@ export class CallRunner {
     else this.succeed(call, result)
   }
 
-  /** Runs calls that waited, as long as they may. */
+  /** Runs queued calls for as long as the queue allows. */
   pump(queue: ServerQueue): void {
     // Not reentrant: handlers that answer synchronously would recurse into here for each call.
     if (this.pumping.has(queue)) return
@@ -133,7 +133,7 @@ export class CallRunner {
     this.pumpLater(queue)
   }
 
-  /** The same by the run queue, if some may run. */
+  /** Schedules `pump` on the run queue, if any queued call may run. */
   pumpLater(queue: ServerQueue): void {
     if (!queue.isReady) return
     const { timers, clock } = this.runtime
@@ -147,7 +147,7 @@ export class CallRunner {
     for (const queue of queues) this.pump(queue)
   }
 
-  /** The server has stopped. */
+  /** Called when the server has stopped. */
   close(): void {
     this.runtime.timers.cancel(this.pumpTimer)
     this.aside.close()
@@ -177,7 +177,7 @@ export class CallRunner {
     promise.then(call.onResult, call.onFailure)
   }
 
-  /** Microtasks have no turn while the loop looks for packets. */
+  /** Asks the loop to yield: microtasks cannot run while it polls for packets. */
   private letPromisesRun(): void {
     if (this.letsPromisesRun) return
     this.letsPromisesRun = true
@@ -249,11 +249,11 @@ export class CallRunner {
     }
   }
 
-  /** A call that waited, or was to, is not run: SYSTEM_ERR. */
+  /** Rejects a queued call, or one about to be queued, with SYSTEM_ERR. */
   refuseWaiting(call: ServerCall, reason: ShedReason): void {
     freemsg(call.mp!)
     call.mp = null
-    // To be refused it has to count as one that ran.
+    // Shedding expects the queue to count the call as running.
     call.entry!.queue.force(call.lane!)
     this.shed(call, reason)
   }
@@ -289,7 +289,7 @@ export class CallRunner {
     return this.write(() => writeAccepted(this.encoder, call.id, status, call.verifier))
   }
 
-  /** @returns an owned message of what `write` puts; null if no block is left */
+  /** @returns an owned message with the output of `write`; null if no block is left */
   write(write: () => void): Mblk | null {
     try {
       this.encoder.start()
@@ -302,7 +302,7 @@ export class CallRunner {
     }
   }
 
-  /** @param reply - consumed; null if there was no block for one */
+  /** @param reply - consumed; null if no block was left for the reply */
   private complete(call: ServerCall, reply: Mblk | null, counter: ProcedureCounter, result: string): void {
     const { envelope, home, lane, isAside } = call
     const channel = call.channel!
@@ -329,7 +329,10 @@ export class CallRunner {
     else this.cache.answered(cached!, kept, this.runtime.clock.now())
   }
 
-  /** Without a block for the answer a stream ends, so that its peer learns that there is none; a datagram is lost. */
+  /**
+   * Handles a reply for which no block is left. A connection is aborted, so the peer stops waiting; a datagram reply is
+   * dropped.
+   */
   private cannotAnswer(channel: ServerCall['channel'], envelope: Mblk | null): void {
     this.counters['no-buffers']++
     if (envelope !== null) freemsg(envelope)
@@ -354,7 +357,7 @@ export class CallRunner {
         result,
       })
     } catch {
-      // As its documentation says: lost.
+      // Errors from the trace hook are ignored, as documented.
     }
   }
 }

@@ -19,20 +19,26 @@ export interface RpcChannel {
   readonly isStream: boolean
   /** Display name: the peer's address and port if there is one peer, else the listening address. */
   readonly name: string
-  /** The longest message that may be sent. */
+  /** Maximum size of a message to send, in bytes. */
   readonly maxMessageBytes: number
   /**
    * Whether there is a peer: true from the start, except while a connection is being made. Messages sent earlier are
    * queued.
    */
   readonly isOpen: boolean
-  /** Called once when a connection that is being made {@link isOpen}. */
+  /** Called once, when a pending connection is established; see {@link isOpen}. */
   onOpen: (() => void) | null
-  /** Called when messages wait and none did when it was last called, and when it is set: receive until null, or pause. */
+  /**
+   * Called when messages become available (edge-triggered), and when this callback is set. Receive until null, or
+   * pause.
+   */
   onReadable: (() => void) | null
   /** Called when a message that was refused may be sent again. */
   onWritable: (() => void) | null
-  /** Called once if it can be used no more; not after {@link close}. Null: the peer ended in order. */
+  /**
+   * Called once when the channel becomes unusable, but not after {@link close}. `error` is null if the peer closed
+   * gracefully.
+   */
   onClosed: ((error: StackError | null) => void) | null
   /**
    * Called with errors that do not end the channel, such as an undelivered datagram (`ERR_CONN_REFUSED`: no listener at
@@ -40,31 +46,35 @@ export interface RpcChannel {
    */
   onTrouble: ((error: StackError) => void) | null
   /**
-   * Takes the next message.
-   * @returns an owned chain of M_DATA, on a datagram channel behind its envelope (see {@link takeEnvelope}); null if none waits
+   * Returns the next message.
+   * @returns an owned M_DATA chain, preceded by its envelope on a datagram channel (see {@link takeEnvelope}); null if
+   * none is queued
    */
   receive(): Mblk | null
   /**
-   * Sends a message to the peer of a channel that has one.
-   * @param mp - M_DATA, consumed if the answer is true; the caller's if it is false: wait for {@link onWritable}
+   * Sends a message on a connected channel.
+   * @param mp - M_DATA; consumed if the result is true. If false, the caller keeps it and waits for {@link onWritable}
    * @throws StackError if the channel is down; `mp` is freed then
    */
   send(mp: Mblk): boolean
   /**
-   * Answers a message.
-   * @param envelope - of the message that is answered; null on a stream. Consumed, and `mp`, if the answer is true
+   * Replies to a message.
+   * @param envelope - the request's envelope; null on a stream. Consumed, as is `mp`, if the result is true
    * @throws StackError as {@link send}; both are freed then
    */
   reply(envelope: Mblk | null, mp: Mblk): boolean
   /** Address and port of a message's sender, for display. @param envelope - borrowed; null on a stream */
   peerOf(envelope: BorrowedMblk | null): string
-  /** Sends what was taken, then ends. Twice is harmless. */
+  /** Sends the messages already accepted, then closes. Idempotent. */
   close(): void
-  /** Ends at once. */
+  /** Closes immediately. */
   abort(): void
 }
 
-/** Takes the envelope, which says where a datagram came from, off a message. @returns the rest, owned; null if there is none */
+/**
+ * Detaches the envelope, which holds a datagram's source, from a message.
+ * @returns the body, owned; null if there is none
+ */
 export function takeEnvelope(envelope: Mblk): Mblk | null {
   const body = envelope.cont
   envelope.cont = null

@@ -1,4 +1,4 @@
-/** One call of a client: what it keeps until it ends, and how it is written. */
+/** The state and encoding of one client call. */
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, linkb, messageBytes } from '../streams/mblk/message.ts'
@@ -17,25 +17,25 @@ export const CLIENT_COUNTERS = [
   'connections',
   'connections-lost',
   'connections-failed',
-  /** Connections lost since what came was no record, or more than one may hold. */
+  /** Connections lost because of a malformed or oversized record. */
   'record-faults',
-  /** ICMP said that a datagram did not arrive, and the like. */
+  /** Delivery errors, such as ICMP reports that a datagram did not arrive. */
   'troubles',
   'sessions',
-  /** A server that has no sessions, or gives this client none. */
+  /** Session requests that the server denied or does not support. */
   'sessions-denied',
   /** Calls whose session the server did not know. */
   'sessions-rejected',
   'timed-out',
   'cancelled',
-  /** Calls refused because too many waited. */
+  /** Calls refused because too many were queued. */
   'busy',
-  /** To calls that were answered or given up before. */
+  /** Replies to calls that were already answered or abandoned. */
   'late-replies',
-  /** With an xid that this client never used. */
+  /** Replies with an xid that this client never used. */
   'foreign-replies',
   'results-undecodable',
-  /** Taken, as C does: bytes follow the result. */
+  /** Replies with extra bytes after the result. They are accepted, as C implementations do. */
   'results-longer',
   ...REPLY_FAULTS,
 ] as const
@@ -47,7 +47,7 @@ export const CLIENT_PROCEDURE_COUNTERS = [
   'calls',
   'transmissions',
   'ok',
-  /** The server answered an error, or results that cannot be decoded. */
+  /** Calls for which the server returned an error or undecodable results. */
   'answered',
   'refused',
   'unknown',
@@ -62,31 +62,31 @@ export function nullProcedure(program: number, version: number): RpcProcedure<vo
 }
 
 const IDLE = nullProcedure(0, 0) as unknown as RpcProcedure<unknown, unknown>
-/** The epoch of a call that has to get a header before it is sent. */
+/** Epoch of a call that needs a header before it is sent. */
 export const NO_EPOCH = -1
 
 export class ClientCall extends CallSlot {
   procedure = IDLE
   metrics: ClientProcedureMetrics | null = null
-  /** The encoded call: of one that may be sent again until it ends, else until it was sent. */
+  /** The encoded call. Kept until the call ends if it may be retransmitted, otherwise until it is sent. */
   message: Mblk | null = null
   headerBytes = 0
-  /** Under which credentials the header was written: of the client's session. */
+  /** Session epoch whose credentials are in the call's header. */
   epoch = NO_EPOCH
-  /** It was encoded under a session, which has the server keep its reply. */
+  /** Whether the call was encoded under a session, which makes the server keep its reply. */
   inSession = false
   /** The xid that its header gives as the client's oldest call, if the header has one. */
   oldestSaid = 0
-  /** It asks for a session. */
+  /** Whether this call is a session request. */
   asksForSession = false
-  /** How often the server did not know the session that it went under. */
+  /** How many times the server rejected this call's session as unknown. */
   rejections = 0
   resolve: (value: unknown) => void = ignore
   reject: (error: unknown) => void = ignore
   /** The signal that cancels the call: see `ClientSignals`. */
   signal: AbortSignal | null = null
 
-  /** Lets go of everything, before the slot is used again. */
+  /** Releases all references before the slot is reused. */
   clear(): void {
     const { message } = this
     this.message = null
@@ -106,8 +106,8 @@ export class ClientCall extends CallSlot {
 function ignore(): void {}
 
 /**
- * Writes a call: its header for the session as it is now, and its arguments.
- * @throws XdrError if the arguments are not of the type, or no block is left; what their codec throws
+ * Encodes a call: a header for the current session, then the arguments.
+ * @throws XdrError if the arguments do not match their type or no block is left; any error from their codec
  */
 export function encodeCall(
   xdr: XdrEncoder,
@@ -124,8 +124,8 @@ export function encodeCall(
 }
 
 /**
- * Gives a call the header of the session as it is now, in place of the one it has.
- * @throws XdrError if no block is left: the call is as it was
+ * Replaces a call's header with one for the current session.
+ * @throws XdrError if no block is left; the call is unchanged then
  */
 export function renewHeader(
   xdr: XdrEncoder,

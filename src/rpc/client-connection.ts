@@ -1,4 +1,4 @@
-/** A client's channel: made when it is needed, made again with back-off when it is lost, and given up when that takes too long. */
+/** A client's channel: opened on demand, reopened with backoff when lost, and abandoned if that takes too long. */
 import { StackError } from '../base/errors.ts'
 import { after, type Duration } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
@@ -6,7 +6,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { RpcChannel } from './channel.ts'
 import type { ClientSettings } from './client-options.ts'
 
-/** Makes a channel to the server, wherever that is now. */
+/** Opens a channel to the server's current address. */
 export interface ChannelSource {
   (): RpcChannel | Promise<RpcChannel>
   /** Called when no more channels are wanted. */
@@ -18,13 +18,13 @@ export interface ChannelSource {
  * {@link ClientConnection.open} on a datagram channel.
  */
 export interface ConnectionOwner {
-  /** Calls may be sent. */
+  /** The channel is open: calls may be sent. */
   opened(): void
   readable(): void
   writable(): void
-  /** It was open, and is not any more; it is closed already. */
+  /** An open channel was lost. It has already been closed. */
   lost(error: StackError): void
-  /** It could not be opened. */
+  /** The channel could not be opened. */
   failed(error: StackError): void
   /** See {@link RpcChannel.onTrouble}. */
   troubled(error: StackError): void
@@ -35,9 +35,9 @@ export interface ConnectionOwner {
 type State = 'down' | 'opening' | 'up' | 'waiting' | 'closed'
 
 export class ClientConnection {
-  /** While it is up or being opened. */
+  /** The channel, while it is up or opening. */
   channel: RpcChannel | null = null
-  /** Why it could not be opened, or was lost, the last time; null since it is there again. */
+  /** Why the channel last failed to open or was lost; null once it works again. */
   lastError: StackError | null = null
   private readonly runtime: Runtime
   private readonly source: ChannelSource
@@ -61,7 +61,7 @@ export class ClientConnection {
     return this.state === 'up'
   }
 
-  /** Begins to make a channel, unless there is one or it is being made. */
+  /** Starts opening a channel, unless one is already up or opening. */
   open(): void {
     if (this.state !== 'down') return
     this.state = 'opening'
@@ -104,7 +104,10 @@ export class ClientConnection {
     this.owner.opened()
   }
 
-  /** The server answered: if this channel is lost, the next is made at once. A server that takes connections and drops them is not pestered. */
+  /**
+   * Resets the backoff once the server has replied. A server that only accepts and drops connections is still retried
+   * with backoff.
+   */
   proved(): void {
     this.backOffUs = 0
     this.lastError = null
@@ -129,7 +132,7 @@ export class ClientConnection {
 
   private retry(us: number): void {
     const { settings, owner, runtime } = this
-    // The owner may have closed it, or called again.
+    // The owner's callback may have closed the connection or started another call.
     if (this.state !== 'down' || !owner.isNeeded) return
     this.backOffUs = Math.min(settings.reconnectMaxUs, Math.max(settings.reconnectUs, 2 * us))
     if (us === 0) return this.open()
@@ -146,7 +149,7 @@ export class ClientConnection {
     }
   }
 
-  /** Makes it anew: the server is not where it was. */
+  /** Reopens the channel because the server has moved. */
   renew(error: StackError): void {
     if (this.state === 'up') this.goesDown(error)
   }

@@ -1,36 +1,36 @@
 /**
- * The calls of a client: which wait to be sent, which wait for an answer, and when something is due. It reads no clock and sends nothing;
- * see RFC 5531 §5 and §9 for what an xid is for.
+ * Tracks a client's calls: which wait to be sent, which await a reply, and when the next timeout is due. Reads no clock
+ * and sends nothing. See RFC 5531 §5 and §9 for the purpose of xids.
  *
- * An xid is used once: they count up from a random start, and a call is refused before one could come round within 2^31 of the oldest
- * that is outstanding.
+ * Each xid is used once. They count up from a random start, and a call is refused if its xid would be 2^31 or more
+ * ahead of the oldest outstanding one.
  */
 import { assert } from '../base/assert.ts'
 import type { Random } from '../base/prng.ts'
 
-/** Not in use; to be sent; sent, and to be answered. */
+/** Call states: unused; waiting to be sent; sent and awaiting a reply. */
 export const FREE = 0
 export const WAITING = 1
 export const SENT = 2
 
-/** Calls that step aside, of one client: each takes about 1 KiB. */
+/** Maximum calls per client that step aside (see {@link CallSlot.isAside}). Each uses about 1 KiB. */
 export const ASIDE_MAX = 131_072
 
-/** One call; reused. Times are microseconds on the runtime's clock. */
+/** Reusable slot for one call. Times are microseconds on the runtime's clock. */
 export class CallSlot {
   xid = 0
   state: typeof FREE | typeof WAITING | typeof SENT = FREE
   beganAt = 0
   /** When the caller gives up; Infinity for never. */
   dueAt = 0
-  /** When it is sent again if nothing comes; Infinity for never. */
+  /** When to retransmit if no reply arrives; Infinity for never. */
   resendAt = Number.POSITIVE_INFINITY
-  /** Until then; doubles. */
+  /** Retransmission interval, in µs; doubles each time. */
   intervalUs = 0
   transmissions = 0
-  /** Its procedure waits on purpose, and keeps no other call from its turn. */
+  /** Whether the call steps aside: its procedure blocks by design, so it does not hold up other calls. */
   isAside = false
-  // Places in the lists of its state and of its bucket.
+  // Links in the list for the call's state, and in its hash bucket.
   before: CallSlot | null = null
   behind: CallSlot | null = null
   chain: CallSlot | null = null
@@ -42,7 +42,7 @@ class CallList<C extends CallSlot> {
   last: C | null = null
   size = 0
 
-  /** In its place by xid, looked for from the end that it is more likely near. */
+  /** Inserts a call in xid order, searching from the end that is probably closer. */
   insert(call: C, fromFront: boolean): void {
     let before: C | null = this.last
     if (fromFront) {
@@ -74,33 +74,36 @@ class CallList<C extends CallSlot> {
   }
 }
 
-/** Whether an xid was given out before another, across the wrap. */
+/** Whether `xid` was issued before `than`, allowing for wraparound. */
 export function isOlder(xid: number, than: number): boolean {
   return ((xid - than) | 0) < 0
 }
 
 export interface CoreLimits {
-  /** Calls that are sent and not answered. */
+  /** Maximum calls sent but not yet answered. */
   readonly maxInFlight: number
-  /** Calls that wait to be sent beyond those. */
+  /** Maximum calls queued for sending, in addition to those in flight. */
   readonly maxWaiting: number
-  /** First and longest interval between transmissions; null where the transport does that itself. */
+  /** Initial and maximum retransmission interval; null if the transport retransmits by itself. */
   readonly retransmit: { readonly firstUs: number; readonly maxUs: number } | null
 }
 
 /** Actions for a call whose timer is due. */
 export interface DueHandler<C extends CallSlot> {
-  /** Its deadline passed: to be taken out. */
+  /** The call's deadline has passed; the handler must remove it. */
   expired(call: C): void
-  /** It is to be sent again. */
+  /** The call is due for retransmission. */
   resend(call: C): void
 }
 
 export class ClientCore<C extends CallSlot> {
   readonly limits: CoreLimits
-  /** No call may be sent whose xid is this much or more beyond the oldest outstanding: what a session's server keeps. */
+  /**
+   * Number of calls that the server keeps per session. A call is not sent if its xid is this far or further ahead of
+   * the oldest outstanding one.
+   */
   windowCalls = 0x7fff_ffff
-  /** When {@link due} is to be called; Infinity if never. It may turn out that nothing is due then. */
+  /** When to call {@link due} next; Infinity for never. May be earlier than necessary. */
   nextDueAt = Number.POSITIVE_INFINITY
   private readonly random: Random
   private readonly make: () => C
@@ -111,11 +114,11 @@ export class ClientCore<C extends CallSlot> {
   private readonly spare: C[] = []
   private nextXid: number
   private readonly firstXid: number
-  /** Calls that step aside: all, and those that were sent. */
+  /** Number of calls that step aside: in total, and already sent. */
   private aside = 0
   private asideSent = 0
 
-  /** @param make - a new slot, with whatever the client keeps in it */
+  /** @param make - creates a slot, including the client's own fields */
   constructor(limits: CoreLimits, random: Random, make: () => C) {
     this.limits = limits
     this.random = random
@@ -148,17 +151,17 @@ export class ClientCore<C extends CallSlot> {
     return waiting === null || isOlder(sent.xid, waiting.xid) ? sent.xid : waiting.xid
   }
 
-  /** Whether an xid was ever given out by this client: a reply to it is late, not foreign. */
+  /** Whether this client ever issued `xid`. If so, a reply with it is late rather than foreign. */
   wasUsed(xid: number): boolean {
     return !isOlder(xid, this.firstXid) && isOlder(xid, this.nextXid)
   }
 
   /**
-   * A new call, to be sent.
-   * @param timeoutUs - until the caller gives up; Infinity for never
-   * @param isExtra - it is the client's own, and does not count
+   * Starts a call and queues it for sending.
+   * @param timeoutUs - time until the caller gives up; Infinity for never
+   * @param isExtra - an internal call, which does not count against the limits
    * @param isAside - as {@link CallSlot.isAside}
-   * @returns null if too many wait
+   * @returns null if too many calls are queued
    */
   begin(now: number, timeoutUs: number, isExtra = false, isAside = false): C | null {
     const xid = this.nextXid
@@ -228,7 +231,7 @@ export class ClientCore<C extends CallSlot> {
     if (call.resendAt < this.nextDueAt) this.nextDueAt = call.resendAt
   }
 
-  /** A call is to be sent once more: the connection was lost, or the session. */
+  /** Requeues a sent call after the connection or the session was lost. */
   again(call: C): void {
     assert(call.state === SENT, 'only what was sent is sent again')
     this.sentList.remove(call)
@@ -245,7 +248,7 @@ export class ClientCore<C extends CallSlot> {
     return call !== null && call.state === SENT ? call : null
   }
 
-  /** A call is over: its slot is used again by {@link begin}, so the client empties it first. */
+  /** Ends a call. {@link begin} reuses the slot, so the client must clear it first. */
   end(call: C): void {
     assert(call.state !== FREE, 'a call ends once')
     if (call.isAside) {
@@ -271,7 +274,7 @@ export class ClientCore<C extends CallSlot> {
     call.chain = null
   }
 
-  /** Looks at all deadlines, and finds out {@link nextDueAt}. The handler may end the call that it is given, and others. */
+  /** Checks all deadlines and recomputes {@link nextDueAt}. The handler may end the given call, and others too. */
   due(now: number, handler: DueHandler<C>): void {
     this.nextDueAt = Number.POSITIVE_INFINITY
     this.dueOf(this.sentList, now, handler)
@@ -287,7 +290,7 @@ export class ClientCore<C extends CallSlot> {
       else if (call.resendAt <= now) handler.resend(call)
       if (call.state !== FREE) this.nextDueAt = Math.min(this.nextDueAt, call.dueAt, call.resendAt)
       if (next !== null && next.state !== state) {
-        // The handler ended that one, too: the rest has to wait for another look, at once.
+        // The handler also ended the next call. Check the rest in another pass, due immediately.
         this.nextDueAt = now
         return
       }

@@ -32,7 +32,7 @@ import type { XdrDecoderOptions } from './xdr/index.ts'
  */
 const REJECTIONS_MAX = 4
 
-/** Told when it can be called, or why not. */
+/** Notified when the server can be called, or when connecting fails. */
 interface ReadyWaiter {
   resolve(): void
   reject(error: StackError): void
@@ -49,13 +49,13 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private readonly runtime: Runtime
   private readonly settings: ClientSettings
   private readonly isStream: boolean
-  /** Another channel may lead to another server. */
+  /** Whether the server is looked up for each channel, so a new channel may reach a different server. */
   private readonly isLookedUp: boolean
   private readonly replies: ReplyReader
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly tracer: ClientTracer | null
   private readonly waiters: ReadyWaiter[] = []
-  /** The event loop was asked for its turn: see {@link programHasNews}. */
+  /** Whether the run queue was already asked to yield to the event loop; see {@link programHasNews}. */
   private asked = false
   private readonly eventLoopHasTurn = (): void => {
     this.asked = false
@@ -88,7 +88,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     runtime.ends.add(this.stackEnds)
   }
 
-  /** A call was begun and encoded. */
+  /** Submits a call that has been started and encoded. */
   submit(): void {
     if (this.sender.isEncoding) return
     // The call that was just begun is the only one.
@@ -147,7 +147,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (!this.settings.persistent || this.isForGood(error)) this.failUnreachable(error)
   }
 
-  /** The stack that the client is on is closed: no time will mend that. */
+  /** Whether the error is permanent because the client's stack is closed. */
   private isForGood({ code }: StackError): boolean {
     return this.runtime.gone !== null || code === 'ERR_NETWORK_DOWN' || code === 'ERR_HANGUP'
   }
@@ -225,7 +225,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.flowOn()
   }
 
-  /** @param verifier - of the reply; null if there is no session to be had */
+  /** @param verifier - the reply's verifier; null if no session is available */
   private sessionAnswered(call: ClientCall, verifier: OpaqueAuth | null): void {
     this.over(call)
     this.sender.sessionAnswered(verifier)
@@ -271,7 +271,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.programHasNews()
   }
 
-  /** A call ends without an answer: what that means depends on whether it was sent. */
+  /** Fails a call that got no reply: as `refused` if it was never sent, otherwise as `unknown`. */
   private failEither(call: ClientCall, code: StackError['code'], why: string, cause: unknown): void {
     const { name } = call.procedure
     const error =
@@ -286,8 +286,8 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   /**
-   * Promises were resolved: their continuations run when the run queue returns to the event loop, which it is asked to do. One microtask
-   * behind them says that this was so.
+   * Asks the run queue to yield to the event loop, so that the continuations of resolved promises can run. A microtask
+   * queued after them records that they ran.
    */
   private programHasNews(): void {
     if (this.asked) return
@@ -327,7 +327,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   // ---- being ready, and the end
 
-  /** No timer will come any more. */
+  /** Closes the client when the stack closes, since no timer will fire again. */
   private readonly stackEnds = (): void => this.close('ERR_HANGUP', 'the stack was closed')
 
   get peer(): string {

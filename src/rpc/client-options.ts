@@ -9,53 +9,60 @@ export interface RpcClientOptions {
   /** Number of the remote program: needed for {@link atMostOnce}, and to find the port. */
   readonly program?: number
   readonly version?: number
-  /** Sent with each call; none by default. */
+  /** Credentials sent with each call. Default: none. */
   readonly credentials?: OpaqueAuth
   /** Milliseconds until a call, or the making of a connection, is given up; 10,000 by default, Infinity for never. */
   readonly timeoutMs?: number
   /**
-   * Asks the server for a session, under which each call runs once at the most however often it is sent. With a server that has no sessions it is
-   * without effect: see `isAtMostOnce`. With `'required'` no call goes without one: it is refused where a server gives none, or no more than it has.
+   * Asks the server for a session, under which each call runs at most once however often it is sent. Has no effect if
+   * the server does not support sessions; see `isAtMostOnce`. With `'required'`, no call is sent without a session:
+   * calls are refused if the server offers none or has none left.
    */
   readonly atMostOnce?: boolean | 'required'
-  /** Whether calls wait, until their deadline, for a server that cannot be reached: true by default. Otherwise they fail when it refuses. */
+  /**
+   * Whether calls wait until their deadline for an unreachable server. Default: true. If false, they fail when the
+   * server refuses the connection.
+   */
   readonly persistent?: boolean
-  /** UDP: milliseconds until a call is sent again, 500 by default, and the most that this grows to, 8,000. A quarter more or less each time. */
+  /**
+   * UDP retransmission interval in ms: initially 500 by default, growing to at most 8,000. Each interval has ±25%
+   * jitter.
+   */
   readonly retransmitMs?: number
   readonly retransmitMaxMs?: number
-  /** Milliseconds until a connection that could not be made is tried again, 100 by default, and the most that this grows to, 5,000. */
+  /** Delay before a failed connection is retried, in ms: initially 100 by default, growing to at most 5,000. */
   readonly reconnectMs?: number
   readonly reconnectMaxMs?: number
-  /** The longest call that is sent, and the longest record that is taken: 4 MiB by default. Over UDP no more than a datagram has. */
+  /** Maximum size of a call sent or a record received. Default: 4 MiB. Over UDP, also limited to one datagram. */
   readonly maxMessageBytes?: number
-  /** Calls that are sent and not answered, 1,024 by default. */
+  /** Maximum calls sent but not yet answered. Default: 1,024. */
   readonly maxInFlight?: number
-  /** Calls that wait beyond those, 4,096 by default; one more fails with `ERR_BUSY`. */
+  /** Maximum calls queued in addition to those in flight. Default: 4,096. Further calls fail with `ERR_BUSY`. */
   readonly maxWaiting?: number
   /** Limits of decoding results. */
   readonly decoder?: XdrDecoderOptions
-  /** Told of each call that ends. */
+  /** Called for each call that ends. */
   readonly trace?: RpcTrace
 }
 
-/** Finds the port of a program: `rpcbind`'s, or a table of the caller's. Asked again when the server cannot be reached. */
+/** Finds a program's port, through `rpcbind` or the caller's own table. Called again when the server is unreachable. */
 export type RpcLookup = (program: number, version: number, transport: 'tcp' | 'udp') => Promise<number>
 
 /** The server's location, in addition to the options of any client. */
 export interface RpcConnectOptions extends RpcClientOptions {
-  /** An IP address, or a name that the sockets of this host know: it is looked up for each connection. */
+  /** An IP address, or a name that this host can resolve. A name is resolved again for each connection. */
   readonly address: string
-  /** Without it {@link lookup} is asked. */
+  /** Server port. If omitted, {@link lookup} finds it. */
   readonly port?: number
-  /** `udp`: calls and answers of a datagram each, and sent again while no answer comes. */
+  /** With `udp`, each call and reply is one datagram, and calls are retransmitted until answered. */
   readonly transport: 'tcp' | 'udp'
-  /** Asked for the port, and again when the server is not there any more. */
+  /** Finds the port. Called again when the server is no longer there. */
   readonly lookup?: RpcLookup
-  /** Whether nothing is done before the first call. */
+  /** Whether to delay connecting until the first call. */
   readonly lazy?: boolean
 }
 
-/** The options, complete; times in microseconds. */
+/** The options with defaults filled in; times in microseconds. */
 export interface ClientSettings {
   readonly program: number
   readonly version: number

@@ -11,11 +11,11 @@ import { XdrDecoder, type XdrDecoderOptions } from './xdr/index.ts'
 /** Receives each outstanding call for which a reply arrived; each method ends the call or has it resent. */
 export interface ReplySink {
   results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void
-  /** The call succeeded, and what came is no result. */
+  /** The reply reports success, but its result cannot be decoded. */
   undecodable(call: ClientCall, error: unknown): void
-  /** Any other status. @param reply - good until the next message */
+  /** The reply has a status other than success. @param reply - valid until the next message */
   denied(call: ClientCall, reply: ReplyHeader): void
-  /** A reply whose header is wrong. */
+  /** The reply has a malformed header. */
   spoiled(call: ClientCall, fault: ReplyFault): void
 }
 
@@ -44,7 +44,7 @@ export class ReplyReader {
     decoder.start(mp, 'reply')
     const fault = readReply(decoder, header)
     if (fault !== null) counters[fault]++
-    // A call that a server makes has an xid of its own, which may be the one of ours.
+    // A call from the server has its own xid, which may equal one of ours.
     const call = header.hasXid && fault !== 'reply-not-a-reply' ? core.find(header.xid) : null
     if (call === null) {
       if (fault === null) counters[core.wasUsed(header.xid) ? 'late-replies' : 'foreign-replies']++
@@ -67,7 +67,7 @@ export class ReplyReader {
       value = call.procedure.result.decode(decoder)
       if (decoder.leave() > 0) this.counters['results-longer']++
     } catch (error) {
-      // With it go the views that were made.
+      // Aborting frees the views created so far.
       decoder.abort()
       freemsg(mp)
       this.counters['results-undecodable']++

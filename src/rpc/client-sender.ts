@@ -28,13 +28,16 @@ import { XdrEncoder } from './xdr/index.ts'
 
 /** Retry delay when no block of memory is left, in µs: there is no notification when one is freed. */
 const NO_MEMORY_US = 5_000
-/** A call of a session that waited for longer gets a new header: its deadline is nearer than the old one says. */
+/**
+ * A session call queued for longer than this, in µs, gets a new header: the old one overstates the time to its
+ * deadline.
+ */
 const STALE_US = 5_000
 
 export class ClientSender {
   readonly core: ClientCore<ClientCall>
   readonly session: RpcClientSession
-  /** A codec is at work: what it calls is sent behind what it encodes. */
+  /** True while a codec runs. Calls that the codec makes are sent after the call being encoded. */
   isEncoding = false
   private readonly runtime: Runtime
   private readonly settings: ClientSettings
@@ -44,11 +47,11 @@ export class ClientSender {
   private readonly failed: (call: ClientCall, error: RpcError) => void
   private readonly encoder: XdrEncoder
   private readonly maxMessageBytes: number
-  /** The channel took no message, and will say when it does. */
+  /** The channel refused a message and will report when it is writable. */
   private blocked = false
-  /** No block was left: it is tried again when the timer comes. */
+  /** No block was available; sending is retried when the timer fires. */
   private isShort = false
-  /** The call that asked for a session last. Its slot may have another by now, which does not ask. */
+  /** The latest session request. Its slot may since have been reused for an ordinary call. */
   private asking: ClientCall | null = null
 
   /** @param failed - ends a call that cannot be sent */
@@ -75,9 +78,9 @@ export class ClientSender {
     this.maxMessageBytes = Math.min(settings.maxMessageBytes, isStream ? Infinity : DATAGRAM_BYTES_MAX)
   }
 
-  /** Encodes a call that was begun. @throws XdrError, what a codec throws; StackError `ERR_MSG_TOO_LONG` */
+  /** Encodes a started call. @throws XdrError, or any error from a codec; StackError `ERR_MSG_TOO_LONG` */
   encode(call: ClientCall, argument: unknown): void {
-    // A getter of the argument may call, too.
+    // A getter on the argument may start another call during encoding.
     const xdr = this.isEncoding ? new XdrEncoder(this.runtime.arena) : this.encoder
     const isOuter = !this.isEncoding
     this.isEncoding = true
@@ -99,7 +102,8 @@ export class ClientSender {
   }
 
   /**
-   * Sends what waits and may go, or does what has to be done before. The timer is to be set behind it.
+   * Sends the queued calls that may be sent, or first opens the channel or requests a session. The caller must set the
+   * timer afterwards.
    * @returns whether the server can be called
    */
   flow(): boolean {
@@ -116,7 +120,7 @@ export class ClientSender {
     return false
   }
 
-  /** The channel takes messages. */
+  /** Called when the channel accepts messages again. */
   unblock(): void {
     this.blocked = false
   }
@@ -127,19 +131,19 @@ export class ClientSender {
     this.isShort = false
   }
 
-  /** The answer to a call is late. */
+  /** Retransmits a call whose reply is overdue. */
   resend(call: ClientCall): void {
     const now = this.runtime.recent[0]!
     const mayGo = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
     if (mayGo) this.transmit(call)
-    // A full channel is not asked again at once.
+    // If the channel was full, do not retry immediately.
     if (call.state === SENT && call.resendAt <= now) this.core.postpone(call, now)
   }
 
   private askForSession(): void {
     const { session, core, settings, runtime, asking } = this
     if (!session.isToBeAsked) {
-      // The connection that it went by was lost.
+      // Resend the session request if its connection was lost.
       if (asking?.asksForSession && asking.state === WAITING && !this.blocked) this.transmit(asking)
       return
     }
@@ -158,7 +162,10 @@ export class ClientSender {
     this.transmit(call)
   }
 
-  /** The server answered the call that asked for a session. @param verifier - of its reply; null if there is no session to be had */
+  /**
+   * Handles the reply to the session request.
+   * @param verifier - the reply's verifier; null if no session is available
+   */
   sessionAnswered(verifier: OpaqueAuth | null): void {
     const { session, counters } = this
     session.answered(verifier, this.runtime.recent[0]!)
@@ -181,7 +188,7 @@ export class ClientSender {
     return true
   }
 
-  /** @returns false if it was not sent: it waits, or it is over */
+  /** @returns false if the call was not sent: it is still queued, or has ended */
   private transmit(call: ClientCall): boolean {
     const { channel } = this.connection
     if (channel === null) return false
@@ -208,12 +215,15 @@ export class ClientSender {
     return true
   }
 
-  /** A call that was never sent, or may run twice, goes under the session as it is now; any other only under the one that it went under. */
+  /**
+   * Moves a call to the current session if it was never sent or is idempotent. Any other call stays in its original
+   * session.
+   */
   private bringUpToDate(call: ClientCall): void {
     if (call.asksForSession || (call.transmissions > 0 && !call.procedure.isIdempotent)) return
     const { session, core } = this
     const now = this.runtime.recent[0]!
-    // A call that waited for the window to move has to say that it did: by what it says the server decides.
+    // If the window moved while the call waited, its header must say so: the server decides by the header.
     const isBeyond = ((call.xid - call.oldestSaid) | 0) >= session.windowCalls
     const isStale = call.inSession && (isBeyond || now - call.beganAt > STALE_US)
     if (call.epoch === session.epoch && !isStale) return

@@ -1,26 +1,29 @@
 /**
- * A client's half of a session: under which credentials calls go, and whether they may go. See `session-wire.ts` for what both halves say.
+ * The client side of a session: which credentials calls use, and whether they may be sent. See `session-wire.ts` for
+ * the protocol.
  *
- * A client that wants no session is ready from the first. One that wants one asks when it has a channel; a server that gives none is served
- * as any client does, unless it has to be one: then nothing is sent, and the next call asks again. A session that the server does not know any more is asked for anew, and every call belongs to the epoch under which it was sent.
+ * A client that wants no session is ready from the start. Otherwise it requests one once it has a channel. If the
+ * server grants none, the client continues without, unless a session is required: then nothing is sent, and the next
+ * call requests one again. A session that the server has forgotten is requested again. Every call belongs to the epoch
+ * in which it was sent.
  */
 import { assert } from '../base/assert.ts'
 import type { Random } from '../base/prng.ts'
 import { AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from './auth.ts'
 import { NO_DEADLINE, readSessionHandle, SessionVerifier, sessionRequest } from './session-wire.ts'
 
-/** Nothing was asked yet, or what there was is lost; asked; given; this server has none. */
+/** `none`: not yet requested, or lost. `asking`: requested. `bound`: granted. `without`: the server has no sessions. */
 type State = 'none' | 'asking' | 'bound' | 'without'
 
 const WINDOW_WITHOUT = 0x7fff_ffff
 /**
- * Silence after which a client on UDP asks for its session again before it calls; microseconds. A server of ours keeps a session for longer,
- * even when others want its place.
+ * Idle time after which a UDP client renews its session before calling, in µs. A Putnext server keeps a session longer
+ * than this, even when other clients need the room.
  */
 const TRUST_US = 30_000_000
-/** The same of a session under which nothing was called yet. */
+/** Like `TRUST_US`, for a session that no call has used yet. */
 const TRUST_UNUSED_US = 5_000_000
-/** Keeps milliseconds from being taken for {@link NO_DEADLINE}. */
+/** Longest deadline in ms, so that it cannot be mistaken for {@link NO_DEADLINE}. */
 const LONGEST_MS = 0xffff_fffe
 
 export class RpcClientSession {
@@ -30,20 +33,23 @@ export class RpcClientSession {
   credentials: OpaqueAuth
   /** Counts up when {@link credentials} changes. */
   epoch = 0
-  /** How far the xids of outstanding calls may reach. */
+  /** Maximum span of the xids of outstanding calls. */
   windowCalls = WINDOW_WITHOUT
   private state: State
   private readonly isRequired: boolean
   private boot: number
-  /** When the server last answered under it; microseconds. */
+  /** When the server last replied under this session, in µs. */
   private repliedAt = 0
   private isUsed = false
-  /** The next request is for the same session again. */
+  /** Whether the next request renews the current session. */
   private isRenewal = false
   private readonly plain: OpaqueAuth
   private readonly sessionVerifier = new SessionVerifier()
 
-  /** @param wanted - whether to ask for one; @param credentials - AUTH_NONE or AUTH_SYS if it is wanted */
+  /**
+   * @param wanted - whether to request a session
+   * @param credentials - must be AUTH_NONE or AUTH_SYS if a session is wanted
+   */
   constructor(wanted: boolean | 'required', credentials: OpaqueAuth, random: Random) {
     this.state = wanted === false ? 'without' : 'none'
     this.isRequired = wanted === 'required'
@@ -53,12 +59,12 @@ export class RpcClientSession {
     this.clientId = Array.from({ length: 4 }, () => hex(random.int32())).join('')
   }
 
-  /** Calls run once at the most from now on. */
+  /** Whether a session is established, so that calls run at most once. */
   get isBound(): boolean {
     return this.state === 'bound'
   }
 
-  /** Calls may be sent. */
+  /** Whether calls may be sent. */
   get isReady(): boolean {
     return this.state === 'bound' || this.state === 'without'
   }
@@ -78,7 +84,11 @@ export class RpcClientSession {
     return sessionRequest({ clientId, boot, credentials })
   }
 
-  /** The server answered. @param verifier - of its reply; null if it denied or failed; @param now - microseconds */
+  /**
+   * Handles the reply to the session request.
+   * @param verifier - the reply's verifier; null if the server denied the request or failed
+   * @param now - microseconds
+   */
   answered(verifier: OpaqueAuth | null, now: number): void {
     assert(this.state === 'asking', 'an answer to what was asked')
     this.epoch++
@@ -96,7 +106,7 @@ export class RpcClientSession {
     this.windowCalls = Math.min(handle.windowCalls, WINDOW_WITHOUT)
   }
 
-  /** No answer came: it may be asked again. */
+  /** The session request got no reply; allows another request. */
   unanswered(): void {
     if (this.state === 'asking') this.state = 'none'
   }
@@ -119,7 +129,10 @@ export class RpcClientSession {
     this.isRenewal = true
   }
 
-  /** The server does not know the session. @param epoch - under which the call was sent that it refused: an older one says nothing of this */
+  /**
+   * The server rejected the session as unknown.
+   * @param epoch - epoch of the rejected call; a rejection from an older epoch is ignored
+   */
   rejected(epoch: number): void {
     if (epoch === this.epoch && this.state === 'bound') this.state = 'none'
   }

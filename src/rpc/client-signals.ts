@@ -1,4 +1,4 @@
-/** The signals that calls of a client are cancelled by: one listener for each, however many calls it is given to. */
+/** Tracks the abort signals of a client's calls, with one listener per signal however many calls share it. */
 import type { ClientCall } from './client-call.ts'
 
 /** The calls of one signal. */
@@ -25,7 +25,7 @@ export class ClientSignals {
     this.cancelled = cancelled
   }
 
-  /** Signals that are listened to. */
+  /** Number of signals with a listener. */
   get size(): number {
     return this.watches.size
   }
@@ -34,7 +34,7 @@ export class ClientSignals {
     let watch = this.watches.get(signal)
     if (watch === undefined) {
       watch = new SignalWatch(this.cancelled)
-      // Node warns of more than ten listeners of one signal, and many calls of one request have one.
+      // Node warns above ten listeners per signal, and the many calls of one request share a signal.
       signal.addEventListener('abort', watch)
       this.watches.set(signal, watch)
     }
@@ -42,7 +42,7 @@ export class ClientSignals {
     call.signal = signal
   }
 
-  /** A call is over. */
+  /** Stops watching a call that has ended. */
   delete(call: ClientCall): void {
     const { signal } = call
     if (signal === null) return

@@ -10,7 +10,7 @@ import { StreamChannel } from './stream-channel.ts'
 
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024
 
-/** @throws StackError `ERR_BAD_ARGUMENT` if nothing says where the server is */
+/** @throws StackError `ERR_BAD_ARGUMENT` if the options do not say where the server is */
 export function channelSource(host: SocketHost, options: RpcConnectOptions): ChannelSource {
   const { address, port, program, version, lookup, transport } = options
   const open = (at: number): RpcChannel | Promise<RpcChannel> =>
@@ -36,7 +36,10 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
 const isAddress = (host: SocketHost, address: string): boolean =>
   host.findName === undefined || parseAddress(address.split('%')[0]!) !== null
 
-/** Asked again for each connection: a service that has moved is found by its name. @throws StackError `ERR_NOT_FOUND`, `ERR_TIMED_OUT` */
+/**
+ * Resolves the name for each connection, so that a service that has moved is found.
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_TIMED_OUT`
+ */
 async function addressOf(host: SocketHost, name: string): Promise<string> {
   const found = await host.findName!(name, 0)
   if (found === null) throw new StackError('ERR_TIMED_OUT', `no name server answers for ${name}`)

@@ -1,4 +1,4 @@
-/** Tells a client's trace hook of calls that ended, never from within the client: a hook may call what it likes. */
+/** Reports ended calls to a client's trace hook. The hook never runs inside the client, so it may call anything. */
 import type { ClientCall } from './client-call.ts'
 import type { RpcTrace, RpcTraceEvent } from './trace.ts'
 
@@ -40,7 +40,7 @@ export class ClientTracer {
       try {
         trace(event)
       } catch {
-        // A hook that fails is no reason for calls to fail.
+        // A failing hook must not fail calls.
       }
     }
   }

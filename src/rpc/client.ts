@@ -30,12 +30,12 @@ import type { RpcCaller, RpcCallOptions, RpcProcedure } from './stub-types.ts'
 export class RpcClient implements RpcCaller {
   /** Counters and latencies of each procedure that was called. */
   readonly procedures = new MetricsTable(CLIENT_PROCEDURE_COUNTERS)
-  /** The host's. */
+  /** The host's runtime. */
   readonly runtime: Runtime
   private readonly engine: ClientEngine
   private readonly settings: ClientSettings
   private readonly host: SocketHost
-  /** Where the server is to be, if that is known. */
+  /** Expected location of the server, if known. */
   private readonly place: string
   private holdsRef = false
 
@@ -66,10 +66,10 @@ export class RpcClient implements RpcCaller {
   }
 
   /**
-   * A client over TCP or UDP, of whatever stack the host is.
-   * @returns when the connection is there, and the session if one is wanted; at once with `lazy`
+   * Creates a TCP or UDP client on the host's stack.
+   * @returns once connected, with a session if one is wanted; immediately with `lazy`
    * @throws StackError `ERR_BAD_ARGUMENT`
-   * @throws RpcError why the connection could not be made (`refused`), or the session not be asked for
+   * @throws RpcError if connecting fails (`refused`), or the session request fails
    */
   static async connect(host: SocketHost, options: RpcConnectOptions): Promise<RpcClient> {
     const source = channelSource(host, options)
@@ -98,12 +98,12 @@ export class RpcClient implements RpcCaller {
     return new RpcClient(host, source, options, isStream, false, '')
   }
 
-  /** Calls run once at the most: `atMostOnce` was asked for, and the server gave a session. */
+  /** Whether calls run at most once: `atMostOnce` was set and the server granted a session. */
   get isAtMostOnce(): boolean {
     return this.engine.session.isBound
   }
 
-  /** Address and port of the server, for people. */
+  /** Address and port of the server, for display. */
   get peer(): string {
     return this.engine.peer
   }
@@ -113,7 +113,7 @@ export class RpcClient implements RpcCaller {
     return this.engine.core.outstanding
   }
 
-  /** By {@link close}, or since `connect` failed. */
+  /** True after {@link close}, or after `connect` failed. */
   get isClosed(): boolean {
     return this.engine.isClosed
   }
@@ -124,8 +124,8 @@ export class RpcClient implements RpcCaller {
   }
 
   /**
-   * Makes the connection, and the session if one is wanted.
-   * @throws RpcError why that failed the first time, `refused` if there is no connection; the client is closed then
+   * Connects, and obtains a session if one is wanted.
+   * @throws RpcError if the first attempt fails, `refused` if there is no connection; the client is closed then
    */
   async ready(): Promise<void> {
     if (this.engine.isClosed) throw notCalled('connect', closed())
@@ -141,9 +141,10 @@ export class RpcClient implements RpcCaller {
 
   /**
    * Calls a procedure.
-   * @param argument - encoded before the promise is returned, so it may be changed then (but not what an `XdrOpaque` lends)
-   * @returns the result; views in it (`XdrOpaque`) are the caller's to free
-   * @throws RpcError (by the promise): its `outcome` says whether it may have run
+   * @param argument - encoded before the promise is returned, so it may be changed afterwards (except memory lent by an
+   * `XdrOpaque`)
+   * @returns the result; the caller must free any views (`XdrOpaque`) in it
+   * @throws RpcError (as a rejection); its `outcome` says whether the call may have run
    */
   call<A, R>(procedure: RpcProcedure<A, R>, argument: A, options?: RpcCallOptions): Promise<R> {
     const { engine, runtime } = this
@@ -202,7 +203,7 @@ export class RpcClient implements RpcCaller {
     keepaliveOf(this.host)?.unref()
   }
 
-  /** Ends it: calls that were sent end as `unknown`, those that waited as `refused`. Twice is harmless. */
+  /** Closes the client. Sent calls end as `unknown`, queued calls as `refused`. Idempotent. */
   close(): void {
     this.engine.close()
     this.unref()
@@ -215,7 +216,10 @@ export class RpcClient implements RpcCaller {
 
 const NO_OPTIONS: RpcCallOptions = {}
 
-/** An executor that is a closure costs a tenth less than one that is shared and leaves the functions in variables: it is inlined. */
+/**
+ * The executor is a closure because it gets inlined: 10% cheaper than a shared executor that stores the functions in
+ * variables.
+ */
 function promiseOf<R>(call: ClientCall): Promise<R> {
   return new Promise<R>((resolve, reject) => {
     call.resolve = resolve as (value: unknown) => void

@@ -18,7 +18,7 @@ interface DatagramOptions {
   /** The peer; without it, datagrams from any sender are accepted. */
   readonly connect?: { readonly address: string; readonly port: number }
   readonly bind?: { readonly address?: string; readonly port?: number }
-  /** 6 by default, which takes both. */
+  /** Address family. Default: 6, which also accepts IPv4. */
   readonly family?: 4 | 6
   /** Bytes that may wait to be received, 1 MiB by default. */
   readonly receiveBytes?: number
@@ -50,7 +50,7 @@ export class DatagramChannel implements RpcChannel {
     return name === null ? 'udp' : nameOf(name.address, name.port)
   }
 
-  /** The port that it is bound to. */
+  /** The bound local port. */
   get port(): number {
     return this.endpoint.names.local?.port ?? 0
   }
@@ -66,7 +66,7 @@ export class DatagramChannel implements RpcChannel {
   receive(): Mblk | null {
     for (let mp = this.endpoint.getmsg(); mp !== null; mp = this.endpoint.getmsg()) {
       if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.onControl(mp)
-      // A datagram without bytes is no message.
+      // An empty datagram is not a message.
       else if (mp.cont === null || messageBytes(mp.cont) === 0) freemsg(mp)
       else return mp
     }

@@ -1,4 +1,7 @@
-/** Which procedure a call is for (RFC 5531 §9): program, version, procedure, or the status that says which of them is not here. */
+/**
+ * Finds the procedure for a call by program, version and procedure number, or the status that says which of these is
+ * unavailable (RFC 5531 §9).
+ */
 import { StackError } from '../base/errors.ts'
 import type { ProcedureMetrics } from './procedure-metrics.ts'
 import { PROC_UNAVAIL, PROG_MISMATCH, PROG_UNAVAIL, SUCCESS } from './status.ts'
@@ -10,10 +13,10 @@ export interface DispatchEntry<Q, Name extends string> {
   readonly procedure: RpcProcedure<unknown, unknown>
   /** Null for the NULL procedure of a service that does not define it. */
   readonly handler: RpcHandler | null
-  /** Where its calls wait. */
+  /** Queue for this procedure's calls. */
   readonly queue: Q
   readonly metrics: ProcedureMetrics<Name>
-  /** Done twice it is as if done once: nothing is remembered of its calls. */
+  /** Whether running twice equals running once. If so, its calls are not cached. */
   readonly isIdempotent: boolean
 }
 
@@ -30,9 +33,9 @@ interface Program<Q, Name extends string> {
   high: number
 }
 
-/** One for a server. @typeParam Q - what stands for a queue */
+/** A server's dispatch table. @typeParam Q - the queue type */
 export class Dispatch<Q, Name extends string> {
-  /** With a status of PROG_MISMATCH: the lowest and the highest version that is here. */
+  /** Lowest and highest supported version, set with status PROG_MISMATCH. */
   low = 0
   high = 0
   /** Why the last {@link find} found nothing. */
@@ -47,8 +50,8 @@ export class Dispatch<Q, Name extends string> {
   }
 
   /**
-   * @throws StackError `ERR_ALREADY` if this version of the program is here; `ERR_BAD_ARGUMENT` if a procedure is there twice, or of
-   * another program
+   * @throws StackError `ERR_ALREADY` if this version of the program is registered; `ERR_BAD_ARGUMENT` if a procedure is
+   * duplicated or belongs to another program
    */
   add(service: RpcService, queue: Q): void {
     if (!Array.isArray(service.handlers)) {
@@ -125,7 +128,7 @@ export class Dispatch<Q, Name extends string> {
   }
 }
 
-/** RFC 5531 §12.1: every program has a procedure 0 that takes nothing, gives nothing, and asks for no authentication. */
+/** RFC 5531 §12.1: every program has a procedure 0 with no arguments, no result and no authentication. */
 function nullOf({ name, program, version }: RpcService): RpcProcedure<unknown, unknown> {
   const codec = xdrVoid as never
   return {

@@ -1,12 +1,12 @@
 /**
- * At-most-once without a session: the classic cache of a server on UDP (Juszczak 1989), for callers that say nothing of
- * themselves but where they send from. A call is known by its peer, xid, program, version, procedure and checksum.
+ * At-most-once without a session: the classic duplicate request cache of a UDP server (Juszczak 1989), for callers
+ * identified only by their source address. A call's key is its peer, xid, program, version, procedure and checksum.
  *
- * Replies are kept for a time. When more come than can be kept, nothing is forgotten that could then run again: of a peer whose xids
- * count up, everything up to an xid can be forgotten at once, since what is that old is dropped from then on; any other peer's new calls
- * are dropped instead, and it tries again.
+ * Replies are kept for a limited time. A full cache never evicts a call that could then run again. If a peer's xids
+ * increase, all its calls up to some xid can be evicted, because calls that old are dropped from then on. For any other
+ * peer, new calls are dropped instead, and the peer retries.
  *
- * Pure: time comes in, what is to be done goes out.
+ * Pure: takes the time as input and returns what to do.
  */
 import { assert } from '../base/assert.ts'
 import { seqDiff } from '../base/seq32.ts'
@@ -16,13 +16,12 @@ import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes 
 import type { CallVerdict } from './session.ts'
 
 interface DuplicateCacheLimits {
-  /** Calls that are remembered. */
+  /** Maximum number of cached calls. */
   readonly maxCalls: number
-  /** Microseconds from an answer on during which its call may come again. */
+  /** How long after its reply a call may still be retransmitted, in µs. */
   readonly retentionUs: number
 }
 
-/** One call. */
 export class CachedCall implements KeptCall {
   readonly peer: CachedPeer
   readonly xid: number
@@ -30,11 +29,11 @@ export class CachedCall implements KeptCall {
   state: KeptState = 'running'
   reply: Mblk | null = null
   replyBytes = 0
-  /** When it may be forgotten; microseconds, of one that is not running any more. */
+  /** When the finished call may be evicted, in µs. */
   dueAt = 0
   /** The server's handle for the call while it is `running`; opaque to the cache. */
   holder: unknown = null
-  /** The connection that it came by; null for a datagram. The server's business, too. */
+  /** Connection on which the call arrived; null for a datagram. Managed by the server. */
   origin: unknown = null
 
   constructor(peer: CachedPeer, xid: number, key: string) {
@@ -61,14 +60,17 @@ class CachedPeer {
   }
 }
 
-/** Calls may overtake each other by so much and still count as counting up. */
+/** How far xids may be reordered and still count as increasing. */
 const REORDER_CALLS = 64
-/** How far the next call may be ahead. */
+/** How far the next xid may jump ahead. */
 const STEP_CALLS = 4_096
-/** Calls in order before a peer counts as one that counts up. */
+/** Number of in-order calls after which a peer's xids count as increasing. */
 const SURE_CALLS = 8
 
-/** How a peer counts: upwards, or upwards in the other byte order (libtirpc adds one to the word as it lies in memory). */
+/**
+ * Detects whether a peer's xids increase, possibly byte-swapped (libtirpc increments the word as it is stored in
+ * memory).
+ */
 export class XidOrder {
   private kind: 'unknown' | 'known' | 'none' = 'unknown'
   private isSwapped = false
@@ -85,7 +87,7 @@ export class XidOrder {
     return this.isSwapped ? swap32(xid) : xid
   }
 
-  /** A new call. */
+  /** Records the xid of a new call. */
   see(xid: number): void {
     if (this.kind === 'none') return
     if (this.kind === 'unknown') return this.learn(xid)
@@ -120,13 +122,13 @@ function swap32(word: number): number {
   return (word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24)
 }
 
-/** How many of the oldest are looked at for one that may go. */
+/** Number of oldest calls scanned for one to evict. */
 const SCAN_CALLS = 32
 
 export class DuplicateCache {
   /** The call that the last verdict was about. */
   record: CachedCall | null = null
-  /** Calls forgotten early, since their peer's are a window. */
+  /** Calls evicted early because their peer's xids form a sliding window. */
   windowed = 0
   private readonly limits: DuplicateCacheLimits
   private readonly budget: ReplyBudget
@@ -136,7 +138,7 @@ export class DuplicateCache {
   private readonly ended = new Set<CachedCall>()
   private readonly peers = new Map<string, CachedPeer>()
 
-  /** @param budget - of the replies, with those of the sessions */
+  /** @param budget - memory budget for replies, shared with the sessions */
   constructor(limits: DuplicateCacheLimits, budget: ReplyBudget) {
     this.limits = limits
     this.budget = budget
@@ -151,18 +153,18 @@ export class DuplicateCache {
     return this.budget.bytes
   }
 
-  /** Peers that something is known of. */
+  /** Number of tracked peers. */
   get peerCount(): number {
     return this.peers.size
   }
 
   /**
-   * A call came.
+   * Decides what to do with an incoming call.
    * @param peer - address and port, as text
-   * @param checksum - of the whole request; with what identifies the procedure part of what the call is known by
+   * @param checksum - checksum of the whole request; part of the cache key, along with the procedure
    * @param now - microseconds
-   * @returns `run`, `in-progress`, `answered`, `unkept`, `shed` (this very call was refused before: refuse it again), `stale`, or
-   * `beyond`: there is no room to remember it, so drop it
+   * @returns `run`, `in-progress`, `answered`, `unkept`, `shed` (this call was refused before: refuse it again),
+   * `stale`, or `beyond` (no room to cache it: drop it)
    */
   begin(peer: string, xid: number, call: string, checksum: number, now: number): CallVerdict {
     const key = `${peer} ${xid} ${call} ${checksum}`
@@ -189,13 +191,14 @@ export class DuplicateCache {
   }
 
   /**
-   * A call ran.
-   * @param reply - consumed: what its duplicates get; null if there is none to keep
+   * Records that a call has run.
+   * @param reply - consumed; the reply for duplicates, or null if there is none to keep
    */
   answered(record: CachedCall, reply: Mblk | null, now: number): void {
     this.end(record, now)
     const bytes = reply === null ? 0 : replyBytes(reply)
-    // As many as there may be calls are no danger; only large ones are, and those of one peer must not cost another its small ones.
+    // Always keep small replies: `maxCalls` bounds them, and one peer's large replies must not displace another's small
+    // ones.
     const fits = bytes <= HEADER_BLOCK_BYTES || !this.budget.isSpent
     if (reply === null || !fits || this.isClosed) {
       freeReply(reply)
@@ -220,13 +223,13 @@ export class DuplicateCache {
     this.remove(record)
   }
 
-  /** Forgets what is due. @returns when to look again, microseconds; null if never */
+  /** Evicts expired entries. @returns when to call again, in µs; null for never */
   expire(now: number): number | null {
     this.expireCalls(now)
     return this.expirePeers(now) ?? (this.calls.size === 0 ? null : now + this.limits.retentionUs)
   }
 
-  /** Frees all that is kept; of what ends later nothing is. */
+  /** Frees all cached replies. Calls that finish later are not cached. */
   close(): void {
     this.isClosed = true
     for (const record of this.ended) this.remove(record)

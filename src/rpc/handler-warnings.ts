@@ -6,7 +6,7 @@
 /** Most procedures that get a warning. */
 const REPORTED_MAX = 64
 
-/** @returns what stands for a server's `onError` */
+/** @returns a default `onError` for a server */
 export function warnOfEach(): (error: unknown, where: string) => void {
   const reported = new Set<string>()
   return (error, where) => {

@@ -1,4 +1,4 @@
-/** Replies that a server keeps for calls that may come again: what they hold of the arena, and how much all of them may. */
+/** Replies that a server keeps for retransmitted calls: the arena memory they hold, and their shared budget. */
 import { allocb, dupmsg, freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
@@ -7,9 +7,9 @@ import { readMessage } from '../streams/mblk/pullup.ts'
 
 /** The state of a remembered call. */
 export type KeptState =
-  /** It waits or runs: no other may run in its place. */
+  /** The call is queued or running; a duplicate must not run. */
   | 'running'
-  /** It ran, and its reply is kept. */
+  /** The call has run, and its reply is kept. */
   | 'answered'
   /** It ran, but its reply was too large to keep: duplicates get no result, and it does not run again. */
   | 'unkept'
@@ -45,13 +45,13 @@ export class ReplyBudget {
     return this.bytes >= this.maxBytes
   }
 
-  /** @param held - what a holder has already; @param more - what it wants beside */
+  /** @param held - bytes that the holder already has @param more - additional bytes it requests */
   fits(held: number, more: number): boolean {
     return this.bytes + more <= this.maxBytes || held + more <= this.partBytes
   }
 }
 
-/** Bytes that a message keeps from being used: whole blocks of the arena, and the program's memory as far as it is lent. */
+/** Returns the bytes that a message pins: whole arena blocks, plus any memory lent by the program. */
 export function replyBytes(mp: BorrowedMblk): number {
   let bytes = 0
   for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
@@ -61,14 +61,14 @@ export function replyBytes(mp: BorrowedMblk): number {
   return bytes
 }
 
-/** A reply that holds so many times its bytes is copied to be kept. */
+/** A reply whose blocks are this many times its size is copied before it is kept. */
 const LOOSE_RATIO = 4
 
 /**
- * A reply as it is kept: a view of it, or a copy (at the place `stack`) in blocks that it fills if it lies in much larger ones: it stays for
- * minutes, and a few kilobytes lie in a block of 64 KiB.
+ * Returns a reply in the form to keep: a view, or a compact copy (counted under `stack`) if its blocks are much larger
+ * than its data. A reply is kept for minutes, and a few kilobytes could pin a 64 KiB block.
  * @param reply - borrowed
- * @returns owned; null if there is no view and no block for it
+ * @returns owned; null if no view or block is available
  */
 export function keptReply(reply: BorrowedMblk): Mblk | null {
   const size = messageBytes(reply)

@@ -26,15 +26,15 @@ import { XdrError } from './xdr/error.ts'
 
 /** Faults of a call; also the names of counters. */
 export const CALL_FAULTS = [
-  /** It ends within its header: there is no answer. */
+  /** The message ends within the header. No reply is sent. */
   'call-truncated',
-  /** A reply, or neither: there is no answer. */
+  /** The message is a reply, or of an unknown type. No reply is sent. */
   'call-not-a-call',
-  /** Another version of the protocol: the answer is MSG_DENIED, RPC_MISMATCH. */
+  /** Unsupported RPC version. The reply is MSG_DENIED, RPC_MISMATCH. */
   'call-rpc-version',
   /** Credentials of more than 400 bytes, or cut off, or badly padded: MSG_DENIED, AUTH_BADCRED. */
   'call-credentials',
-  /** Such a verifier: MSG_DENIED, AUTH_BADVERF. */
+  /** A verifier that is too long, cut off or badly padded: MSG_DENIED, AUTH_BADVERF. */
   'call-verifier',
 ] as const
 
@@ -43,19 +43,22 @@ export type CallFault = (typeof CALL_FAULTS)[number]
 /** Faults of a reply; also the names of counters. The call, if its xid is known, fails with the fault. */
 export const REPLY_FAULTS = [
   'reply-truncated',
-  /** A call, or neither. */
+  /** The message is a call, or of an unknown type. */
   'reply-not-a-reply',
   /** A verifier of more than 400 bytes, or cut off, or badly padded. */
   'reply-verifier',
-  /** A status that RFC 5531 does not have. */
+  /** A status that RFC 5531 does not define. */
   'reply-status',
 ] as const
 
 export type ReplyFault = (typeof REPLY_FAULTS)[number]
 
-/** The header of a call: one object, filled again for each. */
+/** The header of a call. One object is reused for all calls. */
 export class CallHeader {
-  /** Chosen by the caller: its 32 bits as an int32, since larger numbers would be allocated. For people `xid >>> 0`. */
+  /**
+   * Transaction ID, chosen by the caller. Stored as an int32, since larger numbers are heap-allocated. Display it as
+   * `xid >>> 0`.
+   */
   xid = 0
   /** Whether the message has an xid. */
   hasXid = false
@@ -66,7 +69,7 @@ export class CallHeader {
   verifier: OpaqueAuth = NO_AUTH
 }
 
-/** The header of a reply: one object, filled again for each. */
+/** The header of a reply. One object is reused for all replies. */
 export class ReplyHeader {
   /** The xid of the call that it answers, an int32. */
   xid = 0
@@ -78,9 +81,9 @@ export class ReplyHeader {
   verifier: OpaqueAuth = NO_AUTH
   /** The `accept_stat` or the `reject_stat`, whichever {@link reply} says. */
   status = SUCCESS
-  /** With AUTH_ERROR: why. */
+  /** The reason for an AUTH_ERROR. */
   authStatus = AUTH_OK
-  /** With PROG_MISMATCH and RPC_MISMATCH: the versions that are there. */
+  /** The supported version range, with PROG_MISMATCH and RPC_MISMATCH. */
   low = 0
   high = 0
 
@@ -102,7 +105,7 @@ export function readCall(xdr: XdrDecoder, call: CallHeader): CallFault | null {
   if (xdr.left < 4) return 'call-truncated'
   if (xdr.int('mtype') !== CALL) return 'call-not-a-call'
   if (xdr.left < 4) return 'call-truncated'
-  // Another version may have any layout behind this word.
+  // In another RPC version, the rest of the header may have any layout.
   if (xdr.int('rpcvers') !== RPC_VERSION) return 'call-rpc-version'
   if (xdr.left < 12) return 'call-truncated'
   call.program = xdr.uint('prog')
@@ -163,7 +166,7 @@ function readVersions(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
   return null
 }
 
-/** @returns null if it is too long, cut off or badly padded */
+/** @returns null if the credentials or verifier are too long, cut off or badly padded */
 function readAuth(xdr: XdrDecoder): OpaqueAuth | null {
   if (xdr.left < 8) return null
   const flavor = xdr.uint('flavor')
@@ -202,7 +205,10 @@ export function writeCall(
   writeAuth(xdr, verifier)
 }
 
-/** A reply that is accepted: with SUCCESS the results come next. @param status - any `accept_stat` but PROG_MISMATCH */
+/**
+ * Writes the header of an accepted reply. With SUCCESS, the results follow.
+ * @param status - any `accept_stat` except PROG_MISMATCH
+ */
 export function writeAccepted(
   xdr: XdrEncoder,
   xid: number,
@@ -214,7 +220,7 @@ export function writeAccepted(
   word(xdr, status)
 }
 
-/** The program is there, in versions `low` to `high` and not as asked for. */
+/** Writes a PROG_MISMATCH reply: the program exists, but only in versions `low` to `high`. */
 export function writeProgramMismatch(
   xdr: XdrEncoder,
   xid: number,
@@ -227,7 +233,7 @@ export function writeProgramMismatch(
   word(xdr, high)
 }
 
-/** The caller speaks another version of the protocol than 2. */
+/** Writes an RPC_MISMATCH reply, for a caller whose RPC version is not 2. */
 export function writeRpcMismatch(xdr: XdrEncoder, xid: number): void {
   startReply(xdr, xid, MSG_DENIED)
   word(xdr, RPC_MISMATCH)

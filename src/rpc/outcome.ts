@@ -1,6 +1,4 @@
-/**
- * How a call failed. The one thing that a caller has to know, and that a local call never makes it ask: may it have run?
- */
+/** How a call failed. Unlike with a local call, the caller must know whether the failed call may have run. */
 import { type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 import type { ReplyHeader } from './message.ts'
 import { RECORD_FAULTS, type RecordFault } from './record-mark.ts'
@@ -33,20 +31,24 @@ interface RpcErrorOptions extends StackErrorOptions {
 }
 
 /**
- * Why a call failed. Look at {@link outcome} first, then at `hint`, which says what to do; `code` is for programs, `cause` is what lay behind.
+ * Why a call failed. Check {@link outcome} first, then `hint`, which says what to do. `code` is for programs, and
+ * `cause` is the underlying error.
  */
 export class RpcError extends StackError {
   override readonly name = 'RpcError'
   /** The outcome of the call; {@link mayHaveRun} reduces it to a boolean. */
   readonly outcome: RpcOutcome
-  /** With `answered`: `PROG_UNAVAIL`, `SYSTEM_ERR`, `AUTH_TOOWEAK`, … (RFC 5531 §9); `SUCCESS` if the results could not be decoded. Else null. */
+  /**
+   * Reply status if the outcome is `answered`: `PROG_UNAVAIL`, `SYSTEM_ERR`, `AUTH_TOOWEAK`, … (RFC 5531 §9), or
+   * `SUCCESS` if the results could not be decoded. Otherwise null.
+   */
   readonly status: string | null
   /**
    * The fault of a reply (`reply-truncated`, `record-long`, `xdr-length`, …), named as in the counters; null if there
    * was none.
    */
   readonly fault: string | null
-  /** With `PROG_MISMATCH` and `RPC_MISMATCH`: the lowest and the highest version that are there; else null. */
+  /** Lowest and highest supported version, with `PROG_MISMATCH` and `RPC_MISMATCH`; otherwise null. */
   readonly versions: readonly [low: number, high: number] | null
 
   constructor(outcome: RpcOutcome, code: ErrorCode, message: string, options: RpcErrorOptions = {}) {
@@ -93,8 +95,8 @@ const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: 
 }
 
 /**
- * @param procedure - its name, for the message
- * @param cause - if it has a hint, that is the error's, too
+ * @param procedure - procedure name, for the message
+ * @param cause - its hint, if any, becomes the new error's hint
  */
 export function refused(code: ErrorCode, procedure: string, why: string, cause?: unknown): RpcError {
   const hint = (cause instanceof StackError ? cause.hint : undefined) ?? hintOf(code, cause)
@@ -162,7 +164,9 @@ const MEANING: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   ],
 }
 
-/** SYSTEM_ERR: RFC 5531 §9 has it for memory and the like; servers that shed load answer it too. */
+/**
+ * SYSTEM_ERR: RFC 5531 §9 defines it for errors such as memory allocation failure. Servers also return it to shed load.
+ */
 const OTHER = [
   'ERR_HOST',
   'the server failed or is overloaded: look at its onError, or call later and less often',
@@ -190,7 +194,7 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
   })
 }
 
-/** The server did it, and what it sent is not a result. @param cause - what the decoder said */
+/** Returns the error for a call that ran but whose result cannot be decoded. @param cause - the decoder's error */
 export function undecodable(procedure: string, cause: unknown): RpcError {
   const why = cause instanceof Error ? cause.message : String(cause)
   return make('answered', 'ERR_PROTOCOL', `${procedure}: the results cannot be decoded: ${why}`, {
@@ -208,7 +212,10 @@ function causeOf(cause: unknown): StackErrorOptions {
 /** With Node's frozen intrinsics, `stackTraceLimit` is read-only. */
 const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?.writable === true
 
-/** Without a stack: it would be the run queue's, and is most of what an error costs when a server sheds load. */
+/**
+ * Creates an error without a stack trace. The trace would show only the run queue, and is most of an error's cost when
+ * a server sheds load.
+ */
 function make(outcome: RpcOutcome, code: ErrorCode, message: string, options: RpcErrorOptions): RpcError {
   if (!mayLimitStack) return new RpcError(outcome, code, message, options)
   const limit = Error.stackTraceLimit

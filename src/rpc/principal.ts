@@ -1,4 +1,4 @@
-/** On whose behalf a call is made. */
+/** The identity on whose behalf a call is made. */
 import type { SysCredentials } from './auth.ts'
 
 /**
@@ -8,7 +8,7 @@ import type { SysCredentials } from './auth.ts'
 export interface RpcPrincipal {
   /** Flavor of the credentials it came from; for a session, of those that requested the session. */
   readonly flavor: number
-  /** With AUTH_SYS; else null. */
+  /** The AUTH_SYS credentials; null for other flavors. */
   readonly sys: SysCredentials | null
   /** A name assigned by a hook of the server. */
   readonly name?: string

@@ -2,21 +2,21 @@
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { RpcProcedure } from './stub-types.ts'
 
-/** Parts of each power of two: a figure read from the histogram is at most an eighth too large. */
+/** Log2 of the number of buckets per power of two. Values read from the histogram are at most an eighth too large. */
 const PARTS_BITS = 3
 const PARTS = 1 << PARTS_BITS
-/** Up to 2^32 microseconds, which is more than an hour; longer ones are counted in the last. */
+/** The histogram covers up to 2^32 µs, over an hour. Longer durations count in the last bucket. */
 const POWERS = 32
 const BUCKETS = (POWERS - PARTS_BITS + 1) * PARTS
 
 const NO_BUCKETS = new Float64Array(0)
 
-/** Durations in microseconds, in buckets of a fixed number: recording one is an addition. */
+/** A histogram of durations in µs, with a fixed number of buckets. Recording a duration is an addition. */
 export class LatencyHistogram {
   count = 0
   sumUs = 0
   maxUs = 0
-  /** Made when there is something to count: most procedures are never called. */
+  /** Allocated on first use, since most procedures are never called. */
   private buckets = NO_BUCKETS
 
   record(us: number): void {
@@ -62,7 +62,7 @@ export interface LatencySummary {
   readonly maxUs: number
 }
 
-/** Small ones have a bucket each; above, eight for each power of two. */
+/** Returns a duration's bucket. Small values have one bucket each; larger ones have eight per power of two. */
 function bucketOf(us: number): number {
   const whole = us >= 2 ** POWERS ? 0xffff_ffff : us < 0 ? 0 : us >>> 0
   if (whole < PARTS) return whole
@@ -70,7 +70,7 @@ function bucketOf(us: number): number {
   return (power - PARTS_BITS + 1) * PARTS + ((whole >>> (power - PARTS_BITS)) & (PARTS - 1))
 }
 
-/** The first duration that is beyond a bucket. */
+/** Returns a bucket's exclusive upper bound. */
 function endOf(bucket: number): number {
   if (bucket < PARTS) return bucket + 1
   const shift = Math.floor(bucket / PARTS) - 1
@@ -79,10 +79,13 @@ function endOf(bucket: number): number {
 
 /** The metrics of one procedure. */
 export class ProcedureMetrics<Name extends string> {
-  /** As in the interface file. */
+  /** Procedure name, as in the interface file. */
   readonly name: string
   readonly counters: Counters<Name>
-  /** At a client from the call to its end, at a server from the last byte of the call to the reply; calls that were answered only. */
+  /**
+   * Latency of answered calls. Client: from the start of the call to its end. Server: from the call's last byte to the
+   * reply.
+   */
   readonly latency = new LatencyHistogram()
 
   constructor(name: string, names: readonly Name[]) {
@@ -91,10 +94,10 @@ export class ProcedureMetrics<Name extends string> {
   }
 }
 
-/** Procedures that are counted one by one; the rest together. */
+/** Maximum procedures with their own metrics. The rest share one entry. */
 const PROCEDURES_MAX = 1_024
 
-/** All procedures that were called, at most 1,024 one by one. */
+/** Metrics of all procedures that were called. At most 1,024 have their own entry. */
 export class MetricsTable<Name extends string> {
   private readonly names: readonly Name[]
   private readonly table = new Map<object, ProcedureMetrics<Name>>()
@@ -102,14 +105,14 @@ export class MetricsTable<Name extends string> {
   private lastProcedure: object | null = null
   private last: ProcedureMetrics<Name>
 
-  /** @param names - of the counters that each procedure has */
+  /** @param names - names of the counters that each procedure has */
   constructor(names: readonly Name[]) {
     this.names = names
     this.others = new ProcedureMetrics('others', names)
     this.last = this.others
   }
 
-  /** @param procedure - by identity: generated code has one object for each */
+  /** @param procedure - compared by identity: generated code has one object per procedure */
   of<A, R>(procedure: RpcProcedure<A, R>): ProcedureMetrics<Name> {
     if (procedure === this.lastProcedure) return this.last
     const known = this.table.get(procedure) ?? this.add(procedure)

@@ -1,10 +1,10 @@
 /**
- * Record marking (RFC 5531 §11): where messages begin and end on a byte stream. Each fragment has a word in front, its
- * length with the highest bit set on the last of a record.
+ * Record marking (RFC 5531 §11): delimits messages on a byte stream. Each fragment starts with a word that holds its
+ * length, with the highest bit set on a record's last fragment.
  *
- * Nothing is joined: a record comes out as the blocks it came in, less the marks. One exception keeps memory bounded by
- * the record's size, whatever a peer does: pieces that hold far more memory than they have bytes may together hold
- * {@link RecordSplitter.looseMax} for the record that is not complete yet; those beyond are copied (at the place `stack`).
+ * Data is not copied: a record is returned in the blocks it arrived in, without the marks. One exception bounds memory
+ * by the record's size, whatever a peer does. Loose pieces, which pin far more memory than their length, may together
+ * hold {@link RecordSplitter.looseMax} for the unfinished record; further ones are copied (counted under `stack`).
  */
 import { assert } from '../base/assert.ts'
 import { i32, putI32 } from '../base/bytes.ts'
@@ -17,47 +17,52 @@ import { linkb, messageBytes, prepend } from '../streams/mblk/message.ts'
 export const MARK_BYTES = 4
 const LAST_FRAGMENT = 0x8000_0000
 const LENGTH_MASK = 0x7fff_ffff
-/** A piece is loose if its block is at least so many times as large. */
+/** A piece is loose if its block is at least this many times the piece's size. */
 const LOOSE_RATIO = 4
 /** Bytes that the loose pieces of one unfinished record may always hold. */
 export const LOOSE_BYTES = 256 * 1024
-/** The same where there is memory for it: as many as come while a sender's congestion window grows, which may take all of a record. */
+/**
+ * Limit on loose bytes when memory is plentiful. Covers the pieces that arrive while a sender's congestion window
+ * grows, which may last a whole record.
+ */
 export const LOOSE_BYTES_AMPLE = 4 * 1024 * 1024
 
 /**
- * Small pieces of an unfinished record that may be memory of others', as the kernel's sockets bring it: of such blocks only so many may be
- * alive, of all connections together, however small they are.
+ * Maximum small pieces of an unfinished record held in foreign memory, such as that from kernel sockets. The number of
+ * live foreign blocks is limited across all connections, however small they are.
  */
 export const FOREIGN_PIECES = 8
 
-/** Why a stream cannot be read on; names of counters. The connection is to be closed. */
+/** Counter names for the faults that make a stream unreadable. The connection must then be closed. */
 export const RECORD_FAULTS = [
-  /** More bytes are announced than a record may have. */
+  /** The announced length exceeds the maximum record size. */
   'record-long',
   /** More fragments than a record may have. */
   'record-fragments',
-  /** A fragment without bytes that is not the end of a record with some: it would never end. */
+  /** An empty fragment, other than the last of a non-empty record. Such fragments could continue forever. */
   'record-empty',
-  /** No view or block is left to go on with. */
+  /** No view or block is available to continue. */
   'record-no-buffers',
-  /** Unfinished records of all connections hold as much memory as they may: this one, which asked for more, goes. */
+  /** The unfinished records of all connections are at their memory limit, and this connection needed more. */
   'record-memory',
 ] as const
 
 export type RecordFault = (typeof RECORD_FAULTS)[number]
 
 export interface RecordLimits {
-  /** Bytes of a record without its marks, 4 MiB by default. */
+  /** Maximum record size in bytes, excluding marks. Default: 4 MiB. */
   readonly maxRecordBytes?: number
-  /** Fragments of a record, 4,096 by default: old C peers send some 4,000 bytes in each. */
+  /** Maximum fragments per record. Default: 4,096. Old C peers send about 4,000 bytes per fragment. */
   readonly maxFragments?: number
 }
 
-/** The reading end of one connection: {@link push} what came, then {@link next} until it gives none. */
+/**
+ * Splits one connection's input into records: {@link push} received data, then call {@link next} until it returns null.
+ */
 export class RecordSplitter {
-  /** Why nothing more can be read; null as long as it can. */
+  /** The fault that stopped reading; null if there is none. */
   fault: RecordFault | null = null
-  /** Records given, and fragments seen. */
+  /** Number of records returned, and of fragments seen. */
   records = 0
   fragments = 0
   readonly limits: Required<RecordLimits>
@@ -70,7 +75,7 @@ export class RecordSplitter {
   private readonly maxFragments: number
   /** Input that has not been parsed yet. */
   private input: Mblk | null = null
-  /** The record in the making. */
+  /** The record being assembled. */
   private head: Mblk | null = null
   private tail: Mblk | null = null
   private recordBytes = 0
@@ -82,7 +87,7 @@ export class RecordSplitter {
    */
   private ownBytes = 0
   private foreignPieces = 0
-  /** The tail is a block of our own, with room behind `wptr`. */
+  /** Whether the tail block was allocated here and has room after `wptr`. */
   private tailIsOurs = false
   private mark = 0
   private markBytes = 0
@@ -120,7 +125,7 @@ export class RecordSplitter {
     }
   }
 
-  /** Whether the stream is between two records: an end here loses nothing. */
+  /** Whether the stream is between two records, so that closing it now loses nothing. */
   get isBetween(): boolean {
     return this.input === null && this.markBytes === 0 && this.recordFragments === 0
   }
@@ -135,7 +140,7 @@ export class RecordSplitter {
     this.fail(fault)
   }
 
-  /** Frees what is held; nothing comes out any more. */
+  /** Frees all buffered data. No more records are returned. */
   close(): void {
     if (this.input !== null) freemsg(this.input)
     if (this.head !== null) freemsg(this.head)
@@ -143,7 +148,7 @@ export class RecordSplitter {
     this.resetRecord()
   }
 
-  /** Takes what the first block has of a mark. @returns whether that completes it */
+  /** Reads the part of a record mark that is in the first block. @returns whether the mark is complete */
   private readMark(bp: Mblk): boolean {
     const { bytes, rptr } = bp
     if (this.markBytes === 0 && bp.wptr - rptr >= MARK_BYTES) {
@@ -164,13 +169,13 @@ export class RecordSplitter {
     this.fragments++
     if (++this.recordFragments > this.maxFragments) return 'record-fragments'
     if (length > this.maxRecordBytes - this.recordBytes) return 'record-long'
-    // Senders that flush when their buffer is full end a record with a fragment of nothing; that is the only good one.
+    // An empty fragment is valid only at the end of a record. Senders that flush a full buffer produce one there.
     if (length === 0 && !(this.isLast && this.recordBytes > 0)) return 'record-empty'
     this.fragmentLeft = length
     return null
   }
 
-  /** Moves what the first block has of the fragment over to the record. @returns false if there is no memory for it */
+  /** Moves the first block's part of the fragment to the record. @returns false if out of memory */
   private takePiece(bp: Mblk): boolean {
     const have = bp.wptr - bp.rptr
     const part = Math.min(have, this.fragmentLeft)
@@ -195,7 +200,10 @@ export class RecordSplitter {
     return true
   }
 
-  /** Whether a piece holds so much that it is to be copied. One that completes its record is not: it is gone at once. */
+  /**
+   * Whether a piece pins so much memory that it must be copied. A piece that completes its record is exempt: it is
+   * passed on at once.
+   */
   private isLoose(bp: Mblk, part: number): boolean {
     const { sizeClass } = bp.dblk
     const blockBytes = sizeClass === null ? FRAME_BLOCK_BYTES : sizeClass.blockBytes
@@ -267,7 +275,7 @@ export class RecordSplitter {
 }
 
 /**
- * A message as a record of one fragment: four bytes in front, in place where there is headroom.
+ * Frames a message as a single-fragment record by prepending four bytes, in place if there is headroom.
  * @param mp - consumed; 1 to 2^31-1 bytes
  * @returns an owned chain; null when no block is left (`mp` is freed)
  */
@@ -280,9 +288,9 @@ export function markRecord(mp: Mblk): Mblk | null {
 }
 
 /**
- * A message as a record of several fragments, for peers that take no large ones.
- * @param mp - consumed; one byte at least
- * @param fragmentBytes - the most that a fragment has
+ * Frames a message as a record of several fragments, for peers that reject large fragments.
+ * @param mp - consumed; at least one byte
+ * @param fragmentBytes - maximum fragment size
  * @returns an owned chain; null when no block or view is left (`mp` is freed)
  */
 export function markFragments(mp: Mblk, fragmentBytes: number): Mblk | null {
@@ -308,8 +316,8 @@ export function markFragments(mp: Mblk, fragmentBytes: number): Mblk | null {
 }
 
 /**
- * Makes a block boundary behind `size` bytes of a longer message.
- * @returns the block in front of it, or null when no view is left
+ * Creates a block boundary after the first `size` bytes of a longer message.
+ * @returns the block before the boundary, or null when no view is left
  */
 function cut(mp: Mblk, size: number): Mblk | null {
   let bp = mp

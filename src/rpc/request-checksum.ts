@@ -10,11 +10,11 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
 import type { CallHeader } from './message.ts'
 
-/** Bytes that are hashed one by one. */
+/** Number of leading bytes that are hashed individually. */
 const HASHED_BYTES = 256
 const PRIME = 0x0100_0193
 
-/** @returns an int32 of a whole message: every repetition of it has the same bytes */
+/** @returns an int32 checksum of the whole message; a retransmission has the same bytes */
 export function messageChecksum(mp: BorrowedMblk): number {
   return mix(hash(mp, 0), mp, 0)
 }

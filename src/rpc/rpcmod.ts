@@ -1,7 +1,7 @@
 /**
- * `rpcmod`: record marking (RFC 5531 §11) as a module on a stream of bytes. Above it each M_DATA message is one record; below it is
- * what TCP carries. Records that are ready together travel together: of many, small ones are copied into one block, since a block of
- * its own costs more than copying it (at the place `stack`); others are marked where they lie.
+ * `rpcmod`: record marking (RFC 5531 §11) as a module on a byte stream. Above it, each M_DATA message is one record;
+ * below it is TCP's byte stream. Records that are ready together are sent together. Small ones are then copied into one
+ * block (counted under `stack`), which costs less than a block each; others are marked in place.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -29,7 +29,7 @@ import {
   RecordSplitter,
 } from './record-mark.ts'
 
-/** Records up to this size are gathered. */
+/** Records up to this size, in bytes, are copied into a shared block. */
 const GATHER_BYTES = 512
 /** Fewest records that are worth copying together: TCP coalesces fewer as well, each in its own blocks. */
 const GATHER_RECORDS = 8
@@ -43,7 +43,10 @@ const BATCH_BYTES = 1_920
  * other users.
  */
 const UNFINISHED_SHARE = 1 / 4
-/** A connection that holds no more than this is not the one that goes, as long as there is memory. */
+/**
+ * A connection with at most this many unfinished bytes is not closed for its memory use, as long as memory is
+ * available.
+ */
 const UNFINISHED_FREE = 64 * 1024
 const HIWAT = 256 * 1024
 const LOWAT = 64 * 1024
@@ -52,7 +55,7 @@ const LOWAT = 64 * 1024
 export const RECORD_FAULT_CODE = 'ERR_PROTOCOL'
 
 export interface RpcmodOptions extends RecordLimits {
-  /** Records above this are sent in fragments of it; 2^31-1 by default, which is one. */
+  /** Maximum fragment size in bytes; larger records are split. Default: 2^31-1, so every record is one fragment. */
   readonly fragmentBytes?: number
 }
 
@@ -84,7 +87,7 @@ interface Rpcmod {
   readonly shared: Unfinished
   /** Bytes of {@link shared} that this instance holds. */
   held: number
-  /** The stream cannot be read on: what comes is freed. */
+  /** Whether the stream can no longer be parsed. Further input is freed. */
   broken: boolean
 }
 
@@ -162,7 +165,7 @@ function readService(q: Queue<Rpcmod>): void {
   }
 }
 
-/** @param mp - consumed; in order */
+/** @param mp - consumed; messages must be passed in order */
 function take(q: Queue<Rpcmod>, mp: Mblk): void {
   const { splitter, counters, broken } = q.state
   if (mp.type !== M_DATA) {
@@ -184,7 +187,7 @@ function take(q: Queue<Rpcmod>, mp: Mblk): void {
   if (splitter.fault !== null) fail(q, splitter.fault)
 }
 
-/** Keeps the sum of what unfinished records hold. @returns false if this one's is too much */
+/** Updates the total memory held by unfinished records. @returns false if this connection's record holds too much */
 function account(state: Rpcmod): boolean {
   const { shared, splitter } = state
   const grown = splitter.held - state.held
@@ -253,7 +256,7 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
   const { counters, fragmentBytes } = q.state
   if (mp.type !== M_DATA) return putnext(q, mp)
   if (size === 0) {
-    // A record without bytes is what no peer takes.
+    // No peer accepts an empty record.
     counters['out-empty']++
     return freemsg(mp)
   }
@@ -274,7 +277,7 @@ function breakOff(q: Queue<Rpcmod>): void {
 /** @param mp - consumed */
 function flush(q: Queue<Rpcmod>, mp: Mblk, side: number): void {
   flushAsAsked(q, mp)
-  // A record of which a part was thrown away cannot be found the end of.
+  // Once part of a record is flushed, its end can no longer be found.
   if (side === FLUSHR && !q.state.splitter.isBetween) q.state.broken = true
   putnext(q, mp)
 }

@@ -1,4 +1,4 @@
-/** Sessions as one server leaves them to the next, so that calls which come again run once at the most there, too. */
+/** Sessions as one server hands them to the next, so that retransmitted calls still run at most once. */
 import { allocb } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
@@ -11,7 +11,7 @@ export interface SavedCall {
   readonly checksum: number
   /** False: the call did not run, and its client got a refusal. */
   readonly ran: boolean
-  /** Null if there is none to send again. */
+  /** The reply to resend; null if there is none. */
   readonly reply: Uint8Array | null
 }
 
@@ -32,7 +32,7 @@ export function savedReply(reply: BorrowedMblk): Uint8Array {
   return bytes
 }
 
-/** @returns owned; null if there is no memory for it */
+/** @returns an owned message; null if out of memory */
 export function restoredReply(arena: Arena, bytes: Uint8Array): Mblk | null {
   const mp = allocb(arena, bytes.length)
   if (mp === null) return null

@@ -31,13 +31,13 @@ export type Authenticate = (
   known: RpcPrincipal | null,
 ) => RpcPrincipal | number
 
-/** The credentials that a connection sent last, since it mostly sends the same again. */
+/** Caches a connection's last credentials, since it usually sends the same ones again. */
 export class LastCredentials {
   body = NO_AUTH.body
   principal: RpcPrincipal | null = null
 }
 
-/** One for a server; what {@link check} found is in its fields until the next. */
+/** A server's authenticator. The result of {@link check} stays in its fields until the next check. */
 export class ServerAuth {
   principal: RpcPrincipal = NOBODY
   /** The session of the call, if it has one; set together with {@link call}. */
@@ -103,7 +103,10 @@ export class ServerAuth {
     return last.principal
   }
 
-  /** A short hand may be used without a word of the session's calls: then it is short for the credentials, and no more. */
+  /**
+   * Reads a session call's verifier. AUTH_SHORT may be used without one: the handle then only stands for the
+   * credentials.
+   */
   private readVerifier(open: OpenSession, verifier: OpaqueAuth): boolean {
     if (verifier.flavor !== AUTH_SESSION) return true
     if (!this.call.read(verifier.body)) return false

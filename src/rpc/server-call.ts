@@ -1,4 +1,4 @@
-/** One call in a server's hands: what its handler sees as context, and what the server knows beside. Used again for the next. */
+/** A call being served: the handler's context, plus the server's own state for the call. Reused for later calls. */
 import type { Instant } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -14,7 +14,7 @@ import type { SessionRecord } from './session.ts'
 import type { RpcContext } from './stub-types.ts'
 import type { XdrOpaque } from './xdr/opaque.ts'
 
-/** Where calls come from, and their answers go. */
+/** A channel that delivers calls and carries their replies. */
 export type CallChannel = ServerChannel<ServerCall>
 export type ServerQueue = ServiceQueue<ServerCall>
 export type ServerEntry = DispatchEntry<ServerQueue, ProcedureCounter>
@@ -22,14 +22,14 @@ export type ServerEntry = DispatchEntry<ServerQueue, ProcedureCounter>
 const NEVER = Number.POSITIVE_INFINITY
 
 export class ServerCall implements RpcContext, QueueEntry {
-  /** In the list of those that wait, or of those that are free. */
+  /** Link in the waiting list or the free list. */
   next: ServerCall | null = null
   waitingBytes = 0
-  /** An int32. */
+  /** The call's xid, an int32. */
   id = 0
-  /** Where the answer goes. */
+  /** Channel on which the reply is sent. */
   channel: CallChannel | null = null
-  /** Where it came from first; of a session's call the answer may be for another connection. */
+  /** Channel on which the call first arrived. A session call may be answered on another connection. */
   home: CallChannel | null = null
   envelope: Mblk | null = null
   entry: ServerEntry | null = null
@@ -37,26 +37,26 @@ export class ServerCall implements RpcContext, QueueEntry {
   principal: RpcPrincipal = NOBODY
   /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH
-  /** Its arguments, while it waits. */
+  /** The call's arguments, while it is queued. */
   mp: Mblk | null = null
   /** Its at-most-once record, if it must not run twice. */
   session: SessionRecord | null = null
   cached: CachedCall | null = null
-  /** Microseconds; {@link deadlineAt} and {@link waitUntil} are Infinity for never. */
+  /** Times in µs. {@link deadlineAt} and {@link waitUntil} are Infinity for never. */
   beganAt = 0
   deadlineAt = NEVER
   waitUntil = NEVER
   isMeasured = false
-  /** Freed when the answer is sent. */
+  /** Views to free when the reply is sent. */
   views: readonly XdrOpaque[] | null = null
   private moreViews: XdrOpaque[] | null = null
   isCancelled = false
-  /** It waits without a place in its queue. */
+  /** Whether the call has stepped aside: it waits without occupying a slot in its queue. */
   isAside = false
-  /** Among the calls of its connection that a promise is awaited for. */
+  /** Links in the connection's list of calls whose handler promise is pending. */
   prevRunning: ServerCall | null = null
   nextRunning: ServerCall | null = null
-  /** Made once for each object, since a promise wants functions. */
+  /** Promise callbacks, created once per call object. */
   readonly onResult: (result: unknown) => void
   readonly onFailure: (error: unknown) => void
   private readonly runtime: Runtime
@@ -116,7 +116,7 @@ export class ServerCall implements RpcContext, QueueEntry {
     this.controller?.abort()
   }
 
-  /** The answer is encoded. */
+  /** Frees the views once the reply is encoded. */
   freeViews(): void {
     if (this.views !== null) for (const view of this.views) view.free()
     if (this.moreViews !== null) for (const view of this.moreViews) view.free()
@@ -152,7 +152,7 @@ export class ServerCall implements RpcContext, QueueEntry {
   }
 }
 
-/** Objects that wait for their next call, as many as were ever in use at once up to a bound. */
+/** Maximum number of call objects kept for reuse. */
 const FREE_MAX = 1_024
 
 export class CallPool {

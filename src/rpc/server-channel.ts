@@ -1,6 +1,6 @@
 /**
- * One channel of a server: reads calls as long as their answers are taken, and keeps the answers that are not taken yet
- * (a slow reader of replies cannot pin memory).
+ * One channel of a server. Reads calls only while the peer reads the replies, and queues unsent replies. So a slow
+ * reader cannot pin memory.
  */
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
@@ -24,34 +24,34 @@ interface Call<C> extends QueueEntry {
 export interface ChannelOwner<C extends Call<C>> {
   readonly settings: ServerSettings
   readonly counters: Record<ServerCounter, number>
-  /** A message came. @param mp - consumed */
+  /** A message arrived. @param mp - consumed */
   take(from: ServerChannel<C>, mp: Mblk): void
-  /** Its first message came. */
+  /** The channel received its first message. */
   spoke(channel: ServerChannel<C>): void
-  /** It can be used no more. */
+  /** The channel is no longer usable. */
   gone(channel: ServerChannel<C>): void
-  /** An answer waits, and memory is short. */
+  /** A reply is queued while memory is low. */
   isShort(): void
-  /** Calls of it that waited for its answers to be taken may be begun again. */
+  /** The channel's calls that were held back by unsent replies may start now. */
   released(channel: ServerChannel<C>): void
 }
 
-/** @typeParam C - `ServerCall`, which names its channel */
+/** @typeParam C - `ServerCall`, which refers back to its channel */
 export class ServerChannel<C extends Call<C>> {
   readonly channel: RpcChannel
   readonly isStream: boolean
   readonly credentials = new LastCredentials()
-  /** Its answers are not taken: no more is read. */
+  /** Whether reading is paused because the peer does not read its replies. */
   isHeld = false
-  /** A message came of it. */
+  /** Whether any message has been received. */
   hasSpoken = false
-  /** It is gone. */
+  /** Whether the channel is closed. */
   isOver = false
-  /** No more is read, since the server stops. */
+  /** Whether reading has stopped because the server is stopping. */
   isStopping = false
-  /** Calls that wait or run. */
+  /** Number of queued or running calls. */
   calls = 0
-  /** As many as may: no more is read until one ends. */
+  /** Whether the call limit is reached. Reading pauses until a call ends. */
   private isBusy = false
   /** Head of the list of calls whose promise is pending. */
   firstRunning: C | null = null
@@ -59,13 +59,16 @@ export class ServerChannel<C extends Call<C>> {
   private readonly lanes: (readonly [queue: ServiceQueue<C>, lane: Lane<C>])[] = []
   private lastQueue: ServiceQueue<C> | null = null
   private lastLane: Lane<C> | null = null
-  /** Replies that were not taken yet, linked by `next`; behind their envelopes on a channel of datagrams. */
+  /** Unsent replies, linked by `next`. On a datagram channel, each is preceded by its envelope. */
   private firstReply: Mblk | null = null
   private lastReply: Mblk | null = null
   private waitingReplies = 0
-  /** Bytes of the answers that wait. */
+  /** Total size of the unsent replies, in bytes. */
   waitingBytes = 0
-  /** Since when, at the longest, its oldest answer waits: microseconds, while one does. When what waited then is gone, it is now. */
+  /**
+   * Lower bound on when the oldest unsent reply was queued, in µs. Reset to now once all replies queued at that time
+   * are sent.
+   */
   lateSince = 0
   private lateBytes = 0
   private readonly stall: Timer
@@ -89,7 +92,7 @@ export class ServerChannel<C extends Call<C>> {
     channel.onReadable = this.readMore
   }
 
-  /** Its lane in a queue. */
+  /** Returns this channel's lane in `queue`. */
   laneOf(queue: ServiceQueue<C>): Lane<C> {
     if (queue === this.lastQueue) return this.lastLane!
     let lane = this.lanes.find(one => one[0] === queue)?.[1]
@@ -103,12 +106,12 @@ export class ServerChannel<C extends Call<C>> {
     return lane
   }
 
-  /** All that it ever had a call in. */
+  /** All queues in which this channel has ever had a call, each with its lane. */
   get queues(): readonly (readonly [queue: ServiceQueue<C>, lane: Lane<C>])[] {
     return this.lanes
   }
 
-  /** Answers that wait to be taken. */
+  /** Number of unsent replies. */
   get unsent(): number {
     return this.waitingReplies
   }
@@ -130,15 +133,15 @@ export class ServerChannel<C extends Call<C>> {
       }
       owner.take(this, mp)
     }
-    // Others have their turn first: to be set again is to be called again, by the run queue.
+    // Yield to other channels. Setting the callback again schedules another call from the run queue.
     if (!this.isOver) channel.onReadable = this.readMore
   }
 
   // ---- answering
 
   /**
-   * Sends an answer, or keeps it until the channel takes it.
-   * @param envelope - consumed; of the message that is answered, null on a stream
+   * Sends a reply, or queues it until the channel accepts it.
+   * @param envelope - consumed; the request's envelope, or null on a stream
    * @param mp - consumed
    */
   reply(envelope: Mblk | null, mp: Mblk): void {
@@ -154,7 +157,7 @@ export class ServerChannel<C extends Call<C>> {
     if (!this.isOver) this.keep(envelope, mp)
   }
 
-  /** @returns whether both are gone */
+  /** @returns whether `envelope` and `mp` were consumed */
   private offer(envelope: Mblk | null, mp: Mblk): boolean {
     try {
       return this.channel.reply(envelope, mp)
@@ -208,7 +211,7 @@ export class ServerChannel<C extends Call<C>> {
         this.lastReply ??= entry
         break
       }
-      // The channel may have ended on it, and everything with it.
+      // Sending may have closed the channel and freed all its replies.
       if (this.isOver) return
       isProgress = true
       this.waitingReplies--
@@ -254,7 +257,7 @@ export class ServerChannel<C extends Call<C>> {
 
   // ---- running
 
-  /** One of its calls is answered, or never will be. */
+  /** Called when one of this channel's calls is answered or abandoned. */
   callEnded(): void {
     this.calls--
     if (!this.isBusy) return
@@ -262,7 +265,7 @@ export class ServerChannel<C extends Call<C>> {
     if (!this.isHeld && !this.isOver && !this.isStopping) this.channel.onReadable = this.readMore
   }
 
-  /** A promise is awaited for a call of it. */
+  /** Records that a call's handler returned a pending promise. */
   awaits(call: C): void {
     call.prevRunning = null
     call.nextRunning = this.firstRunning
@@ -281,18 +284,18 @@ export class ServerChannel<C extends Call<C>> {
 
   // ---- the end
 
-  /** No more calls are read; it ends when those that are here are answered. */
+  /** Stops reading calls, and closes once the pending ones are answered. */
   stop(): void {
     this.isStopping = true
     this.endIfDone()
   }
 
-  /** Ends if it is to and nothing is left to be answered. */
+  /** Closes if stopping and no calls or replies remain. */
   endIfDone(): void {
     if (this.isStopping && this.calls === 0 && this.waitingReplies === 0) this.close()
   }
 
-  /** Sends what was taken, then ends. */
+  /** Sends the replies that the channel already accepted, then closes. */
   close(): void {
     if (this.isOver) return
     this.channel.close()

@@ -1,8 +1,10 @@
-/** The channels of a server: which go when there are too many, and when memory is short. */
+/** A server's channels, and which to close when there are too many or memory is low. */
 import type { Runtime } from '../streams/runtime.ts'
 import type { CallChannel } from './server-call.ts'
 
-/** Where memory is short, a connection that takes its answers so late may be ended, one each so often. */
+/**
+ * When memory is low, a connection whose replies have waited `LATE_US` may be closed, at most one every `RELIEF_US`.
+ */
 const LATE_US = 1_000_000
 const RELIEF_US = 20_000
 
@@ -11,7 +13,7 @@ export class ServerChannels implements Iterable<CallChannel> {
   private readonly maxConnections: number
   private readonly counters: Record<'connections-displaced' | 'connections-late', number>
   private readonly all = new Set<CallChannel>()
-  /** Connections that no message came of yet, oldest first. */
+  /** Connections that have sent no message yet, oldest first. */
   private readonly silent = new Set<CallChannel>()
   private relieveAt = 0
 
@@ -29,7 +31,7 @@ export class ServerChannels implements Iterable<CallChannel> {
     return this.all.size
   }
 
-  /** As they are now: they may go while it is looked at. */
+  /** Iterates over a snapshot, since channels may close during the iteration. */
   [Symbol.iterator](): Iterator<CallChannel> {
     return [...this.all].values()
   }
@@ -39,7 +41,7 @@ export class ServerChannels implements Iterable<CallChannel> {
     if (channel.isStream) this.silent.add(channel)
   }
 
-  /** Its first message came. */
+  /** Records that a channel received its first message. */
   spoke(channel: CallChannel): void {
     this.silent.delete(channel)
   }

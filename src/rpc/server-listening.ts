@@ -1,4 +1,4 @@
-/** Where a server is reached: a TCP listener, a UDP port, or both at one number. */
+/** A server's listening endpoints: a TCP listener, a UDP port, or both on the same port number. */
 import { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
@@ -10,19 +10,19 @@ import { ChannelListener } from './stream-channel.ts'
 /** The transport of calls. */
 export type RpcTransport = 'tcp' | 'udp'
 
-/** Where a server takes calls. */
+/** Where a server listens. */
 export interface RpcListenOptions {
-  /** 0: chosen, the same for all transports. */
+  /** Port number; 0 picks a free one, the same for all transports. */
   readonly port: number
-  /** `::` by default, which takes IPv4 too; `0.0.0.0` takes IPv4 alone. */
+  /** Local address. Default: `::`, which also accepts IPv4; `0.0.0.0` accepts only IPv4. */
   readonly address?: string
-  /** Both by default. */
+  /** Transports to listen on. Default: TCP and UDP. */
   readonly transports?: readonly RpcTransport[]
   /** Settings of TCP connections. */
   readonly settings?: Partial<ConnectionSettings>
 }
 
-/** One place where a server is reached. */
+/** One endpoint on which a server listens. */
 export interface RpcListening {
   readonly transport: RpcTransport
   readonly address: string
@@ -32,7 +32,7 @@ export interface RpcListening {
 /** A handle that keeps a listening address open. */
 export interface ServerDoor {
   readonly at: RpcListening
-  /** Takes no more connections; a UDP port is a channel, and ends with those. */
+  /** Stops accepting connections. A UDP port is a channel, and is closed with the other channels. */
   close(): void
 }
 
@@ -41,10 +41,10 @@ interface DoorEvents {
   down(error: StackError | null): void
 }
 
-/** A port that TCP chose may be taken on UDP: another is tried, so often. */
+/** Maximum attempts to find a port: one that TCP picked may be in use on UDP. */
 const PORT_TRIES = 16
 
-/** @throws StackError as the stack refuses; nothing is left open then */
+/** @throws StackError if the stack refuses to listen; nothing is left open then */
 export async function openListening(
   host: SocketHost,
   options: RpcListenOptions,

@@ -10,22 +10,27 @@ import type { XdrDecoderOptions } from './xdr/decoder.ts'
 
 /** Limits on at-most-once state. */
 export interface AtMostOnceOptions {
-  /** Sessions at the same time, 1,024 by default; 0 for a server that gives none. */
+  /** Maximum concurrent sessions. Default: 1,024. 0 disables sessions. */
   readonly maxSessions?: number
   /** Most unanswered calls of a session, 256 by default; sent to the client. */
   readonly windowCalls?: number
-  /** Milliseconds without a call after which a session goes, 5 minutes by default. */
+  /** Idle time after which a session expires, in ms. Default: 5 minutes. */
   readonly sessionIdleMs?: number
-  /** Bytes of memory that the kept replies of one session may hold, 1 MiB by default. */
+  /** Maximum memory for one session's cached replies, in bytes. Default: 1 MiB. */
   readonly maxSessionBytes?: number
   /**
    * Bytes of memory for all kept replies, 8 MiB by default, at most a quarter of the arena. Half is first come, first
    * served; the other half is divided among the sessions.
    */
   readonly maxKeptBytes?: number
-  /** Calls by datagrams without a session that are remembered, 4,096 by default; replies of theirs up to 256 bytes are kept beyond all limits of bytes. */
+  /**
+   * Maximum cached datagram calls without a session. Default: 4,096. Their replies of up to 256 bytes are exempt from
+   * all byte limits.
+   */
   readonly maxCalls?: number
-  /** Milliseconds for which their replies are, 60,000 by default: longer than any client repeats itself. */
+  /**
+   * How long replies to calls without a session are cached, in ms. Default: 60,000, longer than any client retransmits.
+   */
   readonly retentionMs?: number
   /**
    * Whether calls over connections without a session are remembered too, false by default. A client whose connection
@@ -41,31 +46,40 @@ export interface RpcServerOptions {
   readonly service?: ServiceOptions
   /** Limits on the state that makes duplicate calls run only once. */
   readonly atMostOnce?: AtMostOnceOptions
-  /** Decides about credentials, beside and behind what the server knows by itself. */
+  /** Custom check of credentials, in addition to the server's built-in checks. */
   readonly authenticate?: Authenticate
-  /** Connections at the same time, 10,000 by default; for one more the oldest goes that no call came of, or it is reset. */
+  /**
+   * Maximum concurrent connections. Default: 10,000. A further one displaces the oldest connection that has sent no
+   * call, or is reset if there is none.
+   */
   readonly maxConnections?: number
-  /** Replies that wait for a connection to take them, 1,024 and 4 MiB by default: beyond that its calls are not read. */
+  /** Limits on a connection's unsent replies. Default: 1,024 replies and 4 MiB. Beyond them, its calls are not read. */
   readonly maxWaitingReplies?: number
   readonly maxWaitingReplyBytes?: number
-  /** Milliseconds after which a connection is ended that takes none of the replies that wait for it, 30,000 by default. */
+  /** Time after which a connection that reads none of its pending replies is closed, in ms. Default: 30,000. */
   readonly stallMs?: number
-  /** Milliseconds that a call may wait to be run before it is shed, whatever its caller said; without it half of what its caller said (in a session), else 5,000. */
+  /**
+   * Maximum time a call may be queued before it is shed, in ms, whatever the caller's timeout. Default: half the
+   * caller's timeout in a session, otherwise 5,000.
+   */
   readonly maxWaitMs?: number
-  /** Calls of one connection that wait or run at the same time; further ones are not read until one ends. No limit by default, but what waits in a queue is bounded. */
+  /**
+   * Maximum queued or running calls per connection. Further calls are not read until one ends. Default: no limit,
+   * though the queues are bounded.
+   */
   readonly maxCallsPerConnection?: number
-  /** Calls of one connection that are taken before others have their turn, 128 by default. */
+  /** Maximum calls read from one connection before others get their turn. Default: 128. */
   readonly callsPerTurn?: number
   /**
    * Measures one in this many calls that are answered at once, 16 by default: reading the clock costs more than a null
    * call.
    */
   readonly measureEvery?: number
-  /** Limits of what is decoded. */
+  /** Limits for decoding. */
   readonly decoder?: XdrDecoderOptions
   /** Limits of records on TCP. */
   readonly records?: RpcmodOptions
-  /** Told of each call that ends. */
+  /** Called for each call that ends. */
   readonly trace?: RpcTrace
   /**
    * Called with a handler's exception that is not a status, and the procedure's name; peers never see the exception. By
@@ -81,7 +95,7 @@ export interface ServerSettings {
   readonly maxWaitingReplies: number
   readonly maxWaitingReplyBytes: number
   readonly stallMs: number
-  /** Infinity: none of its own. */
+  /** Maximum queueing time in ms; Infinity if not configured. */
   readonly maxWaitMs: number
   readonly maxCallsPerConnection: number
   readonly callsPerTurn: number
@@ -135,37 +149,46 @@ export function serverSettings(options: RpcServerOptions): ServerSettings {
 
 /** A server's counters, in addition to those for each procedure. */
 export const SERVER_COUNTERS = [
-  /** With a header that can be read. */
+  /** Calls with a readable header. */
   'calls',
   'replies',
   ...CALL_FAULTS,
-  /** Answered MSG_DENIED. */
+  /** Calls answered with MSG_DENIED. */
   'denied-rpc-version',
   'denied-auth',
-  /** Answered with that status. */
+  /** Calls answered with the status that the counter names. */
   'prog-unavail',
   'prog-mismatch',
   'proc-unavail',
   'garbage-args',
   'system-err',
-  /** Run, as C does: bytes follow the arguments. */
+  /** Calls with extra bytes after the arguments. They are run, as C implementations do. */
   'args-longer',
-  /** SYSTEM_ERR without being run: the queue was full; the deadline passed; no more replies may be kept; the server stops. */
+  /**
+   * Calls answered with SYSTEM_ERR without being run. In order: the queue was full; the deadline passed; no more
+   * replies may be cached; the server is stopping.
+   */
   'shed-queue-full',
   'shed-deadline',
   'shed-replies-full',
   'shed-stopping',
-  /** At-most-once: calls that came again. Dropped, since the first is in the works; answered with the kept reply; dropped, since that was too large to keep. */
+  /**
+   * Duplicate calls (at-most-once). In order: dropped because the original is in progress; answered with the cached
+   * reply; dropped because the reply was too large to cache.
+   */
   'duplicate-in-progress',
   'duplicate-answered',
   'duplicate-unkept',
-  /** Refused again, as the first was. */
+  /** Duplicates refused because the original was. */
   'duplicate-shed',
-  /** Dropped, never run: the client has the answer or gave up; the xid is that of another call; beyond the window, or nothing can be remembered of it. */
+  /**
+   * Calls dropped without being run. In order: the client has the reply or gave up; the xid belongs to another call;
+   * the call is beyond the window or cannot be cached.
+   */
   'duplicate-stale',
   'duplicate-changed',
   'duplicate-beyond',
-  /** Calls in the works that their client gave up. */
+  /** Calls that their client abandoned while they were in progress. */
   'given-up',
   /** Calls that were not started, and replies that were not delivered, because their connection was gone. */
   'connection-gone',
@@ -174,15 +197,15 @@ export const SERVER_COUNTERS = [
   'no-buffers',
   'connections',
   'connections-refused',
-  /** Ended for a new one, since no call came of it. */
+  /** Connections closed to make room for a new one, because they had sent no call. */
   'connections-displaced',
-  /** Ended since it took no reply for the time that is set. */
+  /** Connections closed because they read no reply for `stallMs`. */
   'connections-stalled',
-  /** Ended since memory was short, and it held the most of those that did not take their replies. */
+  /** Connections closed when memory was low, because they held the most unread replies. */
   'connections-late',
-  /** Ended since what came was no record, or more than one may hold (RFC 5531 §11). */
+  /** Connections closed because of a malformed or oversized record (RFC 5531 §11). */
   'record-faults',
-  /** How often a connection was not read on, since its replies waited. */
+  /** Times that reading a connection was paused because of unsent replies. */
   'reading-held',
   /** A datagram did not arrive. */
   'trouble',
@@ -194,13 +217,13 @@ export type { CallFault }
 /** A server's counters for each procedure. */
 export const PROCEDURE_COUNTERS = [
   'calls',
-  /** With SUCCESS. */
+  /** Calls answered with SUCCESS. */
   'answered',
-  /** Arguments that are not of the type. */
+  /** Calls whose arguments did not match the declared type. */
   'garbage-args',
   /** The handler answered with a status. */
   'refused',
-  /** The handler threw, or its result was not of the type. */
+  /** The handler threw, or its result did not match the declared type. */
   'failed',
   'shed',
   'duplicates',

@@ -73,7 +73,7 @@ const SWEEP_MS = 20
  * option `onError`, not to the caller.
  */
 export class RpcServer {
-  /** The bounds that it has, times in milliseconds. */
+  /** The server's limits; times in milliseconds. */
   readonly settings: ServerSettings
   /** Counters across all procedures; see {@link describe} for each procedure. */
   readonly counters: Counters<ServerCounter> = makeCounters(SERVER_COUNTERS)
@@ -160,8 +160,8 @@ export class RpcServer {
 
   /**
    * Serves one version of a program.
-   * @param options - given, its calls have a queue of their own; else they share the server's
-   * @throws StackError `ERR_ALREADY` if it is served already, `ERR_BAD_ARGUMENT`, `ERR_BAD_CONFIG`
+   * @param options - if given, the service gets its own call queue; otherwise it shares the server's
+   * @throws StackError `ERR_ALREADY` if the version is already served, `ERR_BAD_ARGUMENT`, `ERR_BAD_CONFIG`
    */
   add(service: RpcService, options?: ServiceOptions): this {
     const queue = options === undefined ? this.queue : new ServiceQueue<ServerCall>(options)
@@ -189,7 +189,7 @@ export class RpcServer {
    */
   async listen(options: RpcListenOptions): Promise<readonly RpcListening[]> {
     this.checkOpen()
-    // Node ends a program that waits for a promise alone.
+    // Node exits if a program is only waiting for a promise.
     const keepalive = keepaliveOf(this.host)
     keepalive?.ref()
     try {
@@ -211,8 +211,8 @@ export class RpcServer {
 
   /**
    * Serves a channel.
-   * @param channel - the server's from now on. If there are as many as may be, the oldest connection that has not sent a call goes for
-   * it; it is reset if there is none, or the server stops
+   * @param channel - owned by the server from now on. At the connection limit, it displaces the oldest connection that
+   * has sent no call. It is reset if there is none, or if the server is stopping
    */
   accept(channel: RpcChannel): void {
     if (this.stopping !== null || (channel.isStream && !this.channels.makeRoom())) {
@@ -259,8 +259,8 @@ export class RpcServer {
   }
 
   /**
-   * Stops as {@link close}, for another server that goes on with the same clients.
-   * @returns what that one {@link takeOver takes over}: which calls of sessions ran here, and their answers
+   * Stops like {@link close}, so that another server can continue with the same clients.
+   * @returns the input for that server's {@link takeOver}: the session calls that ran here, and their replies
    */
   async handOver(options: { readonly graceMs?: number } = {}): Promise<readonly SavedSession[]> {
     this.handedOver ??= []
@@ -268,7 +268,10 @@ export class RpcServer {
     return this.handedOver
   }
 
-  /** Goes on with the sessions of another server: before {@link listen}. @param sessions - what {@link handOver} gave */
+  /**
+   * Resumes another server's sessions. Call it before {@link listen}.
+   * @param sessions - the result of {@link handOver}
+   */
   takeOver(sessions: readonly SavedSession[]): void {
     this.checkOpen()
     const { runtime } = this
@@ -324,7 +327,7 @@ export class RpcServer {
       this.runner.pumpLater(queue)
     }
     for (let call = channel.firstRunning; call !== null; call = call.nextRunning) {
-      // The client of a session may come back for the answer.
+      // A session's client may reconnect for the reply.
       if (call.session === null || this.stopping !== null) call.cancel()
       // Free the envelope now: the handler may never finish, and no reply can be sent on that channel.
       if (call.envelope !== null && call.channel!.isOver) {
@@ -335,7 +338,9 @@ export class RpcServer {
     this.endIfDone()
   }
 
-  /** Its client came back by another connection before the first was known to be gone: it waits there. */
+  /**
+   * Moves a queued call to the connection on which its client returned before the first connection was found closed.
+   */
   private move(call: ServerCall, queue: ServerQueue): void {
     const to = call.channel!
     const lane = to.laneOf(queue)
@@ -361,7 +366,7 @@ export class RpcServer {
     const call = record.holder as ServerCall | null
     if (call === null) return
     this.counters['given-up']++
-    // If it waits, it is not begun: its caller does not wait for it.
+    // If the call is queued, never start it: its caller has given up.
     call.waitUntil = 0
     call.cancel()
   }
@@ -405,7 +410,7 @@ export class RpcServer {
     }))
   }
 
-  /** Sessions that are open; those that were given, and that could not be. */
+  /** Session counts: currently open, granted, and refused. */
   get sessionCounts(): {
     readonly open: number
     readonly opened: number
@@ -421,7 +426,7 @@ export class RpcServer {
     }
   }
 
-  /** Memory that kept replies hold, and how many calls are remembered without a session. */
+  /** Memory held by cached replies, and the number of calls cached without a session. */
   get remembered(): { readonly calls: number; readonly bytes: number } {
     return { calls: this.cache.size, bytes: this.cache.heldBytes }
   }

@@ -8,25 +8,29 @@
 import { StackError } from '../base/errors.ts'
 
 /**
- * - `one-at-a-time`: one call of all.
- * - `ordered`: one call of each connection, in the order in which they came; what comes by datagrams has no order.
- * - `concurrent`: as many as {@link ServiceOptions.concurrency}, begun in order for each connection.
+ * How calls are scheduled:
+ * - `one-at-a-time`: one call at a time across all connections.
+ * - `ordered`: one call per connection, in arrival order; datagram calls are unordered.
+ * - `concurrent`: up to {@link ServiceOptions.concurrency} calls, started in order within each connection.
  */
 export type ServiceMode = 'one-at-a-time' | 'ordered' | 'concurrent'
 
-/** How many calls run and wait; what is beyond is answered SYSTEM_ERR at once. */
+/** Limits on running and queued calls. Calls beyond them get SYSTEM_ERR immediately. */
 export interface ServiceOptions {
   /** `concurrent` by default. */
   readonly mode?: ServiceMode
-  /** Calls that run at the same time, 256 by default; it does not count what answers at once. */
+  /** Maximum concurrent calls. Default: 256. Calls that are answered synchronously do not count. */
   readonly concurrency?: number
-  /** The same of one connection, 64 by default. */
+  /** Maximum concurrent calls per connection. Default: 64. */
   readonly concurrencyPerConnection?: number
-  /** Calls that wait, 1,024 by default: a quarter of the places is for connections of which not many wait, so that few cannot take all. */
+  /**
+   * Maximum queued calls. Default: 1,024. A quarter is reserved for connections with few queued calls, so that a few
+   * connections cannot fill the queue.
+   */
   readonly maxWaiting?: number
-  /** Bytes of memory that their messages hold, 8 MiB by default; a quarter as above. */
+  /** Maximum memory held by queued calls, in bytes. Default: 8 MiB. A quarter is reserved, as for `maxWaiting`. */
   readonly maxWaitingBytes?: number
-  /** The same of one connection, 256 and 2 MiB by default. */
+  /** Limits on queued calls per connection. Default: 256 calls and 2 MiB. */
   readonly maxWaitingPerConnection?: number
   readonly maxWaitingBytesPerConnection?: number
 }
@@ -79,10 +83,10 @@ export class Lane<C extends QueueEntry> {
   waitingBytes = 0
   first: C | null = null
   last: C | null = null
-  /** Its answers are not taken: nothing of it is begun. */
+  /** Whether the peer is not reading its replies. None of the lane's calls start meanwhile. */
   isHeld = false
   readonly maxRunning: number
-  /** In the ring of those that may go on. */
+  /** Whether the lane is in the ring of runnable lanes. */
   inRing = false
   nextInRing: Lane<C> | null = null
 
@@ -97,7 +101,7 @@ export class ServiceQueue<C extends QueueEntry> {
   waiting = 0
   waitingBytes = 0
   private readonly maxRunning: number
-  /** Lanes with calls that could be begun, one after the other. */
+  /** Ring of lanes with runnable calls, served round-robin. */
   private ringFirst: Lane<C> | null = null
   private ringLast: Lane<C> | null = null
 
@@ -114,7 +118,7 @@ export class ServiceQueue<C extends QueueEntry> {
     return new Lane(isStream ? concurrencyPerConnection : concurrency)
   }
 
-  /** Whether a call that came now is to be run at once; it counts as running then, until {@link ended}. */
+  /** Admits a new call if it can run immediately. It then counts as running until {@link ended}. */
   enter(lane: Lane<C>): boolean {
     if (this.running >= this.maxRunning || lane.running >= lane.maxRunning) return false
     if (lane.first !== null || lane.isHeld || this.isAnyReady()) return false
@@ -123,20 +127,20 @@ export class ServiceQueue<C extends QueueEntry> {
     return true
   }
 
-  /** A call that is answered without waiting for its turn: it counts as running until {@link ended}. */
+  /** Counts a call as running, until {@link ended}, without waiting for its turn. */
   force(lane: Lane<C>): void {
     this.running++
     lane.running++
   }
 
-  /** A call that was running is not any more. */
+  /** Records that a running call has ended. */
   ended(lane: Lane<C>): void {
     this.running--
     lane.running--
     this.offer(lane)
   }
 
-  /** @returns false if no more may wait */
+  /** @returns false if the queue is full */
   wait(lane: Lane<C>, call: C): boolean {
     const { options } = this
     const bytes = call.waitingBytes
@@ -168,19 +172,19 @@ export class ServiceQueue<C extends QueueEntry> {
     return null
   }
 
-  /** Whether {@link take} would give one. */
+  /** Whether {@link take} would return a call. */
   get isReady(): boolean {
     return this.ringFirst !== null && this.running < this.maxRunning
   }
 
-  /** Takes a waiting call out that is not to run, oldest first. */
+  /** Removes a lane's oldest queued call without running it. */
   remove(lane: Lane<C>): C | null {
     return this.unlink(lane)
   }
 
   /**
-   * Takes out what is not to run any more.
-   * @param over - gets them, oldest first
+   * Removes the queued calls that should no longer run.
+   * @param over - receives them, oldest first
    */
   sweep(lane: Lane<C>, isOver: (call: C) => boolean, over: C[]): void {
     let rest = lane.first
@@ -201,7 +205,7 @@ export class ServiceQueue<C extends QueueEntry> {
     }
   }
 
-  /** Nothing of a connection is begun, or is again. */
+  /** Pauses or resumes starting a connection's calls. */
   hold(lane: Lane<C>, isHeld: boolean): void {
     lane.isHeld = isHeld
     this.offer(lane)
@@ -250,7 +254,10 @@ export class ServiceQueue<C extends QueueEntry> {
   }
 }
 
-/** @param held - what a connection has of them already @returns how many of all may be taken when it takes one more */
+/**
+ * @param held - how much of the capacity a connection already holds
+ * @returns the limit on total use that applies when this connection takes more
+ */
 function placesFor(held: number, all: number): number {
   return held * FEW_PART < all ? all : all - Math.floor(all / RESERVED_PART)
 }

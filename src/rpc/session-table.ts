@@ -19,7 +19,7 @@ import {
 
 interface SessionTableOptions extends SessionLimits {
   readonly maxSessions: number
-  /** Microseconds without a call after which a session may go. */
+  /** Idle time after which a session may expire, in µs. */
   readonly idleUs: number
   /** Returns 32 unpredictable bits, as an int32. */
   readonly secretWord: () => number
@@ -30,7 +30,7 @@ export interface OpenSession {
   readonly session: RpcSession
   readonly request: SessionRequest
   readonly principal: RpcPrincipal
-  /** The body of its AUTH_SHORT. */
+  /** Body of the session's AUTH_SHORT credentials. */
   readonly handle: Uint8Array
   readonly secret: Int32Array
 }
@@ -38,11 +38,14 @@ export interface OpenSession {
 const SECRET_WORDS = 4
 /** When the table is full, a session may be evicted after the idle timeout divided by this. */
 const IDLE_PART = 4
-/** The same of a session under which nothing was called: its client is about to call, so it has 10 s of the usual 5 minutes. */
+/**
+ * Like `IDLE_PART`, for a session with no calls yet. Its client is about to call, so it gets 10 s of the default 5
+ * minutes.
+ */
 const UNUSED_PART = 30
 
 export class SessionTable {
-  /** Told of each call in the works that its client gave up. */
+  /** Called for each call in progress that its client abandoned. */
   onGivenUp: ((record: SessionRecord) => void) | null = null
   /** Number of sessions that expired because they were idle. */
   expired = 0
@@ -50,12 +53,12 @@ export class SessionTable {
   private readonly budget: ReplyBudget
   private bootHigh: number
   private bootLow: number
-  /** By number; in the order of {@link touch}. */
+  /** Open sessions by number, ordered by last {@link touch}. */
   private readonly open = new Map<number, OpenSession>()
   private readonly byClient = new Map<string, OpenSession>()
   private lastId: number
 
-  /** @param budget - of the replies of all sessions */
+  /** @param budget - memory budget for the replies of all sessions */
   constructor(options: SessionTableOptions, budget: ReplyBudget) {
     this.options = options
     this.budget = budget
@@ -69,9 +72,9 @@ export class SessionTable {
   }
 
   /**
-   * A client asks for a session. The same request again gets the same one.
+   * Handles a session request. A repeated request gets the same session.
    * @param now - microseconds
-   * @returns null if there are as many as may be, all of them in use
+   * @returns null if the table is full and all sessions are in use
    */
   request(request: SessionRequest, now: number): OpenSession | null {
     const key = keyOf(request)
@@ -87,8 +90,8 @@ export class SessionTable {
   }
 
   /**
-   * @param body - of credentials AUTH_SHORT
-   * @returns null if it is no session of this server, or not any more: AUTH_REJECTEDCRED
+   * @param body - body of the AUTH_SHORT credentials
+   * @returns null if the session is unknown or has expired; the reply is then AUTH_REJECTEDCRED
    */
   find(body: Uint8Array, now: number): OpenSession | null {
     const handle = readSessionHandle(body)
@@ -114,7 +117,7 @@ export class SessionTable {
     return null
   }
 
-  /** For the next server of these clients. */
+  /** Saves the sessions for the server that takes over these clients. */
   save(): SavedSession[] {
     return [...this.open.values()].map(({ session, request, handle }) => ({
       ...{ request: sessionRequest(request).body, handle },
@@ -123,7 +126,7 @@ export class SessionTable {
   }
 
   /**
-   * Goes on with the sessions of an earlier server, before there are any others.
+   * Restores an earlier server's sessions. Call it before any other session exists.
    * @param replyOf - see `Session.restore`
    */
   restore(saved: readonly SavedSession[], now: number, replyOf: (call: SavedCall) => Mblk | null): void {
@@ -181,7 +184,7 @@ export class SessionTable {
     this.byClient.set(keyOf(entry.request), entry)
   }
 
-  /** The order of the table is kept roughly: exact to an eighth of the time after which a session may go. */
+  /** Marks a session as used. The table's order is only approximate, to within an eighth of the idle timeout. */
   private touch(entry: OpenSession, now: number): void {
     const { session } = entry
     if (now - session.usedAt < this.options.idleUs / 8) return
@@ -227,7 +230,7 @@ function keyOf(request: SessionRequest): string {
   return `${request.clientId}:${request.boot}`
 }
 
-/** Takes the same time wherever they differ. */
+/** Compares two secrets in constant time. */
 function isSecret(a: Int32Array, b: Int32Array): boolean {
   let difference = 0
   for (let i = 0; i < SECRET_WORDS; i++) difference |= a[i]! ^ b[i]!

@@ -13,12 +13,18 @@ import { i32, putI32 } from '../base/bytes.ts'
 import { type OpaqueAuth, type SysCredentials, sysAuth } from './auth.ts'
 import { utf8Bytes } from './xdr/text.ts'
 
-/** Flavor of a session's call verifiers. The registry of flavors has no range for private use, and gives out numbers in sequence from 400000: this one is far from that. */
+/**
+ * Auth flavor of a session's call verifiers. The flavor registry has no private range and assigns numbers upward from
+ * 400000, so this value is far from those.
+ */
 export const AUTH_SESSION = 0x7075_7478
 
 // ---- asking for one
 
-/** In front of the machine name; behind it 32 hexadecimal digits and a colon, then the name that the client would have given. */
+/**
+ * Prefix of the machine name in a session request. It is followed by 32 hexadecimal digits, a colon, and the client's
+ * real machine name.
+ */
 const REQUEST_PREFIX = 'putnext-session:'
 const CLIENT_ID_DIGITS = 32
 const NAME_AT = REQUEST_PREFIX.length + CLIENT_ID_DIGITS + 1
@@ -27,15 +33,15 @@ const MACHINE_NAME_MAX = 255
 const NOBODY = 0xffff_ffff
 
 export interface SessionRequest {
-  /** 32 hexadecimal digits: which client it is, as long as it lives. */
+  /** Identifies the client for its lifetime; 32 hexadecimal digits. */
   readonly clientId: string
-  /** A new one for each session that a client asks for: the same means that the request came twice. */
+  /** Differs for each session that a client requests. An equal value marks a duplicate request. */
   readonly boot: number
   /** The identity that the session acts for; null if anonymous (AUTH_NONE). */
   readonly credentials: SysCredentials | null
 }
 
-/** The credentials of a call that asks for a session. A machine name that does not fit behind the prefix is cut. */
+/** Returns the credentials for a session request. A machine name that does not fit after the prefix is truncated. */
 export function sessionRequest(request: SessionRequest): OpaqueAuth {
   const { clientId, boot, credentials } = request
   const { machineName, uid, gid, gids } = credentials ?? {
@@ -48,7 +54,7 @@ export function sessionRequest(request: SessionRequest): OpaqueAuth {
   return sysAuth({ stamp: boot >>> 0, machineName: `${REQUEST_PREFIX}${clientId}:${name}`, uid, gid, gids })
 }
 
-/** @returns null if AUTH_SYS credentials ask for no session */
+/** @returns null if the AUTH_SYS credentials are not a session request */
 export function readSessionRequest(sys: SysCredentials): SessionRequest | null {
   const { machineName, stamp, uid, gid, gids } = sys
   if (!machineName.startsWith(REQUEST_PREFIX) || machineName[NAME_AT - 1] !== ':') return null
@@ -61,14 +67,14 @@ export function readSessionRequest(sys: SysCredentials): SessionRequest | null {
 
 function cutUtf8(text: string, max: number): string {
   let kept = text
-  // Less than 0: it was cut within a surrogate pair.
+  // A negative length means that the cut split a surrogate pair.
   while (utf8Bytes(kept) > max || (utf8Bytes(kept) < 0 && utf8Bytes(text) >= 0)) kept = kept.slice(0, -1)
   return kept
 }
 
 // ---- the handle
 
-/** `pns1`: a short hand of another server is no session. */
+/** Magic number `pns1`, which distinguishes session handles from other servers' AUTH_SHORT bodies. */
 const HANDLE_MAGIC = 0x706e_7331
 const SECRET_WORDS = 4
 export const SESSION_HANDLE_BYTES = 20 + 4 * SECRET_WORDS
@@ -82,7 +88,10 @@ export interface SessionHandle {
   readonly serverBootHigh: number
   readonly serverBootLow: number
   readonly session: number
-  /** The client sends no call whose xid is this much or more beyond its oldest that is not answered: more would be shed. */
+  /**
+   * Window size. The client sends no call whose xid is this far or further ahead of its oldest unanswered one; such
+   * calls would be shed.
+   */
   readonly windowCalls: number
   /** 128 unpredictable bits. */
   readonly secret: Int32Array
@@ -100,7 +109,7 @@ export function writeSessionHandle(handle: SessionHandle): Uint8Array {
   return new Uint8Array(view.buffer)
 }
 
-/** @returns null if the body is no handle of ours */
+/** @returns null if the body is not a session handle */
 export function readSessionHandle(body: Uint8Array): SessionHandle | null {
   if (body.length !== SESSION_HANDLE_BYTES) return null
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
@@ -120,14 +129,14 @@ const SESSION_CALL_BYTES = 8
 /** {@link SessionCall.millisecondsLeft} of a caller that waits for ever. */
 export const NO_DEADLINE = 0xffff_ffff
 
-/** The body of a call's verifier: one object, filled again for each. */
+/** The body of a call's verifier. One object is reused for all calls. */
 export class SessionCall {
   /** The client's oldest xid that is neither answered nor given up, an int32: replies of older ones may be forgotten, and older calls must not run. */
   oldestXid = 0
-  /** Until the caller gives up, when the call was sent; {@link NO_DEADLINE} for never. */
+  /** Time left until the caller gives up, as of sending; {@link NO_DEADLINE} for never. */
   millisecondsLeft = NO_DEADLINE
 
-  /** @returns false if the body is not that */
+  /** @returns false if the body is malformed */
   read(body: Uint8Array): boolean {
     if (body.length !== SESSION_CALL_BYTES) return false
     this.oldestXid = i32(body, 0)
@@ -136,7 +145,7 @@ export class SessionCall {
   }
 }
 
-/** A verifier for the calls of one client: one object, whose body is written again for each. */
+/** The verifier for one client's calls. Its body is overwritten for each call. */
 export class SessionVerifier implements OpaqueAuth {
   readonly flavor = AUTH_SESSION
   readonly body = new Uint8Array(SESSION_CALL_BYTES)

@@ -1,11 +1,11 @@
 /**
- * At-most-once, the server's side of a session: which calls of one client ran, and what was answered.
+ * The server side of an at-most-once session: which of one client's calls ran, and their replies.
  *
- * The client numbers its calls upwards and says with each which is its oldest that is neither answered nor given up. From
- * there on, for {@link SessionLimits.windowCalls} numbers, each call has a record as soon as it was seen; nothing below is ever run, and
- * nothing above. So there is no record to be evicted: what limits memory limits the window, and the bytes of the replies.
+ * The client's xids increase, and each call carries its oldest xid that is neither answered nor abandoned. That xid
+ * starts a window of {@link SessionLimits.windowCalls} numbers. Every call seen in the window has a record; calls
+ * outside it never run. So records are never evicted: memory is bounded by the window and by the byte limit on replies.
  *
- * Pure: it answers what is to be done with a call, and never runs one.
+ * Pure: decides what to do with a call, and never runs one.
  */
 import { assert } from '../base/assert.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from '../base/seq32.ts'
@@ -17,21 +17,21 @@ import { type SavedCall, savedReply } from './saved-sessions.ts'
 export type CallVerdict =
   /** A new call: run it, and report to the session how it ended. */
   | 'run'
-  /** It is being worked on: drop this one. */
+  /** The original is still in progress: drop the duplicate. */
   | 'in-progress'
-  /** It ran: send the kept reply again. */
+  /** The call already ran: resend the cached reply. */
   | 'answered'
-  /** It ran, but its reply was too much to keep: drop this one. */
+  /** The call already ran, but its reply was too large to cache: drop the duplicate. */
   | 'unkept'
-  /** It is new, but no more replies may be kept: refuse it. It is remembered as refused. */
+  /** A new call, but no more replies can be cached: refuse it. It is recorded as refused. */
   | 'full'
-  /** It was refused: refuse it again. */
+  /** The call was refused before: refuse it again. */
   | 'shed'
-  /** The client has its answer or gave it up: drop it. */
+  /** The client has its reply or gave up: drop the call. */
   | 'stale'
-  /** The number of another call: drop it. */
+  /** The xid belongs to a different call: drop this one. */
   | 'changed'
-  /** So far beyond the oldest that no client of ours sends it: drop it. */
+  /** The xid is beyond the window, where our clients never send: drop the call. */
   | 'beyond'
 
 export interface SessionLimits {
@@ -62,20 +62,20 @@ export class SessionRecord implements KeptCall {
 
 export class RpcSession {
   readonly id: number
-  /** The client's, and of its request for this session. */
+  /** Identifies the client, and its request for this session. */
   readonly clientId: string
   readonly boot: number
-  /** Calls that wait or run. */
+  /** Number of queued or running calls. */
   running = 0
   /** Bytes that its kept replies hold. */
   replyBytes = 0
-  /** When it was last spoken of; microseconds. */
+  /** When the session was last used, in µs. */
   usedAt: number
   /** Whether the session has ever received a call. */
   isUsed = false
   /** The record that the last verdict was about. */
   record: SessionRecord | null = null
-  /** Told of each call that is in the works when its client gives it up. */
+  /** Called for each call in progress that its client abandons. */
   onGivenUp: ((record: SessionRecord) => void) | null = null
   private readonly limits: SessionLimits
   private readonly budget: ReplyBudget
@@ -98,21 +98,21 @@ export class RpcSession {
     this.usedAt = now
   }
 
-  /** Calls that are remembered. */
+  /** Number of recorded calls. */
   get size(): number {
     return this.records.size
   }
 
   /**
-   * A call came.
-   * @param xid - its number, an int32
-   * @param oldest - what its client said is the oldest one that it still waits for
-   * @param checksum - of what it asks for: the same number with another is no duplicate
-   * @returns what is to be done; {@link record} is the call's then, null if it has none
+   * Decides what to do with an incoming call.
+   * @param xid - the call's number, an int32
+   * @param oldest - the oldest xid that the client says it still waits for
+   * @param checksum - checksum of the request; the same xid with another checksum is not a duplicate
+   * @returns the verdict; {@link record} is then the call's record, or null if it has none
    */
   begin(xid: number, oldest: number, checksum: number): CallVerdict {
     this.record = null
-    // A call that its own client does not wait for, or that leaves the window, says nothing that can be relied on.
+    // Do not trust `oldest` from a call that is outside its own window.
     if (seqLt(xid, oldest)) return 'stale'
     if (seqDiff(xid, oldest) >= this.limits.windowCalls) return 'beyond'
     this.advance(oldest)
@@ -133,8 +133,8 @@ export class RpcSession {
   }
 
   /**
-   * A call ran.
-   * @param reply - consumed: what its duplicates get; null if there is none to keep
+   * Records that a call has run.
+   * @param reply - consumed; the reply for duplicates, or null if there is none to keep
    */
   answered(record: SessionRecord, reply: Mblk | null): void {
     this.ended(record)
@@ -195,7 +195,7 @@ export class RpcSession {
     }
   }
 
-  /** Frees all that is kept. */
+  /** Frees all records and cached replies. */
   close(): void {
     for (const record of this.records.values()) this.drop(record)
     this.records.clear()
@@ -217,7 +217,7 @@ export class RpcSession {
     return this.records.get(record.xid) === record
   }
 
-  /** Forgets what the client has its answers of, or waits for no more. */
+  /** Drops the records of calls before `oldest`: the client has their replies or gave up. */
   private advance(oldest: number): void {
     if (!this.isUsed) {
       this.isUsed = true

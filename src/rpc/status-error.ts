@@ -19,7 +19,7 @@ export class RpcStatusError extends StackError {
   override readonly name = 'RpcStatusError'
   /** The `accept_stat`; null if the call is denied. */
   readonly acceptStatus: number | null
-  /** The `auth_stat` that it is denied with; AUTH_OK if it is accepted. */
+  /** The `auth_stat` of a denied call; AUTH_OK if the call is accepted. */
   readonly authStatus: number
 
   private constructor(acceptStatus: number | null, authStatus: number, message: string) {
@@ -29,7 +29,8 @@ export class RpcStatusError extends StackError {
   }
 
   /**
-   * @param status - `SYSTEM_ERR`, `PROC_UNAVAIL`, ...: any `accept_stat` but SUCCESS and PROG_MISMATCH, which the server finds out by itself
+   * @param status - `SYSTEM_ERR`, `PROC_UNAVAIL`, ...: any `accept_stat` except SUCCESS and PROG_MISMATCH, which the
+   * server sets itself
    * @throws StackError `ERR_BAD_ARGUMENT`
    */
   static accepted(status: number, message = acceptName(status)): RpcStatusError {
@@ -40,8 +41,8 @@ export class RpcStatusError extends StackError {
   }
 
   /**
-   * The caller may not do that: MSG_DENIED, AUTH_ERROR.
-   * @param status - `AUTH_TOOWEAK`, `AUTH_BADCRED`, ...: any `auth_stat` but AUTH_OK
+   * Denies the call with MSG_DENIED, AUTH_ERROR.
+   * @param status - `AUTH_TOOWEAK`, `AUTH_BADCRED`, ...: any `auth_stat` except AUTH_OK
    * @throws StackError `ERR_BAD_ARGUMENT`
    */
   static denied(status: number, message = authName(status)): RpcStatusError {

@@ -1,4 +1,4 @@
-/** The numbers of RFC 5531 §9, and their names there. */
+/** The constants of RFC 5531 §9, under the RFC's names. */
 
 export const RPC_VERSION = 2
 
@@ -59,12 +59,12 @@ const AUTH_NAMES = [
   'RPCSEC_GSS_CTXPROBLEM',
 ] as const
 
-/** The name of an `accept_stat`, for people. */
+/** Returns the name of an `accept_stat`, for display. */
 export function acceptName(status: number): string {
   return ACCEPT_NAMES[status] ?? `accept_stat ${status}`
 }
 
-/** The name of an `auth_stat`, for people. */
+/** Returns the name of an `auth_stat`, for display. */
 export function authName(status: number): string {
   return AUTH_NAMES[status] ?? `auth_stat ${status}`
 }

@@ -1,4 +1,4 @@
-/** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such. */
+/** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
 import type { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'
 import {
@@ -26,7 +26,7 @@ export class StreamChannel implements RpcChannel {
   onTrouble: ((error: StackError) => void) | null = null
 
   private constructor(connection: TcpConnection, limits: RpcmodOptions, isOpen: boolean) {
-    // Clients and servers say whether the program goes on.
+    // The client or server decides whether to keep the process alive, not the stream.
     connection.stream.release()
     this.connection = connection
     this.isOpen = isOpen
@@ -42,14 +42,14 @@ export class StreamChannel implements RpcChannel {
   }
 
   /**
-   * Begins to connect; what is sent before it is established waits.
+   * Starts connecting. Messages sent before the connection is established are queued.
    * @throws StackError as `TcpConnection.connect`
    */
   static connect(host: SocketHost, options: TcpConnectOptions, limits: RpcmodOptions = {}): StreamChannel {
     return new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
   }
 
-  /** @param connection - just accepted; the channel's from now on */
+  /** @param connection - just accepted; owned by the channel from now on */
   static over(connection: TcpConnection, limits: RpcmodOptions = {}): StreamChannel {
     return new StreamChannel(connection, limits, true)
   }
@@ -103,9 +103,9 @@ export class StreamChannel implements RpcChannel {
 /** Accepts connections as channels. */
 export class ChannelListener {
   readonly listener: TcpListener
-  /** Takes each connection, by the run queue; without it they wait. */
+  /** Called from the run queue for each new connection. While it is null, connections stay queued. */
   onChannel: ((channel: StreamChannel) => void) | null = null
-  /** Called once when it does not listen any more without having been closed. */
+  /** Called once if the listener stops without having been closed. */
   onDown: ((error: StackError | null) => void) | null = null
   private readonly limits: RpcmodOptions
 
@@ -128,7 +128,7 @@ export class ChannelListener {
     return this.listener.accept()
   }
 
-  /** Connections that were accepted go on. Twice is harmless. */
+  /** Stops listening. Accepted connections stay open. Idempotent. */
   close(): void {
     this.listener.close()
   }

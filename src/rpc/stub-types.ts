@@ -12,22 +12,25 @@ export interface RpcProcedure<A, R> {
   readonly program: number
   readonly version: number
   readonly procedure: number
-  /** Done twice it is as if done once (`@idempotent` in the interface file): a server need not remember its replies. */
+  /**
+   * Whether running twice equals running once (`@idempotent` in the interface file). If so, a server need not cache the
+   * replies.
+   */
   readonly isIdempotent: boolean
-  /** Several arguments are one tuple, one after the other on the wire. */
+  /** Codec of the argument. Several arguments form one tuple, encoded in order. */
   readonly argument: XdrCodec<A>
   readonly result: XdrCodec<R>
 }
 
 /** Options of one call. */
 export interface RpcCallOptions {
-  /** Milliseconds until the caller gives up, retransmissions included; the caller's own default without it. */
+  /** Timeout in ms, including retransmissions. Default: the client's timeout. */
   readonly timeoutMs?: number
   /** Ends the call when it aborts: as `refused` if it was not sent, else as `unknown`. The error's `cause` is the signal's reason. */
   readonly signal?: AbortSignal
   /**
-   * Its procedure waits until something happens, and calls {@link RpcContext.stepAside}: the call does not count among the `maxInFlight` of its
-   * client, which has up to 131,072 such calls.
+   * Set for a procedure that blocks until an event and calls {@link RpcContext.stepAside}. The call does not count
+   * against its client's `maxInFlight`; a client may have up to 131,072 such calls.
    */
   readonly stepsAside?: boolean
 }
@@ -35,8 +38,9 @@ export interface RpcCallOptions {
 /** The object that a client stub calls through: a binding to one server, over any transport. */
 export interface RpcCaller {
   /**
-   * @param argument - encoded before the promise is returned, so it may be changed then (but not what an `XdrOpaque` lends)
-   * @returns the decoded result; views in it (`XdrOpaque`) are the caller's to free
+   * @param argument - encoded before the promise is returned, so it may be changed afterwards (except memory lent by an
+   * `XdrOpaque`)
+   * @returns the decoded result; the caller must free any views (`XdrOpaque`) in it
    */
   call<A, R>(procedure: RpcProcedure<A, R>, argument: A, options?: RpcCallOptions): Promise<R>
 }
@@ -49,24 +53,24 @@ export interface RpcCaller {
  * keep one, take its message (`takeMessage`) or make another view (`dup`).
  */
 export interface RpcContext {
-  /** From 0 to 2^32-1. */
+  /** Transaction ID, from 0 to 2^32-1. */
   readonly xid: number
   /** The peer's address and port as text, for messages and records. */
   readonly peer: string
-  /** On whose behalf it is made. */
+  /** The identity on whose behalf the call is made. */
   readonly principal: RpcPrincipal
-  /** When its caller gives up, in microseconds on the runtime's clock; null if it did not say. */
+  /** When the caller gives up, in µs on the runtime's clock; null if it sent no deadline. */
   readonly deadline: number | null
   /**
    * Aborted when the reply is no longer awaited: the caller's deadline passed or it gave up, its connection is gone
    * (unless it has a session, and may come back for the reply), or the server stops. Created on first access.
    */
   readonly signal: AbortSignal
-  /** Frees a view when the answer is sent: for a view that the program owns and answers with. */
+  /** Frees a view once the reply is sent. Use it for a view that the program owns and returns in the reply. */
   freeWithAnswer(view: XdrOpaque): void
   /**
-   * For a procedure that only waits now, until something happens or {@link signal} aborts: it keeps no other call from its turn until it
-   * answers. Bound how many wait.
+   * Releases the call's slot in its queue, so that it holds up no other call. For a procedure that from now on only
+   * waits for an event or for {@link signal}. The handler must bound how many calls wait.
    */
   stepAside(): void
 }
@@ -74,7 +78,7 @@ export interface RpcContext {
 /** A value, or a promise of it. */
 export type Awaitable<T> = T | Promise<T>
 
-/** A procedure and what answers it, its types forgotten: the codecs keep them right. */
+/** A procedure and its handler, with types erased. The codecs keep the values correct. */
 export interface RpcHandler {
   readonly procedure: RpcProcedure<unknown, unknown>
   handle(argument: unknown, context: RpcContext): Awaitable<unknown>
@@ -86,7 +90,7 @@ export interface RpcService {
   readonly name: string
   readonly program: number
   readonly version: number
-  /** Procedure 0 need not be among them. */
+  /** The handlers. Procedure 0 may be omitted. */
   readonly handlers: readonly RpcHandler[]
 }
 

@@ -1,22 +1,22 @@
 /** Events that clients and servers report to a program that traces calls. Without a hook none are created. */
 
-/** The end of one call, as a span of a tracing system has it. */
+/** A finished call, like a span in a tracing system. */
 export interface RpcTraceEvent {
   readonly side: 'client' | 'server'
-  /** As in the interface file; `program.version.procedure` where there is no such. */
+  /** Procedure name from the interface file; `program.version.procedure` if it has none. */
   readonly procedure: string
-  /** From 0 to 2^32-1. */
+  /** Transaction ID, from 0 to 2^32-1. */
   readonly xid: number
   /** The peer that the call went to or came from. */
   readonly peer: string
   /** Microseconds on the runtime's clock: when the program called, or the call came in; and when it ended. */
   readonly beganAt: number
   readonly endedAt: number
-  /** How often the client sent it; 1 at a server. */
+  /** Number of times the client sent the call; always 1 on a server. */
   readonly transmissions: number
   /** `ok`; at a client an outcome and why (`unknown ERR_TIMED_OUT`, `answered PROG_UNAVAIL`); at a server a status or the name of a counter. */
   readonly result: string
 }
 
-/** Called for each call that ends, by whatever ends it: it must be quick, and what it throws is lost. */
+/** Called synchronously for each call that ends. It must be fast, and errors it throws are ignored. */
 export type RpcTrace = (event: RpcTraceEvent) => void

@@ -1,6 +1,6 @@
 /**
- * The message of a call that was sent, for when it has to be sent again. Its answer may take a minute, as that of a watch does: thousands of them would
- * leave no block for anything else.
+ * Keeps the message of a sent call for retransmission. A reply may take a minute, as for a watch, and thousands of such
+ * messages would use up all blocks.
  */
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -8,7 +8,7 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 
-/** In per cent of an arena: as long as less is out, nothing is copied. */
+/** Arena usage, in percent, below which messages are not copied. */
 const ROOMY = 50
 
 /** @param mp - consumed @returns the same bytes, in memory of their own if the arena is getting full */

@@ -1,6 +1,7 @@
 /**
- * A service of a node is one declaration. The node reads its options, checks its ports and needs, starts it, collects its counters
- * and closes it, all from here. Every node loads every declaration, so a declaration imports its server only in `start`.
+ * Declares a service of a node. From the declaration alone, the node reads the options, checks ports and dependencies,
+ * starts the service, collects its counters and closes it. Every node loads every declaration, so import the server
+ * only in `start`.
  */
 import type * as v from 'valibot'
 import type { Disk } from '../machine/disk.ts'
@@ -22,14 +23,14 @@ export const onUdpAndTcp = ({ port }: { readonly port: number }): ServicePort[] 
   { protocol: 'tcp', port },
 ]
 
-/** A service between its start and its end. Services end in the reverse order of their starts. */
+/** A running service. Services stop in reverse start order. */
 export interface RunningService {
   readonly counters?: Readonly<Record<string, number>>
-  /** Ends it in order. The node then waits until peers have what it wrote. */
+  /** Stops the service gracefully. The node then waits until peers have received what it wrote. */
   close?(): unknown
-  /** Ends it as a killed process would, in place of `close`. */
+  /** Stops the service as if its process were killed. Called instead of `close`. */
   abandon?(): unknown
-  /** Called last in both cases, when the node closes its network. */
+  /** Called last, after `close` or `abandon`, when the node closes its network. */
   release?(): unknown
 }
 
@@ -41,11 +42,11 @@ export interface ServiceNetwork extends StreamNetwork {
   balance?(): Promise<PacketBalancer>
 }
 
-/** A file or package of a user's, loaded. */
+/** A user's file or package, after loading. */
 export interface ImportedFile {
   readonly path: string
   readonly exported: Readonly<Record<string, unknown>>
-  /** File and line of an error that its code threw. */
+  /** Returns the file and line at which this file's code threw `error`. */
   whereThrown(error: unknown): string
 }
 
@@ -76,7 +77,7 @@ export interface ServiceContext {
   address(): string | null
   /** All addresses at which others reach the node now. */
   addresses(): readonly string[]
-  /** A service that started before this one, or null if the node does not have it. */
+  /** Finds a service that started before this one; null if the node does not have it. */
   find<Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ): { readonly options: Options; readonly running: Running } | null
@@ -89,11 +90,11 @@ export interface ServiceContext {
   store(location?: StoreLocation, event?: string): Promise<StoreClient>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
-  /** Environment that gives a program of Node's the sockets of this node, as `putnext run` does. */
+  /** Returns the environment variables that make a Node.js program use this node's sockets, as `putnext run` does. */
   programEnvironment(): Promise<Record<string, string>>
 }
 
-/** A mistake in a node file that the schema of the options cannot see. */
+/** A mistake in a node file that the options schema cannot detect. */
 export interface OptionProblem {
   /** The option that is wrong; without it, the service as a whole. */
   readonly key?: string
@@ -120,11 +121,19 @@ export interface ServiceInfo<
   Running extends RunningService = RunningService,
   Input = unknown,
 > {
-  /** Reads its entry under `services`, and gives null if the service is off. The manual and the schema for editors come from it. */
+  /**
+   * Schema of the service's entry under `services`; yields null if the service is off. The manual and the editor schema
+   * are generated from it.
+   */
   readonly options: v.GenericSchema<Input, Options | null>
-  /** The option that it cannot do without, in words and as an example. Without this, a list of services may name it. */
+  /**
+   * Description and example of the required option. A service without one can be enabled by name in a list of services.
+   */
   readonly required?: readonly [what: string, example: string]
-  /** Services that the node must have too, each with the message for a file that lacks it. They stand before it in the list. */
+  /**
+   * Services that this one depends on, each with the error message for a file that lacks it. They come earlier in the
+   * service list.
+   */
   readonly needs?: Readonly<Record<string, string>>
   /** Its counters go into the part `services` of a node's counters, and a network with `startServices` starts it. */
   readonly belongsToNetwork?: boolean
@@ -136,7 +145,7 @@ export interface ServiceInfo<
   readonly forwards?: boolean
   /** It also opens its TCP ports on UDP, so `kernel: true` moves those too. */
   readonly usesUdpToo?: boolean
-  /** It needs files or streams of the host, so labs in virtual time leave it out. */
+  /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
@@ -150,7 +159,7 @@ export interface ServiceInfo<
   listenAgain?(options: NoInfer<Options>, running: NoInfer<Running>): Promise<unknown>
 }
 
-/** Gives a declaration its types: those of the options come from the schema. */
+/** Infers a declaration's types; the options type comes from the schema. */
 export const declareService = <Options, Running extends RunningService, Input>(
   service: ServiceInfo<Options, Running, Input>,
 ): ServiceInfo<Options, Running, Input> => service

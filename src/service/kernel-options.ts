@@ -1,4 +1,4 @@
-/** The keys by which a service listens on the kernel's sockets instead of the node's. */
+/** The options that make a service listen on the kernel's sockets instead of the node's. */
 
 import * as v from 'valibot'
 import type { OptionProblem } from './declaration.ts'
@@ -9,10 +9,10 @@ export interface KernelPlace {
   readonly address?: string | undefined
 }
 
-/** Nothing is offered to other machines unless the configuration says so. */
+/** Default address: loopback, so that nothing is exposed to other machines unless configured. */
 export const KERNEL_ADDRESS = '127.0.0.1'
 
-/** For a service that has an `address` of its own. */
+/** The `kernel` option, for a service that has its own `address` option. */
 export const kernel = v.pipe(
   v.optional(v.boolean()),
   v.description(`Listen on the kernel's sockets, at address (${KERNEL_ADDRESS})`),
@@ -26,7 +26,7 @@ export const kernelKeys = {
   ),
 }
 
-/** The keys that were given, of a service's options in any of their forms. */
+/** Extracts the `kernel` and `address` options, if given, from any form of a service's options. */
 export function kernelPlaceOf(options: unknown): KernelPlace {
   const { kernel, address } = (options ?? {}) as KernelPlace
   return { ...(kernel === undefined ? {} : { kernel }), ...(address === undefined ? {} : { address }) }

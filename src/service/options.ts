@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { parseBytes } from '../base/size.ts'
 
-/** Bytes, written `64MiB`. */
+/** Schema for a size in bytes, written like `64MiB`. */
 export const size = (min: number, max: number) =>
   v.pipe(
     v.union([v.number(), v.string()], 'must be a size as 64MiB, or a number of bytes'),
@@ -38,7 +38,10 @@ export const ipAddress = v.pipe(
   v.check(text => isIP(text) !== 0, 'must be an address'),
 )
 
-/** Options that all have defaults: the service is off unless the file has `true` or a map for it. @param text - for the manual */
+/**
+ * Schema for options that all have defaults. The service is off unless the file has `true` or a map for it.
+ * @param text - description for the manual
+ */
 export function serviceOptions<Entries extends v.ObjectEntries>(text: string, entries: Entries) {
   const map = v.strictObject(entries)
   return v.pipe(
@@ -53,7 +56,7 @@ export function serviceOptions<Entries extends v.ObjectEntries>(text: string, en
   )
 }
 
-/** @param message - for any other value */
+/** @param message - error message for an invalid value */
 export const wholeNumber = (min: number, max: number, message = `must be a whole number, ${min} to ${max}`) =>
   v.pipe(v.number(message), v.integer(message), v.minValue(min, message), v.maxValue(max, message))
 

@@ -20,10 +20,10 @@ export class PreparedBlock {
   }
 
   /**
-   * Takes a block of the arena.
+   * Allocates and fills an arena block.
    * @param size - bytes, at most {@link PREPARED_BYTES_MAX}
-   * @param write - fills `size` bytes from `at` on, once
-   * @returns null when the arena has none left
+   * @param write - called once to fill `size` bytes starting at `at`
+   * @returns null if the arena has no block left
    */
   static make(
     arena: Arena,
@@ -39,8 +39,8 @@ export class PreparedBlock {
   }
 
   /**
-   * A message of its first `size` bytes.
-   * @returns owned; null when too many views are alive
+   * Returns a message that views the block's first `size` bytes.
+   * @returns owned; null when too many views exist
    */
   share(size = this.bytes): Mblk | null {
     const mp = dupb(this.block!)
@@ -48,7 +48,7 @@ export class PreparedBlock {
     return mp
   }
 
-  /** Gives the memory back once no message refers to it any more. Twice is harmless. */
+  /** Frees the memory once no message refers to it. Idempotent. */
   free(): void {
     if (this.block !== null) freemsg(this.block)
     this.block = null

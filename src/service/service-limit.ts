@@ -8,7 +8,7 @@ const REPORT_MS = 60_000
 export type LimitReporter = (name: string, text: string) => void
 
 export class ServiceLimit {
-  /** How often something was refused. */
+  /** Number of refused requests. */
   refused = 0
   private reportedAtMs = Number.NEGATIVE_INFINITY
   private readonly report: LimitReporter
@@ -17,9 +17,9 @@ export class ServiceLimit {
   private readonly nowMs: () => number
 
   /**
-   * @param name - of the event: `files.full`
-   * @param text - which bound it is, and what happens to what comes beyond
-   * @param nowMs - of any monotonic clock; the host's by default
+   * @param name - event name, such as `files.full`
+   * @param text - describes the limit, and what happens to requests beyond it
+   * @param nowMs - a monotonic clock; the host's by default
    */
   constructor(report: LimitReporter, name: string, text: string, nowMs = () => performance.now()) {
     this.nowMs = nowMs

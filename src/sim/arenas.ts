@@ -4,9 +4,9 @@
  */
 import { Arena } from '../streams/index.ts'
 
-/** As many as two large labs have nodes. */
+/** Maximum arenas kept: enough for the nodes of two large labs. */
 const KEPT_MAX = 32
-/** Larger ones are rare, and too dear to keep. */
+/** Maximum size of a kept arena, in bytes. Larger ones are rare and too costly to keep. */
 const KEPT_BYTES_MAX = 8 * 1024 * 1024
 
 const kept: Arena[] = []
@@ -16,7 +16,7 @@ export function takeArena(sizeBytes: number): Arena {
   return at === -1 ? new Arena({ sizeBytes }) : kept.splice(at, 1)[0]!
 }
 
-/** @param arena - of which every block came home */
+/** @param arena - all its blocks must have been freed */
 export function keepArena(arena: Arena): void {
   if (arena.bytes.length <= KEPT_BYTES_MAX && kept.length < KEPT_MAX) kept.push(arena)
 }

@@ -1,6 +1,6 @@
 /**
- * A disk in virtual time that keeps exactly what `machine/disk.ts` promises: a loss of power takes any part of what was not synced,
- * and faults come where a simulation wants them.
+ * A disk in virtual time that guarantees only what `machine/disk.ts` promises: a power loss may discard any part of
+ * unsynced data. Simulations can inject faults.
  */
 import { StackError } from '../base/errors.ts'
 import type { Random } from '../base/prng.ts'
@@ -29,20 +29,20 @@ export type DiskFault =
    */
   | { readonly kind: 'error' }
   | { readonly kind: 'full' }
-  /** It takes so much longer. */
+  /** The operation takes `ms` longer. */
   | { readonly kind: 'stall'; readonly ms: number }
-  /** A write that goes elsewhere in its file, and is reported as done. */
+  /** The write lands at another position in its file, but is reported as successful. */
   | { readonly kind: 'misdirected'; readonly position: number }
-  /** The machine loses its power meanwhile. */
+  /** The machine loses power during the operation. */
   | { readonly kind: 'power'; readonly onOff?: () => void }
 
 export interface DiskSettings {
-  /** Asked before each operation. */
+  /** Called before each operation, to choose its fault. */
   fault: ((operation: DiskOperation, path: string) => DiskFault | null) | null
-  /** How long an operation takes, and a sync. */
+  /** Duration of an operation and of a sync, in µs. */
   operationUs: number
   syncUs: number
-  /** Written bytes beyond it get `ERR_DISK_FULL`. */
+  /** Disk capacity, in bytes. Writes beyond it fail with `ERR_DISK_FULL`. */
   sizeBytes: number
 }
 
@@ -63,7 +63,7 @@ export class VirtualDisk {
     sizeBytes: Number.POSITIVE_INFINITY,
   }
   readonly platter = new Platter()
-  /** While a node starts, time stands still: its disk takes none either. */
+  /** Whether operations take no time. Set while a node starts, when time stands still. */
   isInstant = false
   private readonly time: Time
   private readonly random: Random
@@ -155,7 +155,7 @@ class ProgramDisk implements Disk {
     })
   }
 
-  /** For what is done as a whole or not at all. */
+  /** Performs an atomic operation. */
   private whole<T>(operation: DiskOperation, path: string, act: () => T): Promise<T> {
     return this.perform(operation, path, fault =>
       fault === null || fault.kind === 'stall' ? act() : (undefined as T),

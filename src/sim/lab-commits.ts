@@ -1,4 +1,4 @@
-/** Transactions over the stores of a simulated lab, and what became of them on each node. */
+/** Transactions across the stores of a simulated lab, and their outcome on each node. */
 
 import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -9,10 +9,10 @@ import { commitAmong, commitTogether, type Share } from '../store/commit/togethe
 export type CommitProtocol = 'two-phase' | 'e3pc' | 'three-phase'
 
 export interface CommitReport {
-  /** In the order of the events. */
+  /** The commit's number, in event order. */
   readonly number: number
   readonly protocol: CommitProtocol
-  /** Nodes whose stores have done their part, have not, and did not say. */
+  /** Nodes whose stores have committed, have not committed, and did not answer. */
   readonly done: readonly string[]
   readonly undone: readonly string[]
   readonly unknown: readonly string[]
@@ -24,7 +24,7 @@ interface Begun {
   readonly names: readonly string[]
 }
 
-/** A change waits so long for a store that does not answer. */
+/** How long a change waits for an unresponsive store, in ms. */
 const TIMEOUT_MS = 10_000
 
 export class LabCommits {
@@ -42,7 +42,7 @@ export class LabCommits {
     const commit = { number: this.begun.length + 1, protocol, names }
     this.begun.push(commit)
     const what = `commit ${commit.number} by ${protocol}`
-    // It may never end: its node may die.
+    // Not awaited: the commit never finishes if its node dies.
     this.run(commit).then(
       () => this.say(`${what}: done`),
       error => this.say(`${what}: ${(error as Error).message}`),
@@ -78,7 +78,10 @@ export class LabCommits {
     return reports
   }
 
-  /** @returns null if the store does not say: its node is dead, or it waits for a decision */
+  /**
+   * @returns whether the key exists; null if the store does not answer, because its node is dead or it is waiting for a
+   * decision
+   */
   private async look(name: string, key: string): Promise<boolean | null> {
     if (!this.lab.names.includes(name)) return null
     try {

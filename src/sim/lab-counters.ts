@@ -1,6 +1,7 @@
 /**
- * Programs of a simulated lab that count in a store, as if they gave out tickets: no number may come twice. Either several nodes have that store, and a
- * majority of them decides. Or each node has a store of its own, and the programs copy the number from the first one that answers to the others.
+ * Programs in a simulated lab that count in a store, as if issuing tickets: no number may occur twice. Either the store
+ * is replicated and a majority decides, or each node has its own store and the programs copy the number from the first
+ * responding store to the others.
  */
 
 import { delay } from '../base/delay.ts'

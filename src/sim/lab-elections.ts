@@ -4,7 +4,7 @@ import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'
 
 export interface ElectionStep extends StepDocument {
-  /** Virtual time. */
+  /** Virtual time of the step, in seconds. */
   readonly seconds: number
 }
 
@@ -29,7 +29,7 @@ export class LabElections {
 
   begin({ name, election }: Node): void {
     if (election === null) this.say(`${name} is not a member of elections`)
-    // A disk that refuses is in the node's log.
+    // A disk error is already reported in the node's log.
     else election.call().catch(() => {})
   }
 }

@@ -1,4 +1,7 @@
-/** Stories of a simulated lab: a program that believes a fallacy of distributed computing does its work, and then ours does the same. */
+/**
+ * Stories in a simulated lab: a program that assumes a fallacy of distributed computing does a job, and then ours does
+ * the same job.
+ */
 import { cidrAddress } from '../lab/addressing.ts'
 import type { FallacyName } from '../lab/fallacies.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -10,13 +13,13 @@ import { Names } from '../service/naming/names.ts'
 import { runtimeEnd } from './lab-programs.ts'
 import type { World } from './world.ts'
 
-/** Virtual time for each of both programs. */
+/** Time limit for each of the two programs, in ms of virtual time. */
 const LIMIT_MS = 1_500_000
 
 export interface BeliefReport {
   readonly that: FallacyName
   readonly sentence: string
-  /** Null if it did not come to its end. */
+  /** The naive program's outcome; null if it did not finish. */
   readonly naive: Ending | null
   readonly ours: Ending | null
 }
@@ -25,10 +28,10 @@ export class LabFallacies {
   private readonly world: World
   private readonly lab: InprocLab
   private readonly say: (text: string) => void
-  /** One story after the other, so that none is in the way of another one. */
+  /** Runs the stories one at a time, so that they do not interfere. */
   private last: Promise<unknown> = Promise.resolve()
   private readonly reported: BeliefReport[] = []
-  /** A program still runs that took too long, and has its port. */
+  /** Whether a program that timed out is still running and holding its port. */
   private isStuck = false
 
   constructor(world: World, lab: InprocLab, say: (text: string) => void) {

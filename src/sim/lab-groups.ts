@@ -11,9 +11,9 @@ import { World } from './world.ts'
 export interface CountReport {
   /** Nodes whose programs counted. */
   readonly by: readonly string[]
-  /** Nodes with the store, or with a store each. */
+  /** Nodes that share the store, or have one store each. */
   readonly stores: readonly string[]
-  /** How many numbers there were. */
+  /** How many numbers were issued. */
   readonly counted: number
   /** Numbers that were given out more than once. */
   readonly twice: readonly number[]
@@ -26,13 +26,13 @@ interface Begun {
   readonly run: Promise<void>
 }
 
-/** A new world, in which nodes say that they lead a store. */
+/** Creates a world that reports when a node gains or loses a store's leadership. */
 export function loggingWorld(seed: number, say: (text: string) => void): World {
   const world: World = new World({
     seed,
     onEvent: (node, { name, text }) => {
       const what = name === 'store.leads' ? 'leads' : name === 'store.follows' ? 'leads no more' : null
-      // One that ends says so, too.
+      // Skip the event that a stopping node also emits.
       const isRunning = world.nodes.some(one => one.name === node)
       if (what !== null && isRunning) say(`${(world.nowMs / 1_000).toFixed(3)} s: ${node} ${what}: ${text}`)
     },
@@ -69,7 +69,7 @@ export class LabGroups {
     )
   }
 
-  /** A program counts in a store from now on. */
+  /** Starts a program that counts in a store. */
   count(from: string, stores: readonly string[], everyMs: number, isShared: boolean): void {
     const { world, lab, say } = this
     const addresses = stores.map(name => this.addressOf(name))

@@ -1,4 +1,4 @@
-/** Programs on the nodes of a simulated lab that take turns by a lease of another node's store, and say how it goes. */
+/** Programs in a simulated lab that take turns holding a lease in another node's store, and report their progress. */
 
 import { delay } from '../base/delay.ts'
 import type { Node } from '../node/node.ts'
@@ -11,18 +11,18 @@ import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-pr
 
 /** Name of the resource that they take turns at. */
 const NAME = 'printer'
-/** A turn is so many changes, one after each such time. */
+/** Number of changes per turn, and the interval between them. */
 const CHANGES = 10
 const EVERY_MS = 200
 /** Name of the lease whose holder is the master. */
 const RESERVATION = 'reservation'
-/** After the death of a master, the next one has to wait so long. */
+/** How long the next master must wait after a master dies, in ms. */
 const RESERVATION_MS = 3_000
 
 export interface HolderPlace extends SimProgramContext {
   /** Address of the node with the store. */
   readonly address: string
-  /** It keeps the lease as long as it can. */
+  /** Whether the program keeps the lease as long as it can. */
   readonly isMaster: boolean
   readonly say: (text: string) => void
 }
@@ -36,7 +36,7 @@ export class LeaseHolder implements SimProgram {
     this.place = place
   }
 
-  /** Takes its turns until it is ended. */
+  /** Takes turns until the program is stopped. */
   run(): Promise<void> {
     return runSimProgram(this.place, this)
   }

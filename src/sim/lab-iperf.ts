@@ -1,4 +1,4 @@
-/** Throughput tests between nodes of a simulated lab, as their iperf servers know them. */
+/** Throughput tests between nodes of a simulated lab, against their iperf servers. */
 
 import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -22,13 +22,13 @@ export interface IperfReport {
   readonly bitsPerSecond: number
   /** Segments that were sent again. */
   readonly retransmits: number
-  /** Why it came to nothing; null if it did not. */
+  /** Why the test failed; null if it succeeded. */
   readonly failed: string | null
 }
 
-/** Without `for`. */
+/** Test duration if the event has no `for`, in ms. */
 export const IPERF_MS = 1_000
-/** For the server to answer in each step. */
+/** Timeout for the server's reply in each step, in ms. */
 const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
 const NOTHING = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
@@ -47,7 +47,7 @@ export class LabIperf {
   /** @throws StackError `ERR_NOT_FOUND` if one of the nodes does not run */
   begin(from: string, to: string, forMs = IPERF_MS): void {
     const node = this.lab.node(from)
-    // The topology says that it has the service.
+    // The topology guarantees that the target node has the iperf service.
     const port = iperfPort(this.lab.node(to).config.services.iperf!)
     const address = cidrAddress(nodeOf(this.lab.topology, to).addresses[0]!)
     const run = this.measure(node, address, port, forMs / 1_000).then(
@@ -75,7 +75,7 @@ export class LabIperf {
       },
     }
     try {
-      // Nothing of a node that has died calls back.
+      // A dead node never calls back, so also wait for the node's end.
       await Promise.race([runClient(options, this.over.signal), runtimeEnd(node)])
     } finally {
       network.close()
@@ -93,7 +93,7 @@ export class LabIperf {
     }
   }
 
-  /** Ends those that still run. @returns all, in the order in which they began */
+  /** Aborts the tests that are still running. @returns the reports of all tests, in start order */
   end(): Promise<IperfReport[]> {
     this.over.abort()
     return Promise.all(this.runs)

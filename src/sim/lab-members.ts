@@ -18,7 +18,7 @@ export class LabMembers {
   private readonly world: World
   private readonly lab: InprocLab
   private readonly say: (text: string) => void
-  /** By node. */
+  /** The pieces of work that each node holds. */
   private readonly work = new Map<string, Set<string>>()
   private readonly reported = new Set<string>()
   private last = ''
@@ -35,7 +35,7 @@ export class LabMembers {
     for (const name of names) void this.run(name, all)
   }
 
-  /** The program dies with its node, and begins again with it. */
+  /** Runs a node's program, which dies and restarts with the node. */
   private async run(name: string, pieces: readonly string[]): Promise<void> {
     let before: Node | null = null
     for (; !this.isOver; await this.world.delay(LOOK_MS)) {

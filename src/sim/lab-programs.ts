@@ -2,13 +2,13 @@ import type { InprocLab } from '../lab/inproc-lab.ts'
 import type { Node } from '../node/node.ts'
 import type { World } from './world.ts'
 
-/** Between two looks at whether the node runs. */
+/** Interval between checks that the node is running, in ms. */
 const LOOK_MS = 200
 
 export interface SimProgramContext {
   readonly world: World
   readonly lab: InprocLab
-  /** The name of its node. */
+  /** Name of the node that runs the program. */
   readonly from: string
 }
 

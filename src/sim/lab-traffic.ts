@@ -1,4 +1,4 @@
-/** Pings and remote procedure calls between the nodes of a simulated lab, and what became of them. */
+/** Pings and RPC calls between the nodes of a simulated lab, and their results. */
 import { cidrAddress } from '../lab/addressing.ts'
 import { readTimeMs } from '../lab/events.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -27,7 +27,7 @@ const EVERY = '1s'
 const PING_BYTES = 56
 const NULL_CALL = nullProcedure(RPCBIND_PROGRAM, 4)
 
-/** One node asks another one again and again. A node that does not run asks nothing. */
+/** Repeated requests from one node to another. A node that is down sends none. */
 class Flow {
   readonly report = { sent: 0, answered: 0, meanMs: 0, maxMs: 0 }
   readonly kind: 'ping' | 'call'
@@ -101,7 +101,7 @@ export class LabTraffic {
     this.lab = lab
   }
 
-  /** Each node pings and calls each that it has a link to. */
+  /** Makes each node ping and call all its neighbours. */
   betweenNeighbours(): void {
     for (const [from, to] of this.neighbours())
       for (const kind of ['ping', 'call'] as const) this.begin(kind, from, to)
@@ -113,14 +113,14 @@ export class LabTraffic {
     )
   }
 
-  /** Each node asks each that it has a link to, once. @returns which of them got no answer */
+  /** Makes each node ping all its neighbours once. @returns the pairs that got no reply */
   async silence(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => new Flow(this.world, this.lab, 'ping', from, to))
     await Promise.all(flows.map(flow => flow.ask()))
     return flows.filter(({ report }) => report.answered === 0).map(({ from, to }) => `${from} to ${to}`)
   }
 
-  /** @param every - as `200ms`; a second by default */
+  /** @param every - interval such as `200ms`; one second by default */
   begin(kind: 'ping' | 'call', from: string, to: string, every = EVERY): void {
     const flow = new Flow(this.world, this.lab, kind, from, to)
     this.flows.push(flow)
@@ -137,7 +137,7 @@ export class LabTraffic {
     next()
   }
 
-  /** A program on a node takes turns at the lease of another node's store, or keeps it to be the master. */
+  /** Starts a program that takes turns holding a lease in another node's store, or keeps it as the master. */
   hold(from: string, to: string, isMaster: boolean, say: (text: string) => void): void {
     const { world, lab } = this
     const report = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
@@ -147,7 +147,7 @@ export class LabTraffic {
     this.asked.add(holder.run())
   }
 
-  /** Asks nothing more, and waits for what was asked. */
+  /** Stops sending requests, and waits for the pending ones. */
   async end(): Promise<void> {
     this.ended = true
     await Promise.all(this.holders.map(holder => holder.end()))

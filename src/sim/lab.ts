@@ -30,16 +30,19 @@ import { rotLog } from './rot.ts'
 import type { World } from './world.ts'
 
 export interface SimulationOptions {
-  /** Virtual time. Five more than the last event by default; at a pace, until `signal`. */
+  /**
+   * Seconds of virtual time to run. Default: until five seconds after the last event or, with `pace`, until its
+   * `signal`.
+   */
   readonly seconds?: number
-  /** Told what happens, a line each. */
+  /** Called with one line of text for each event. */
   readonly say?: (text: string) => void
-  /** Instead of all at once. */
+  /** Runs at a pace tied to real time, instead of as fast as possible. */
   readonly pace?: SimPace
 }
 
 export interface SimPace {
-  /** Virtual time that passes in a second of ours, if this machine is fast enough. */
+  /** Virtual seconds per real second, if this machine is fast enough. */
   readonly secondsPerSecond: number
   /** Aborted when the lab is to end. */
   readonly signal: AbortSignal
@@ -49,7 +52,7 @@ export interface SimPace {
 
 export interface SimulationReport {
   readonly seed: number
-  /** Virtual time. */
+  /** Duration in seconds of virtual time. */
   readonly seconds: number
   readonly traffic: readonly TrafficReport[]
   readonly iperf: readonly IperfReport[]
@@ -68,16 +71,19 @@ export interface SimulationReport {
 }
 
 const AFTER_LAST_MS = 5_000
-/** Between two looks at our own clock. */
+/** Interval between checks of the real clock, in ms. */
 const LOOK_MS = 5
 /** Most real time that is caught up at once, in ms: a machine that is too slow lets the virtual clock fall behind. */
 const CATCH_UP_MS = 50
-/** They need files of the host's, and Node's streams, whose order is not the same in each version. */
+/**
+ * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
+ * versions.
+ */
 const NOT_SIMULATED = DECLARED.filter(([, service]) => service.needsRealTime).map(([name]) => name)
 
 /**
- * Runs a lab from its start to its end.
- * @throws StackError of a node that cannot be started; Error if memory did not come home
+ * Runs a lab from start to end.
+ * @throws StackError if a node cannot be started; Error if memory was leaked
  */
 export async function simulateLab(
   topology: Topology,
@@ -98,7 +104,7 @@ export async function simulateLab(
   return simulation.end()
 }
 
-/** Every node has an rpcbind, so that it can be called. */
+/** Adapts a node for simulation. Every node gets an rpcbind, so that it can be called. */
 function simulated(node: LabNode, say: (text: string) => void): LabNode {
   if (node.kind === 'switch') return node
   if (node.ports !== undefined && node.ports.length > 0)
@@ -113,19 +119,19 @@ function simulated(node: LabNode, say: (text: string) => void): LabNode {
 }
 
 export interface SimulationPlace {
-  /** A new one by default, with the seed of the lab. */
+  /** The world to run in. Default: a new one with the lab's seed. */
   readonly world?: World
   readonly say: (text: string) => void
   readonly sockets?: LabSite['sockets']
-  /** Told of each start of a node. */
+  /** Called each time a node starts. */
   readonly onStarted?: (node: Node) => void
-  /** Whether an event of the file may happen when its time has come; all by default. */
+  /** Decides whether a due event of the file is played. Default: all are. */
   readonly mayPlay?: (event: LabEvent) => boolean
-  /** Nodes ask each other nothing, unless the file says so. */
+  /** If true, nodes send each other no pings or calls unless the file says so. */
   readonly isSilent?: boolean
 }
 
-/** A lab that was started, at the beginning of its time. */
+/** A started lab, initially at time zero. */
 export class Simulation implements LiveLab {
   readonly topology: Topology
   readonly world: World
@@ -140,7 +146,7 @@ export class Simulation implements LiveLab {
   private readonly fallacies: LabFallacies
   /** The file's events, in the order of their times. */
   private readonly events: LabEvent[]
-  /** They wait until the world stands still. */
+  /** Queued commands, which run once the world is idle. */
   private readonly asked: (() => Promise<void>)[] = []
   private readonly commands: string[] = []
   private ending = false
@@ -203,7 +209,7 @@ export class Simulation implements LiveLab {
     this.events = [...(lab.topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** When the last event of the file has passed. */
+  /** The time at which the file's last event ends, in ms. */
   get lastMs(): number {
     const lasts = ({ action, forMs = action === 'iperf' ? IPERF_MS : 0 }: LabEvent): number => forMs
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
@@ -221,20 +227,20 @@ export class Simulation implements LiveLab {
   }
 
   private async command(what: string): Promise<void> {
-    // The one before may have taken its time, and a file has whole milliseconds.
+    // Round up to a whole millisecond, as in a lab file: the previous command may have advanced the clock.
     await this.runTo(Math.ceil(this.world.nowMs))
     const when = `at ${this.world.nowMs}ms`
     await this.play(readEvent(when, what, this.topology))
     this.commands.push(`${when}: ${what}`)
   }
 
-  /** Lets all happen that the file has until then. */
+  /** Plays all events of the file up to `ms`. */
   async runTo(ms: number): Promise<void> {
     while (this.events.length > 0 && this.events[0]!.atMs <= ms) {
       const event = this.events.shift()!
       await this.world.run(Math.max(0, event.atMs - this.world.nowMs))
       if (!this.mayPlay(event)) continue
-      // A command may have done already what the file wants, or undone what it stands on.
+      // An event may fail because a command already did the same, or removed something it needs.
       await this.play(event).catch(error => {
         if (!(error instanceof StackError)) throw error
         this.say(error.message)
@@ -243,7 +249,10 @@ export class Simulation implements LiveLab {
     await this.world.run(Math.max(0, ms - this.world.nowMs))
   }
 
-  /** Lets time pass as ours does, in whole milliseconds, and commands have their turn; ends at a whole second. */
+  /**
+   * Advances virtual time in step with real time, in whole milliseconds, and runs commands in between. Ends on a whole
+   * second.
+   */
   async runAt({ secondsPerSecond, signal }: SimPace, endMs: number): Promise<void> {
     let dueMs = this.world.nowMs
     const host = new HostMachine(null)
@@ -264,7 +273,7 @@ export class Simulation implements LiveLab {
   private async play(event: LabEvent): Promise<void> {
     const { action, targets, options } = event
     const values = Object.entries(options).map(pair => pair.join('='))
-    // A clock or disk without options is as it should be.
+    // A clock or disk event without options restores normal operation.
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${[action, ...targets, ...end].join(' ')}`)
@@ -320,7 +329,7 @@ export class Simulation implements LiveLab {
     this.events.splice(later === -1 ? this.events.length : later, 0, event)
   }
 
-  /** Undoes all that does not pass by itself. @throws StackError of a node that does not start */
+  /** Undoes all faults that do not end by themselves. @throws StackError if a node fails to start */
   async mend(): Promise<void> {
     const { lab, world, topology } = this
     lab.setPartition(null)

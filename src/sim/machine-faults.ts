@@ -35,7 +35,7 @@ export function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options']
 export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
   const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
   const impair = action === 'impair' ? findLink(topology, targets[0]!)!.impair : null
-  // The module reads what a file says, texts or numbers.
+  // The module accepts the file's values as they are, strings or numbers.
   return impair === null
     ? { ...end, action: ACTIONS[action].undo! }
     : { ...end, action: 'impair', options: impair as LabEvent['options'] }

@@ -1,4 +1,4 @@
-/** Machines that are not real: their time is a number, and they share one event loop, which a {@link World} turns. */
+/** Virtual machines: their time is just a number, and they share one event loop, which a {@link World} drives. */
 import { Prng } from '../base/prng.ts'
 import { type Clock, type Duration, type Instant, instant, ManualClock } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
@@ -33,7 +33,7 @@ export class VirtualTime implements Clock {
     return (this.now() - START_US) as Duration
   }
 
-  /** The next start of a node gets this number. */
+  /** Returns the incarnation number for the next start of a node. */
   nextLife(): number {
     return ++this.lives
   }
@@ -48,7 +48,7 @@ export class VirtualTime implements Clock {
     return alarm
   }
 
-  /** In whole microseconds, as the clocks of hosts have them. */
+  /** Arms an alarm, rounded up to whole microseconds like a host's clock. */
   arm(alarm: Timer, at: Instant): void {
     this.alarms.arm(alarm, instant(Math.ceil(at)))
   }
@@ -72,12 +72,12 @@ export class VirtualTime implements Clock {
     return true
   }
 
-  /** When something is due that has been asked for; null for never. */
+  /** Returns the time of the next alarm; null if there is none. */
   pollAt(): Instant | null {
     return this.alarms.pollAt()
   }
 
-  /** Only forward. */
+  /** Advances the clock to `at`. Never moves it back. */
   moveTo(at: Instant): void {
     if (at > this.now()) this.clock.advance((at - this.now()) as Duration)
   }
@@ -95,7 +95,7 @@ class MachineTime implements Clock {
     this.alarms.expire(this.now())
     this.follow()
   })
-  /** When its speed was set: by the world, and by itself. */
+  /** When the clock's speed was last set, in world time and in the machine's own time. */
   private since: Instant
   private own: Instant
   private rate = 1
@@ -149,26 +149,26 @@ class MachineTime implements Clock {
     this.alarms.cancel(alarm)
   }
 
-  /** Wakes up for the first alarm. One that was cancelled wakes it in vain. */
+  /** Schedules a wake-up for the earliest alarm. A cancelled alarm causes a harmless extra wake-up. */
   private follow(): void {
     const due = this.alarms.pollAt()
     if (due === null || this.held !== null) return
     const inUs = Math.ceil((due - this.own) / this.rate)
-    // A rounding must not bring it there too early for ever.
+    // Advance by at least 1 µs, so that rounding cannot keep the wake-up early forever.
     const at = this.now() >= due ? this.world.now() : Math.max(this.since + inUs, this.world.now() + 1)
     this.world.arm(this.next, instant(at))
   }
 }
 
-/** One machine of a world. It outlives its nodes: each start of one is another life. */
+/** One machine of a world. It outlives its nodes; each start of a node is a new incarnation. */
 export class VirtualMachine implements Machine {
   readonly clock: Clock
   readonly shim = null
   readonly keepsProgram = false
   readonly processorUsage = null
-  /** How much its clock on the wall is wrong, in milliseconds: may be changed at any time. */
+  /** Error of the machine's wall clock, in ms. May be changed at any time. */
   wallErrorMs = 0
-  /** Outlives the nodes on it. */
+  /** The machine's disk, which outlives its nodes. */
   readonly disk: VirtualDisk
   /** The cost of computing: zero by default. */
   readonly processor: VirtualProcessor
@@ -185,7 +185,7 @@ export class VirtualMachine implements Machine {
     this.processor = new VirtualProcessor(this)
   }
 
-  /** Microseconds of its clock in one of the world's: 1.01 is 1 % too fast. May be changed at any time. */
+  /** Clock rate relative to the world's: 1.01 is 1% too fast. May be changed at any time. */
   get clockSpeed(): number {
     return this.time.speed
   }

@@ -80,7 +80,7 @@ export class Inode {
     return Buffer.compare(data, this.bytes.subarray(position, position + data.length)) === 0
   }
 
-  /** The sync failed: the host takes its pages for clean, and shows what the disk does not have. */
+  /** Simulates a failed sync: the host marks the pages clean, so reads return data that is not on the disk. */
   forget(): void {
     this.dirty.clear()
   }
@@ -92,7 +92,7 @@ export class Inode {
       const data = this.bytes.subarray(at, Math.min(size, at + SECTOR_BYTES))
       const fate = random.below(4)
       if (at >= size || fate === 0) continue
-      // Half of them whole; else torn at any byte, with either part.
+      // Half of these sectors are written whole. The rest are torn at a random byte, keeping either part.
       const tear = random.below(data.length + 1)
       const [from, to] = fate === 1 ? [0, tear] : fate === 2 ? [tear, data.length] : [0, data.length]
       this.stable.set(data.subarray(from, to), at + from)
@@ -110,7 +110,7 @@ export class Inode {
     return copy
   }
 
-  /** One bit turns over, as on old disks. */
+  /** Flips one random bit, as on an aging disk. */
   rot(random: Random, start = 0, end = this.size): void {
     if (start === end) return
     const at = start + random.below(end - start)
@@ -128,7 +128,7 @@ function withRoom(bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<Arra
 }
 
 type Entry = Inode | 'folder'
-/** Names that change together, and in which folder. */
+/** An atomic change of names, and the folder it belongs to. */
 interface Change {
   readonly folder: string
   readonly names: readonly (readonly [path: string, entry: Entry | null])[]
@@ -145,7 +145,7 @@ export class Platter {
     return this.inodes.reduce((sum, { size }) => sum + size, 0)
   }
 
-  /** A file with two names is one. */
+  /** All inodes. A file with two names appears once. */
   private get inodes(): readonly Inode[] {
     return [...new Set(this.files.map(({ inode }) => inode))]
   }
@@ -216,7 +216,7 @@ export class Platter {
     this.keep(({ folder }) => folder === name)
   }
 
-  /** The folder of a change is that of the name that appears or goes. */
+  /** Records a change, in the folder of the name that is added or removed. */
   private change(names: Change['names'], path: string): void {
     const folder = posix.dirname(path)
     if (!this.isFolder(folder)) throw missing(folder)
@@ -247,7 +247,7 @@ export class Platter {
     return copy
   }
 
-  /** It has what another one has. */
+  /** Replaces the contents with a copy of `backup`. */
   restore(backup: Platter): void {
     const { names, stable } = backup.copy()
     this.names = names
@@ -259,7 +259,7 @@ export class Platter {
     this.keep(() => random.below(2) === 0)
     this.pending = []
     this.names = new Map()
-    // A name whose folder is lost is lost with it; folders come before what they hold.
+    // A name is lost if its folder is. Sorting puts folders before their contents.
     for (const [path, entry] of [...this.stable].sort(([a], [b]) => (a < b ? -1 : 1)))
       if (this.isFolder(posix.dirname(path))) this.names.set(path, entry)
       else this.stable.delete(path)

@@ -1,30 +1,33 @@
-/** The processor of a machine that is not real. It computes in no time, unless a simulation says what something costs. */
+/** The processor of a virtual machine. Computing takes no time, unless a simulation assigns it a cost. */
 import { assert } from '../base/assert.ts'
 import { type Instant, instant } from '../base/time.ts'
 import type { Machine } from '../machine/machine.ts'
 import { type AnyQueue, qenable } from '../streams/index.ts'
 
-/** Does one thing after the other, in the order in which it was asked. */
+/** Runs work items one at a time, in order of submission. */
 export class VirtualProcessor {
-  /** Microseconds for each packet that a link brings, which the stack gets when they are over. May be changed at any time. */
+  /**
+   * Processing cost of each received packet, in µs. The stack gets the packet after that time. May be changed at any
+   * time.
+   */
   packetUs = 0
   private readonly machine: Pick<Machine, 'clock' | 'setAlarm'>
-  /** Microseconds of all that it was asked for, and when it will have done that. */
+  /** Total work submitted, in µs, and the time at which all of it will be done. */
   private askedUs = 0
   private freeAt = 0
-  /** Links with a packet: whether the work for it is done. */
+  /** Links with a pending packet, and whether its processing is finished. */
   private readonly links = new Map<AnyQueue, boolean>()
 
   constructor(machine: Pick<Machine, 'clock' | 'setAlarm'>) {
     this.machine = machine
   }
 
-  /** Microseconds that it has worked since the start. */
+  /** Busy time since the start, in µs. */
   get busyUs(): number {
     return this.askedUs - Math.max(0, this.freeAt - this.machine.clock.now())
   }
 
-  /** For programs: kept when it has worked for so long, after all that it was asked for before. */
+  /** For programs: resolves after `us` of work, queued behind all earlier work. */
   work(us: number): Promise<void> {
     assert(us >= 0, 'work takes 0 µs or more')
     return new Promise(resolve => this.after(us, resolve))
@@ -36,7 +39,10 @@ export class VirtualProcessor {
     this.machine.setAlarm(instant(this.freeAt) as Instant, callback)
   }
 
-  /** @param q - of a link, with a packet to hand up @returns whether it may do so now; if not, it is enabled when it may */
+  /**
+   * @param q - a link's queue, with a packet to pass up
+   * @returns whether it may do so now; if not, the queue is enabled when it may
+   */
   takes(q: AnyQueue): boolean {
     if (this.packetUs === 0 || this.links.get(q) === true) {
       this.links.delete(q)

@@ -29,7 +29,10 @@ const filesOn = ({ files }: Platter, isWanted: (name: string) => boolean): Journ
       return { name, inode, bytes }
     })
 
-/** One bit of a log, where a later flush or its mark proves that it was durable. Nothing happens if there is no such log. */
+/**
+ * Flips one bit of a log, in a part that a later flush or the mark proves durable. Does nothing if there is no such
+ * log.
+ */
 export function rotLog(platter: Platter, random: Random): void {
   const [mark] = filesOn(platter, name => name === MARK)
   const marked = mark === undefined ? 0 : (markIn(mark.bytes)?.sequence ?? 0)
@@ -42,7 +45,7 @@ export function rotLog(platter: Platter, random: Random): void {
   inode.rot(random, start, end)
 }
 
-/** @param marked - of the last segment: the record behind those that its mark knows */
+/** @param marked - for the last segment, the sequence number after the records that the mark covers; otherwise null */
 function provenOf(
   { inode, bytes }: Journaled,
   marked: number | null,

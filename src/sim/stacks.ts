@@ -18,7 +18,7 @@ export interface StackSide {
   readonly stack: InetStack
   readonly address: string
   readonly address6: string
-  /** Its end of the wire; null where the only link is the loopback. */
+  /** This side's end of the wire; null if the only link is the loopback. */
   readonly link: Stream | null
   readonly events: readonly StackEvent[]
 }
@@ -31,7 +31,7 @@ export interface StacksOptions {
   readonly wire?: WireOptions
   /** Options of the module `impair`, for what the client sends and what the server sends. Without it the wire is perfect. */
   readonly impair?: readonly [object, object]
-  /** Settings of the client and of the server that are not the stack's own. */
+  /** TCP settings that override the defaults, for the client and the server. */
   readonly tcp?: readonly [Partial<TcpSettings>, Partial<TcpSettings>]
 }
 
@@ -73,7 +73,7 @@ export class Stacks extends Lockstep {
     return (this.clock.now() - START_US) / 1_000
   }
 
-  /** A moment by its milliseconds since the start. */
+  /** Converts milliseconds since the start to an instant. */
   atMs(ms: number): Instant {
     return (START_US + ms * 1_000) as Instant
   }
@@ -85,7 +85,7 @@ export class Stacks extends Lockstep {
     )
   }
 
-  /** Lets time pass until something is so. @throws Error if nothing is left that could bring it about, or after `limitMs` */
+  /** Advances time until `done` returns true. @throws Error if no pending event is left, or after `limitMs` */
   until(done: () => boolean, limitMs = 60_000): void {
     const end = this.clock.now() + milliseconds(limitMs)
     this.settle()

@@ -27,7 +27,7 @@ export class Trace {
   bytes = 0
   private readonly hashedBytes: number
 
-  /** @param hashedBytes - of each block */
+  /** @param hashedBytes - number of bytes hashed per block */
   constructor(hashedBytes = HASHED_BYTES) {
     this.hashedBytes = hashedBytes
   }
@@ -39,7 +39,7 @@ export class Trace {
     this.hash = h
   }
 
-  /** Something else that happened. */
+  /** Adds an event other than a packet to the hash. */
   event(text: string): void {
     for (let i = 0; i < text.length; i++) this.word(text.charCodeAt(i))
   }
@@ -66,7 +66,7 @@ export class Trace {
     this.listener(runtime.clock.now(), isRead, packet)
   }
 
-  /** Eight hexadecimal digits. */
+  /** The hash, as eight hexadecimal digits. */
   get text(): string {
     return (this.hash >>> 0).toString(16).padStart(8, '0')
   }

@@ -1,7 +1,7 @@
 /**
- * Whole nodes in virtual time, joined by wires. Nothing here waits: the clock jumps to the next deadline as soon as all that is due has
- * run, promises included. One seed is one run, packet for packet, as long as programs stand on the nodes and their machines
- * alone: not on Node's timers, streams or files.
+ * Whole nodes in virtual time, joined by wires. Nothing waits: the clock jumps to the next deadline once all due work
+ * has run, including promises. A seed determines the run packet for packet, provided that programs use only the nodes
+ * and their machines, and not Node's timers, streams or files.
  */
 import { StackError } from '../base/errors.ts'
 import { type Clock, type Instant, instant } from '../base/time.ts'
@@ -19,15 +19,15 @@ import { type PacketListener, Trace } from './trace.ts'
 export interface WorldOptions {
   /** Seed of everything random. */
   readonly seed?: number
-  /** Told of each packet that a node puts on a wire. */
+  /** Called for each packet that a node puts on a wire. */
   readonly onPacket?: PacketListener
-  /** Told of each event in the log of a node. */
+  /** Called for each event in a node's log. */
   readonly onEvent?: (node: string, event: NodeEvent) => void
 }
 
-/** Steps at one moment after which something is taken to run in circles. */
+/** Maximum steps at one instant before a livelock is assumed. */
 const STEPS_MAX = 10_000_000
-/** Steps until the host's event loop has its turn: signals come there. */
+/** Steps between yields to the host's event loop, which delivers signals. */
 const STEPS_PER_TURN = 4_096
 
 export class World {
@@ -57,7 +57,7 @@ export class World {
     return this.time.elapsed / 1_000
   }
 
-  /** The machine of that name, which is made when it is first asked for. */
+  /** Returns the machine with this name, creating it on first use. */
   machine(name: string): VirtualMachine {
     let machine = this.machines.get(name)
     if (machine === undefined) {
@@ -78,7 +78,7 @@ export class World {
     if (this.running.has(name)) throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
-    // Not its text: those of errors differ between versions of Node.
+    // Leave out the event's text: error texts differ between Node versions.
     events.listen(event => {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       this.onEvent?.(name, event)
@@ -105,7 +105,7 @@ export class World {
     return [...this.running.values()]
   }
 
-  /** Ends a node in order: peers get what is theirs, which takes its time. */
+  /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */
   async stop(name: string): Promise<void> {
     const node = this.node(name)
     this.running.delete(name)
@@ -125,7 +125,7 @@ export class World {
     this.ended(node, await this.still(ended))
   }
 
-  /** Ends a node as a loss of power does: its disk keeps any part of what was not synced. */
+  /** Stops a node as a power loss does: its disk keeps an arbitrary part of the unsynced data. */
   async losePower(name: string): Promise<void> {
     await this.kill(name)
     this.machine(name).disk.losePower()
@@ -136,17 +136,17 @@ export class World {
     else this.leaks.push(`${name}: ${JSON.stringify(arena)}`)
   }
 
-  /** In whole microseconds, or the way to a moment would be part of it. */
+  /** Returns the instant `ms` from now, rounded to whole microseconds so that it does not depend on earlier steps. */
   private in(ms: number): Instant {
     return instant(Math.round(this.time.now() + ms * 1_000))
   }
 
-  /** Kept after some virtual time. */
+  /** Resolves after `ms` of virtual time. */
   delay(ms: number): Promise<void> {
     return new Promise(resolve => this.at(this.nowMs + ms, resolve))
   }
 
-  /** Calls back when the world is so old. @param ms - since its start */
+  /** Calls `callback` at a virtual time. @param ms - time since the world's start */
   at(ms: number, callback: () => void): void {
     this.time.setAlarm(this.in(Math.max(0, ms - this.nowMs)), callback)
   }
@@ -160,9 +160,9 @@ export class World {
   }
 
   /**
-   * Lets time pass until something is settled.
-   * @returns what it is settled with
-   * @throws Error if nothing is left in the world that could settle it, or it takes more than `limitMs`
+   * Advances time until a promise settles.
+   * @returns the promise's value
+   * @throws Error if no pending event could settle it, or it takes more than `limitMs`
    */
   async until<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
     const end = this.in(limitMs)
@@ -173,7 +173,7 @@ export class World {
     return promise
   }
 
-  /** Waits for something of the host's, as a module that is loaded, while time stands still. */
+  /** Waits for a host operation, such as loading a module, while virtual time stands still. */
   async still<T>(promise: Promise<T>): Promise<T> {
     const state = watch(promise)
     await this.rest()
@@ -193,7 +193,7 @@ export class World {
     return true
   }
 
-  /** Runs all that is due, and behind each step the promises that it settled. */
+  /** Runs all due work, and after each step the promises that it settled. */
   private async rest(): Promise<void> {
     await settled()
     for (let left = STEPS_MAX; this.time.step(); left--) {
@@ -203,9 +203,9 @@ export class World {
   }
 
   /**
-   * Ends all nodes in order.
-   * @returns the trace of the whole run: the same for the same seed
-   * @throws Error unless all memory came home, that of nodes that ended before too
+   * Stops all nodes gracefully.
+   * @returns the trace of the whole run, which is the same for the same seed
+   * @throws Error if any memory was leaked, including by nodes that stopped earlier
    */
   async end(): Promise<string> {
     for (const name of [...this.running.keys()]) await this.stop(name)
@@ -214,7 +214,7 @@ export class World {
   }
 }
 
-/** Node calls this back when no microtask is left. */
+/** Resolves once no microtask is left. */
 function settled(): Promise<void> {
   return new Promise(resolve => process.nextTick(resolve))
 }
@@ -228,7 +228,7 @@ function watch(promise: Promise<unknown>): { settled: boolean } {
   return state
 }
 
-/** Wires whose ends come and go, and every packet on which is in the trace. */
+/** Wires whose ends can come and go, and which add every packet to the trace. */
 class TracedWires extends Wires {
   private readonly trace: Trace
   private made = 0

@@ -1,7 +1,7 @@
-/** The classes of `netOn` and `dgramOn`: as Node's, without the stack among their arguments. */
+/** The classes of `netOn` and `dgramOn`: like Node's, they take no stack argument. */
 import type { SocketHost } from './host.ts'
 
-/** A class whose first argument is known. It can be extended, called without `new`, and asked with `instanceof`. */
+/** Returns a class with its first argument bound. It supports `extends`, `instanceof`, and calls without `new`. */
 export function boundClass<A extends unknown[], T extends object>(
   Class: new (host: SocketHost, ...args: A) => T,
   host: SocketHost,

@@ -1,4 +1,4 @@
-/** The arguments of node:dgram's calls about multicast groups, with the errors that node:dgram and the kernel have for wrong ones. */
+/** Validates the arguments of node:dgram's multicast calls, with the same errors as node:dgram and the kernel. */
 import { isIP } from 'node:net'
 import { type Family, type IpAddress, isMulticast, parseAddress } from '../base/address.ts'
 import { systemError } from './errors.ts'
@@ -11,8 +11,8 @@ export interface GroupRequest {
 }
 
 /**
- * @param family - of the socket; one of IPv6 joins IPv4 groups, too
- * @param source - undefined for a membership without one
+ * @param family - the socket's family; an IPv6 socket can also join IPv4 groups
+ * @param source - undefined for an any-source membership
  * @throws SystemCallError
  */
 export function groupRequest(
@@ -38,7 +38,7 @@ export function groupRequest(
   }
 }
 
-/** The interface of what is sent to groups. @throws SystemCallError */
+/** Validates the outgoing interface for multicast. @throws SystemCallError */
 export function checkGroupInterface(call: string, text: string, family: Family): void {
   const address: IpAddress | null = parseAddress(text)
   if (address === null) throw systemError('EINVAL', call)

@@ -11,7 +11,7 @@ import type { RemoteInfo } from './dgram-types.ts'
 import { readUdpError, type UdpError } from './endpoint.ts'
 import { systemError } from './errors.ts'
 
-/** Messages handed to the program before other streams have their turn. */
+/** Maximum messages delivered to the program before other streams get their turn. */
 const TURN_MESSAGES = 64
 
 /** The callbacks for received datagrams and errors. */

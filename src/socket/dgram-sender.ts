@@ -1,4 +1,4 @@
-/** The sending half of a datagram socket: one block for each datagram, and a bounded line while the stack is full. */
+/** The sending half of a datagram socket: one block per datagram, and a bounded queue while the stack is full. */
 import { parseAddress } from '../base/address.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -27,9 +27,9 @@ import { DgramVerdicts } from './dgram-verdicts.ts'
 import { readUdpError } from './endpoint.ts'
 import { errnoNameOf, systemError } from './errors.ts'
 
-/** Bytes of datagrams that may wait for room; more is `ENOBUFS`. */
+/** Maximum bytes of queued datagrams. Beyond it, sending fails with `ENOBUFS`. */
 const LIMIT_BYTES = 256 * 1024
-/** Datagrams, of whatever size, that may wait. */
+/** Maximum number of queued datagrams. */
 const LIMIT_COUNT = 1_024
 
 interface Waiting {
@@ -47,7 +47,7 @@ export class DgramSender {
   private readonly family: 4 | 6
   private waiting: Waiting[] = []
   private nextTag = 1
-  /** Null if the stack refuses a datagram within the call. */
+  /** Tracks late refusals; null if the stack refuses datagrams synchronously. */
   readonly verdicts: DgramVerdicts | null
   waitingBytes = 0
   limitBytes = LIMIT_BYTES
@@ -64,7 +64,7 @@ export class DgramSender {
   }
 
   /**
-   * Sends one datagram; the callback comes later in any case.
+   * Sends one datagram. The callback is always asynchronous.
    * @param found - address to send to; null for the connected peer
    * @param address - as the program gave it, for errors
    */
@@ -82,7 +82,7 @@ export class DgramSender {
     this.put({ mp, size, found, address, port, callback })
   }
 
-  /** @returns the request, or the name of what is wrong */
+  /** @returns the request, or an errno name */
   private request(
     list: readonly ArrayBufferView[],
     size: number,
@@ -173,7 +173,7 @@ export class DgramSender {
     for (const one of waiting) this.put(one)
   }
 
-  /** As in Node, a datagram sent without a callback fails in silence. */
+  /** As in Node, a datagram sent without a callback fails silently. */
   private failed(
     code: string,
     address: string | undefined,
@@ -185,7 +185,7 @@ export class DgramSender {
     process.nextTick(callback as (error: Error) => void, error)
   }
 
-  /** Datagrams still in line are gone, as with a socket of Node. */
+  /** Drops the queued datagrams, as a Node socket does. */
   close(): void {
     this.verdicts?.close()
     for (const one of this.waiting) {

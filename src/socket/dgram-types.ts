@@ -1,4 +1,4 @@
-/** The shapes that a datagram socket and its program exchange: those of node:dgram. */
+/** The types that a datagram socket and its program exchange, as in node:dgram. */
 import type { BlockList } from 'node:net'
 
 export type SocketType = 'udp4' | 'udp6'
@@ -17,15 +17,15 @@ export interface SocketOptions {
   readonly type: SocketType
   readonly reuseAddr?: boolean
   readonly ipv6Only?: boolean
-  /** Here as `reuseAddr`: the socket that was bound last gets what comes. */
+  /** Behaves like `reuseAddr` here: the socket bound last receives the datagrams. */
   readonly reusePort?: boolean
   readonly recvBufferSize?: number
   readonly sendBufferSize?: number
-  /** This stack asks no name server: without a function of the program's, only addresses and `localhost` are known. */
+  /** Name lookup function. Default: the host's lookup; a host without one resolves only addresses and `localhost`. */
   readonly lookup?: Lookup
   /** Datagrams from these addresses are not delivered. */
   readonly receiveBlockList?: BlockList
-  /** To these addresses nothing is sent, and none of them is connected to: `ERR_IP_BLOCKED`. */
+  /** Addresses to which sending and connecting fail with `ERR_IP_BLOCKED`. */
   readonly sendBlockList?: BlockList
   /** Closes the socket when it is aborted. */
   readonly signal?: AbortSignal

@@ -1,17 +1,17 @@
 /**
  * A node in another process refuses a datagram only after `send` has returned. So the callback of `send` waits for the
- * answer to a later request, which comes behind any refusal. One request serves all datagrams that were sent before it.
+ * answer to a later request, which arrives after any refusal. One request covers all datagrams sent before it.
  */
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { Stream } from '../streams/stream.ts'
 import { BARRIER_REQUEST } from '../transport/datagram-end.ts'
 import type { UdpError } from './endpoint.ts'
 
-/** How long the address that the node accepted last is not checked again. */
+/** How long the last address that the node accepted is trusted without another check. */
 const ACCEPTED_FOR = milliseconds(1_000)
 
 interface PendingDatagram {
-  /** Null for the connected peer. */
+  /** Destination address; null for the connected peer. */
   readonly to: string | null
   readonly done: (refusal: string | null) => void
   /** Errno name. */
@@ -20,7 +20,7 @@ interface PendingDatagram {
 
 export class DgramVerdicts {
   private readonly stream: Stream
-  /** By tag, in the order of sending. The flow control of the stream bounds their number. */
+  /** Pending datagrams by tag, in sending order. The stream's flow control bounds their number. */
   private readonly pending = new Map<number, PendingDatagram>()
   private accepted: { readonly to: string | null; readonly until: Instant } | null = null
 
@@ -46,12 +46,12 @@ export class DgramVerdicts {
     if (datagram !== undefined) datagram.refusal = error.errnoName
   }
 
-  /** The next datagram is checked, whatever its address. */
+  /** Forces a check of the next datagram, whatever its address. */
   reset(): void {
     this.accepted = null
   }
 
-  /** The socket closes. Datagrams that were not refused so far count as sent. */
+  /** Called when the socket closes. Datagrams not refused so far count as sent. */
   close(): void {
     this.settle([...this.pending.keys()])
   }

@@ -1,6 +1,6 @@
 /**
- * A UDP endpoint without copies: what comes in is handed over as the message that it is, and belongs to the program
- * until it frees it or sends it on. One level below {@link DatagramSocket}.
+ * A zero-copy UDP endpoint. Each received datagram is handed over as the original message, which the program owns until
+ * it frees or forwards it. One level below {@link DatagramSocket}.
  */
 
 import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address.ts'
@@ -32,10 +32,10 @@ import {
 } from '../transport/unitdata.ts'
 import { listenDriver } from './listen-driver.ts'
 
-/** Messages handed to the program before other streams have their turn. */
+/** Maximum messages delivered to the program before other streams get their turn. */
 const TURN_MESSAGES = 256
 
-/** Where a datagram goes; made once, used often. */
+/** A datagram's destination. Create it once and reuse it. */
 export interface Destination {
   readonly address: IpAddress
   readonly port: number
@@ -51,25 +51,25 @@ export function destination(address: string, port: number): Destination {
 
 /** Options of {@link UdpEndpoint.sendTo}. */
 export interface SendOptions {
-  /** Makes it a super-datagram: that many bytes in each datagram, at most 64 of them. */
+  /** Sends a super-datagram: up to 64 datagrams of this many bytes each. */
   readonly segmentBytes?: number
   /** Comes back in {@link UdpError.tag} if the stack refuses the datagram. */
   readonly tag?: number
-  /** The address of this node that it comes from, for an endpoint that is bound to none; without it IP chooses. */
+  /** Source address, for an endpoint that is not bound to one. By default IP chooses it. */
   readonly from?: IpAddress
 }
 
-/** Something that did not reach its destination. */
+/** An error about a datagram that did not reach its destination. */
 export interface UdpError {
   readonly error: StackError
   /** Destination of the datagram. */
   readonly address: string
   readonly port: number
-  /** The stack itself refused the request; otherwise a peer or a router said so. */
+  /** True if the stack itself refused the request; false if a peer or router reported the error. */
   readonly refusedHere: boolean
-  /** Trying again is of no use (RFC 1122 §4.2.3.9). */
+  /** Whether this is a hard error, so that retrying is pointless (RFC 1122 §4.2.3.9). */
   readonly hard: boolean
-  /** For a datagram that was too big: what fits. 0 if unknown. */
+  /** The path MTU, for a datagram that was too big; 0 if unknown. */
   readonly mtu: number
   readonly tag: number
 }
@@ -111,7 +111,7 @@ export class UdpEndpoint {
   readonly stream: Stream
   private readonly end: DatagramEnd
   private receiver: ((mp: Mblk) => void) | null = null
-  /** Told of errors; without it they are dropped. */
+  /** Called for errors. If null, errors are dropped. */
   onError: ((error: UdpError) => void) | null = null
 
   private constructor(stream: Stream, end: DatagramEnd) {
@@ -155,14 +155,14 @@ export class UdpEndpoint {
     return this.stream.ioctl('udp.set', settings) as Promise<EndpointSettings>
   }
 
-  /** Where it is bound and connected. */
+  /** The endpoint's local and remote addresses. */
   get names(): EndpointNames {
     return this.end.names
   }
 
   /**
-   * Called for every datagram: the control block (`transport/unitdata.ts`) with the data behind it. The message is the
-   * program's from then on: free it, keep it, or send it.
+   * Called for every datagram, with the control block (`transport/unitdata.ts`) followed by the data. The program then
+   * owns the message: free it, keep it, or send it.
    */
   set onMessage(receiver: ((mp: Mblk) => void) | null) {
     this.receiver = receiver
@@ -185,7 +185,7 @@ export class UdpEndpoint {
         else this.receiver(mp)
       }
     } finally {
-      // Whatever is left, because the turn was over or the program threw, is not forgotten.
+      // Reschedule any messages left because the turn ended or the program threw.
       if (stream.top.first !== null && !stream.isClosed) qenable(stream.top)
     }
   }
@@ -205,15 +205,15 @@ export class UdpEndpoint {
   }
 
   /**
-   * Sends an UNITDATA_REQ with its data.
-   * @param mp - consumed if the answer is true; still the caller's if it is false: wait for {@link onWritable}
+   * Sends a UNITDATA_REQ with its data.
+   * @param mp - consumed if the result is true. If false, the caller keeps it and waits for {@link onWritable}
    * @throws StackError if the stream is down; `mp` is freed then
    */
   send(mp: Mblk): boolean {
     return this.stream.putmsg(mp)
   }
 
-  /** Sends an indication back to where it came from, with whatever data is behind it now. As {@link send}. */
+  /** Sends a received indication back to its source, with whatever data now follows it. Otherwise like {@link send}. */
   reply(mp: Mblk): boolean {
     turnRound(mp)
     return this.stream.putmsg(mp)
@@ -221,9 +221,9 @@ export class UdpEndpoint {
 
   /**
    * Sends data.
-   * @param data - consumed if the answer is true; null for an empty datagram
+   * @param data - consumed if the result is true; null for an empty datagram
    * @param to - null for the peer of a connected endpoint
-   * @returns false if there is no room; `data` is still the caller's then: wait for {@link onWritable}
+   * @returns false if there is no room; the caller then keeps `data` and waits for {@link onWritable}
    * @throws StackError if the stream is down, `ERR_NO_BUFFERS` if no block is left; `data` is freed then
    */
   sendTo(data: Mblk | null, to: Destination | null, options?: SendOptions): boolean {
@@ -251,11 +251,11 @@ export class UdpEndpoint {
   }
 
   /**
-   * Sends the caller's memory as it lies, without a copy.
-   * @param bytes - not to be changed until `onReleased` was called
-   * @param onReleased - called once, when the stack is done with it; not if the answer is false. It must not throw
+   * Sends the caller's memory without copying it.
+   * @param bytes - must not change until `onReleased` is called
+   * @param onReleased - called once, when the stack is done with the bytes, unless the result is false. Must not throw
    * @returns false if there is no room
-   * @throws StackError as {@link sendTo}; `onReleased` was called then
+   * @throws StackError as {@link sendTo}; `onReleased` has been called then
    */
   sendOwned(
     bytes: Uint8Array,
@@ -273,7 +273,7 @@ export class UdpEndpoint {
     return this.sendTo(data, to, options)
   }
 
-  /** Frees what waits. Closing twice is harmless. */
+  /** Closes the endpoint and frees queued messages. Idempotent. */
   close(): void {
     this.receiver = null
     this.stream.close()

@@ -18,14 +18,14 @@ export interface SystemCallError extends Error {
 
 const ERRNO: Readonly<Record<string, number>> = constants.errno
 
-/** The errno name of whatever was thrown; EIO for what has none. */
+/** Returns the errno name of a thrown value; EIO if it has none. */
 export function errnoNameOf(error: unknown): string {
   return error instanceof StackError ? error.errnoName : 'EIO'
 }
 
 /**
- * @param code - errno name, `ECONNREFUSED` for instance
- * @param cause - what our stack said, in more words
+ * @param code - errno name, such as `ECONNREFUSED`
+ * @param cause - the stack's more detailed error
  */
 export function systemError(
   code: string,
@@ -61,7 +61,7 @@ export type ErrorKind = new (message: string) => Error
 /** An error with one of Node's codes. */
 export function coded(Kind: ErrorKind, code: string, message: string): CodedError {
   const error = new Kind(message)
-  // As Node does: the code shows where the stack is printed, and the name stays that of the class.
+  // As in Node, the code appears in the stack trace, but the error's name is unchanged.
   error.stack = error.stack?.replace(`${error.name}:`, `${error.name} [${code}]:`) ?? ''
   return Object.assign(error, { code })
 }
@@ -83,7 +83,7 @@ export function received(value: unknown): string {
   return `Received type ${typeof value} (${text.length > 28 ? `${text.slice(0, 25)}...` : text})`
 }
 
-/** @param expected - how the sentence goes on after "must be" */
+/** @param expected - the text that follows "must be" in the message */
 export function argumentTypeError(name: string, expected: string, value: unknown): CodedError {
   const kind = `"${name}" ${name.includes('.') ? 'property' : 'argument'}`
   return coded(TypeError, 'ERR_INVALID_ARG_TYPE', `The ${kind} must be ${expected}. ${received(value)}`)

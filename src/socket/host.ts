@@ -10,13 +10,16 @@ export type Hosts = Readonly<Record<string, readonly string[]>>
 /** The stack that sockets are opened on. */
 export interface SocketHost {
   readonly runtime: Runtime
-  /** Counts the sockets that keep the program running; that of the runtime by default. */
+  /** Counts the sockets that keep the process alive. Default: the runtime's counter. */
   readonly keepalive?: Keepalive
-  /** Names that all its sockets know. */
+  /** Host names that all sockets of this host can resolve. */
   readonly hosts?: Hosts
-  /** Asks name servers, hosts first; null if they do not answer. Sockets use it unless there is a {@link lookup}. */
+  /**
+   * Resolves a name from `hosts`, then from the name servers; null if they do not answer. Sockets use it unless there
+   * is a {@link lookup}.
+   */
   findName?(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null>
-  /** Finds the addresses of names, as `dns.lookup`, for sockets that bring nothing of their own; by default `lookup.ts` does. */
+  /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
   readonly lookup?: LookupFunction
 }
 

@@ -1,4 +1,4 @@
-/** Ports of a runtime whose servers listen on another driver than `tcp` or `udp`, without knowing of it. */
+/** Redirects servers on chosen ports to a driver other than `tcp` or `udp`, transparently. */
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
@@ -17,7 +17,7 @@ export function setListenDriver(runtime: Runtime, protocol: Protocol, port: numb
   drivers.get(runtime)!.set(`${protocol} ${port}`, to)
 }
 
-/** @returns null for the runtime's own driver, which a server at another address keeps too */
+/** @returns null to use the runtime's own driver, which is also the case for a server at a different address */
 export function listenDriver(
   runtime: Runtime,
   protocol: Protocol,

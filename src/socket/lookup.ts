@@ -4,7 +4,7 @@ import { addressesOfHost, isLocalhost } from '../base/hosts.ts'
 import type { Lookup } from './dgram-types.ts'
 import type { Hosts, SocketHost } from './host.ts'
 
-/** Addresses are their own; of names, only this host's is known. */
+/** Resolves an address to itself. The only name it knows is this host's. */
 function findAddress(
   name: string,
   family: 4 | 6,
@@ -25,7 +25,7 @@ function notFound(name: string): Error {
   })
 }
 
-/** How the sockets of a host find names, if their program says nothing else. */
+/** Returns the default lookup function for a host's sockets. */
 export function lookupOf(host: SocketHost): LookupFunction {
   if (host.lookup !== undefined) return host.lookup
   const table = lookupIn(host.hosts) as LookupFunction
@@ -53,7 +53,7 @@ export interface FoundAddress {
   readonly family: number
 }
 
-/** As {@link findAddresses}, for names that are in a table, too. */
+/** Like {@link findAddresses}, but also resolves the names in a table. */
 export const lookupIn =
   (hosts: Hosts = {}): typeof findAddresses =>
   (name, options, callback) => {

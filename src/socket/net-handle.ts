@@ -13,22 +13,25 @@ import type { TcpConnection } from './tcp-endpoint.ts'
 
 /** The receiver of a handle's events. */
 export interface HandleOwner {
-  /** Bytes after which a chunk is large enough. */
+  /** Target size of a chunk, in bytes. */
   readonly chunkBytes: number
-  /** @param error - why not, null if it is connected */
+  /** @param error - why connecting failed; null on success */
   connected(error: StackError | null): void
   /** @returns false to stop reading */
   data(data: Buffer): boolean
-  /** Takes data from the connection in a way of its own. @returns false to stop reading, null for {@link data} */
+  /**
+   * Lets the owner read from the connection itself.
+   * @returns false to stop reading; null to use {@link data} instead
+   */
   take(connection: TcpConnection): boolean | null
   ended(): void
   /** @param code - an errno name */
   readFailed(code: string): void
-  /** After a message was refused: there is room. */
+  /** Called when there is room again after a message was refused. */
   room(): void
 }
 
-/** Told when all of a write was taken, or could not be: with an errno name. */
+/** Called when a write was fully accepted, or with an errno name if it failed. */
 export type WriteDone = (code: string | null) => void
 
 /** See {@link TcpHandle.write}. */
@@ -48,7 +51,7 @@ export class TcpHandle extends AsyncResource {
   private owner: HandleOwner | null
   private reading = false
   private connecting: boolean
-  /** A turn was asked for. */
+  /** Whether a turn of the event loop is scheduled. */
   private due = false
   // Events from the stack that have not been delivered to the owner yet.
   private connected = false
@@ -60,12 +63,12 @@ export class TcpHandle extends AsyncResource {
 
   private writeDone: WriteDone | null = null
   private shutdownDone: (() => void) | null = null
-  /** A message was refused, and its sender waits. */
+  /** Whether a sender is waiting for room after a refused message. */
   private wantsRoom = false
   private toldReset = false
   private wantsRef = true
   private holdsRef = false
-  /** The last step served the writer: the reader is next. */
+  /** Whether the reader is served next, because the last step served the writer. */
   private readFirst = true
 
   constructor(host: SocketHost, connection: TcpConnection, owner: HandleOwner, connecting: boolean) {
@@ -108,7 +111,7 @@ export class TcpHandle extends AsyncResource {
     return this.reading
   }
 
-  /** Bytes of the write in hand that were not taken yet. */
+  /** Bytes of the current write that the connection has not accepted yet. */
   get waitingBytes(): number {
     return this.outbox.waitingBytes
   }
@@ -117,7 +120,7 @@ export class TcpHandle extends AsyncResource {
     return this.connection.bytesRead
   }
 
-  /** With those of the write in hand. */
+  /** Total bytes written, including the rest of the current write. */
   get bytesWritten(): number {
     return this.connection.bytesWritten + this.outbox.waitingBytes
   }
@@ -131,7 +134,7 @@ export class TcpHandle extends AsyncResource {
     scheduler.programEvents++
   }
 
-  /** One event. For the event loop only. */
+  /** Delivers one event. Called only by the event loop. */
   step(): void {
     const { scheduler } = this.runtime
     this.due = false
@@ -217,7 +220,7 @@ export class TcpHandle extends AsyncResource {
     const { error, toldReset } = this
     this.toldReset = true
     if (toldReset || error === null) return 'EPIPE'
-    // Linux: a reset after the peer's data ended is a broken pipe.
+    // As on Linux, a reset after the peer's FIN is a broken pipe.
     return this.ended && error.errnoName === 'ECONNRESET' ? 'EPIPE' : error.errnoName
   }
 
@@ -235,7 +238,7 @@ export class TcpHandle extends AsyncResource {
     this.hold()
   }
 
-  /** There may be data that was not asked for before. */
+  /** Checks again for data that was left unread. */
   readAgain(): void {
     this.readable = true
     if (this.reading) this.wake()
@@ -244,9 +247,9 @@ export class TcpHandle extends AsyncResource {
   // ---- writing
 
   /**
-   * Takes a write; one at a time.
-   * @param chunks - not to be changed before it is done
-   * @returns null if it was all taken at once; {@link LATER} if `done` will be called; an errno name if it cannot be done
+   * Starts a write; only one may be in progress.
+   * @param chunks - must not change until the write is done
+   * @returns null if all was accepted immediately; {@link LATER} if `done` will be called; an errno name on failure
    */
   write(chunks: readonly Uint8Array[], bytes: number, done: WriteDone): string | null {
     if (this.over) return this.errorCode()
@@ -254,7 +257,11 @@ export class TcpHandle extends AsyncResource {
     return this.sendFirst(done)
   }
 
-  /** The same for what is short. @returns undefined if it is not, or the connection is over: nothing was taken, use {@link write} */
+  /**
+   * Fast path for short writes.
+   * @returns undefined if the write is not short or the connection has ended; nothing was written then, so use
+   * {@link write}
+   */
   writeShort(pieces: readonly Piece[], done: WriteDone): string | null | undefined {
     return this.over || !this.outbox.putShort(pieces) ? undefined : this.sendFirst(done)
   }
@@ -297,7 +304,7 @@ export class TcpHandle extends AsyncResource {
     return false
   }
 
-  /** The connection refused a message. */
+  /** Waits for room after the connection refused a message. */
   awaitRoom(): void {
     this.wantsRoom = true
     this.writable = false
@@ -316,7 +323,7 @@ export class TcpHandle extends AsyncResource {
     done(state === 'done' ? null : this.errorCode())
   }
 
-  /** Ends this side's data. @returns false if there is nothing to end any more, and `done` is not called */
+  /** Shuts down the sending side. @returns false if the connection has already ended; `done` is not called then */
   shutdown(done: () => void): boolean {
     if (this.over) return false
     this.shutdownDone = done
@@ -350,8 +357,8 @@ export class TcpHandle extends AsyncResource {
   // ---- the end
 
   /**
-   * @param reset - aborts instead of closing in order
-   * @param closed - called in a turn of its own, after a write that was under way was given up
+   * @param reset - abort instead of closing gracefully
+   * @param closed - called in its own turn, after any write in progress was cancelled
    */
   close(reset: boolean, closed: () => void): void {
     if (this.owner === null) return
@@ -364,7 +371,7 @@ export class TcpHandle extends AsyncResource {
     this.letGo()
     if (writeDone !== null) setImmediate(() => this.runInAsyncScope(writeDone, undefined, 'ECANCELED'))
     if (shutdownDone !== null) setImmediate(() => this.runInAsyncScope(shutdownDone))
-    // Behind the immediates that wait now, as what libuv closes.
+    // Run after the immediates that are already queued, like libuv's close callbacks.
     setImmediate(() => setImmediate(() => this.runInAsyncScope(closed)))
   }
 

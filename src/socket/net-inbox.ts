@@ -10,13 +10,13 @@ import { readMessage } from '../streams/mblk/pullup.ts'
 import { countChunk } from './net-memory.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
-/** Messages of the chunk in the making; empty between calls. */
+/** Messages gathered for the current chunk; empty between calls. */
 const gathered: Mblk[] = []
 
 /**
- * Takes what waits.
- * @param most - bytes after which it is enough; the chunk may be one message longer
- * @returns the program's own memory, null if nothing waits
+ * Copies the received data into one chunk.
+ * @param most - target size in bytes; the chunk may exceed it by one message
+ * @returns a buffer that the program owns; null if no data is available
  */
 export function takeChunk(connection: TcpConnection, most: number): Buffer | null {
   let size = 0
@@ -27,7 +27,7 @@ export function takeChunk(connection: TcpConnection, most: number): Buffer | nul
     size += messageBytes(mp)
   }
   if (gathered.length === 0) return null
-  // As node:net's, each has memory of its own, which the program may transfer.
+  // As in node:net, each chunk has its own memory, which the program may transfer.
   countChunk(size)
   const chunk = Buffer.allocUnsafeSlow(size)
   let at = 0

@@ -9,14 +9,14 @@
  * holds a `subarray` would be reused.
  */
 
-/** Bytes of chunks after which preparing pays. */
+/** Total chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
 /**
  * Freeing a block of this size, just below glibc's DEFAULT_MMAP_THRESHOLD_MAX, raises its mmap threshold to it and its trim threshold to
  * twice that: smaller blocks stay in the process (mallopt(3), "dynamic mmap threshold"). Its pages are never touched.
  */
 const UNMAPPED_BYTES = 32 * 1024 * 1024 - 64 * 1024
-/** A heap of this size lets V8 collect young garbage in time, without marking. */
+/** Heap size at which V8 collects young garbage in time, without marking the whole heap. */
 const HEAP_BYTES = 16 * 1024 * 1024
 const BYTES_EACH = 8
 
@@ -33,7 +33,7 @@ export function countChunk(bytes: number): void {
 function prepare(): void {
   Buffer.allocUnsafeSlow(UNMAPPED_BYTES)
   const missing = HEAP_BYTES - process.memoryUsage().heapUsed
-  // Numbers with a fraction lie in one block that the collector need not look into.
+  // An array of non-integers is one block of doubles, which the collector need not scan.
   if (missing > 0) weight = new Array<number>(Math.ceil(missing / BYTES_EACH)).fill(0.5)
 }
 

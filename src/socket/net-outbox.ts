@@ -15,7 +15,7 @@ const BLOCK_BYTES = 64 * 1024
 /** Payload of a block for one packet. */
 const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
-/** The most that a character of a string becomes. */
+/** Maximum UTF-8 bytes per string character. */
 const UTF8_BYTES_MAX = 3
 
 /** One chunk as a Node Writable hands it over. */
@@ -24,13 +24,13 @@ export interface Piece {
   readonly encoding: BufferEncoding
 }
 
-/** How text is encoded in place; null for an encoding that is not. */
+/** Returns the encoding to use for encoding in place; null if that is not supported. */
 function placedAs(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
   if (encoding === 'latin1' || encoding === 'binary') return 'latin1'
   return encoding === 'utf8' || encoding === 'utf-8' ? 'utf8' : null
 }
 
-/** The memory of the arena that was written to last, for text. */
+/** Buffer over the arena that was last written to, for encoding text. */
 let text: Buffer = Buffer.alloc(0)
 function textOf({ bytes }: Arena): Buffer {
   if (text.buffer !== bytes.buffer || text.byteOffset !== bytes.byteOffset)
@@ -38,7 +38,7 @@ function textOf({ bytes }: Arena): Buffer {
   return text
 }
 
-/** All of it was taken; the connection is full; no block of memory is left. */
+/** `done`: everything was accepted. `full`: the connection is full. `no-memory`: no block is left. */
 export type SendState = 'done' | 'full' | 'no-memory'
 
 export class Outbox {
@@ -47,9 +47,9 @@ export class Outbox {
   private chunks: readonly Uint8Array[] = []
   private index = 0
   private offset = 0
-  /** Bytes of `chunks` that are in no block yet. */
+  /** Bytes of `chunks` not yet copied into a block. */
   private left = 0
-  /** Made, and refused so far. */
+  /** A filled block that the connection has not accepted yet. */
   private block: Mblk | null = null
   private blockBytes = 0
 
@@ -58,12 +58,12 @@ export class Outbox {
     this.arena = connection.stream.runtime.arena
   }
 
-  /** Bytes that are still to be taken. */
+  /** Bytes that the connection has not accepted yet. */
   get waitingBytes(): number {
     return this.left + this.blockBytes
   }
 
-  /** @param chunks - not to be changed before it is done. The box must be empty. */
+  /** @param chunks - must not change until the write is done. The outbox must be empty. */
   put(chunks: readonly Uint8Array[], bytes: number): void {
     this.chunks = chunks
     this.index = 0
@@ -72,8 +72,8 @@ export class Outbox {
   }
 
   /**
-   * As {@link put}, for pieces that fit one small block: strings are encoded there, with no memory of their own.
-   * @returns false if they do not fit, or no block is left: nothing was taken
+   * Like {@link put}, for pieces that fit in one small block. Strings are encoded directly into it.
+   * @returns false if they do not fit, or no block is left; nothing was written then
    */
   putShort(pieces: readonly Piece[]): boolean {
     let most = 0
@@ -103,7 +103,7 @@ export class Outbox {
     return true
   }
 
-  /** Sends on. @throws StackError if the connection is over or was shut down */
+  /** Sends as much of the pending data as possible. @throws StackError if the connection has ended or was shut down */
   send(): SendState {
     for (;;) {
       if (this.block === null) {
@@ -111,13 +111,13 @@ export class Outbox {
           this.chunks = []
           return 'done'
         }
-        // Many that wait for their peers would hold a large block each.
+        // Check for room before filling a block, or every blocked connection would hold a large one.
         if (!canputnext(this.connection.stream.top.other)) return 'full'
         this.block = this.fill()
         if (this.block === null) return 'no-memory'
       }
       const { block } = this
-      // It is the connection's whatever happens, unless the answer is false.
+      // The connection owns the block, even on a throw, unless `putmsg` returns false.
       this.block = null
       if (!this.connection.putmsg(block)) {
         this.block = block
@@ -127,7 +127,7 @@ export class Outbox {
     }
   }
 
-  /** The next block with as much as fits; a small one where large ones have run out. */
+  /** Fills the next block with as much as fits. Uses a small block if the large ones have run out. */
   private fill(): Mblk | null {
     const { arena } = this
     let size = Math.min(this.left, BLOCK_BYTES)
@@ -154,7 +154,7 @@ export class Outbox {
     return mp
   }
 
-  /** Forgets what was not taken. */
+  /** Discards the unsent data. */
   clear(): void {
     if (this.block !== null) freemsg(this.block)
     this.block = null
@@ -164,7 +164,7 @@ export class Outbox {
   }
 }
 
-/** The last blocks are not for programs. */
+/** Allocates a block, unless only the stack's reserve is left. */
 function blockFor(arena: Arena, size: number): UniqueMblk | null {
   return arena.spares(size + HEADROOM_BYTES) ? allocb(arena, size, HEADROOM_BYTES) : null
 }

@@ -3,7 +3,7 @@ import net from 'node:net'
 import type { Server } from './net-server.ts'
 import type { Socket } from './net-socket.ts'
 
-/** A server of Node's; those of HTTP know which connections are idle. */
+/** A Node server. HTTP servers can also close their idle connections. */
 interface Served extends net.Server {
   closeIdleConnections?(): void
 }
@@ -39,7 +39,7 @@ export function serve<S extends net.Server | ConnectionInjector>(server: S, list
   listener.on('connection', socket => server.emit('connection', Object.assign(socket, { server })))
   for (const event of ['error', 'drop'] as const)
     listener.on(event, (...args: unknown[]) => server.emit(event, ...args))
-  // HTTP servers begin to watch over their connections here.
+  // HTTP servers start tracking their connections on this event.
   listener.on('listening', () => server.emit('listening'))
   if (listener.listening) process.nextTick(() => server.emit('listening'))
   hand(server, listener)
@@ -57,7 +57,7 @@ function copySettings(from: SocketSettings, to: Server): void {
   if (to.highWaterMark === usual.highWaterMark) to.highWaterMark = from.highWaterMark ?? to.highWaterMark
 }
 
-/** Gives the server the listener's side of its methods. */
+/** Redirects the server's methods to the listener. */
 function hand(server: Served, listener: Server): void {
   const closeItself = server.close
   const close = (callback?: (error?: Error) => void): net.Server => {

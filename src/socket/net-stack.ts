@@ -15,9 +15,9 @@ const SHAPES = {
 } as const
 
 /**
- * @param call - what was called
+ * @param call - name of the called function, for the message
  * @returns the stack
- * @throws TypeError `ERR_INVALID_ARG_TYPE` if it is none
+ * @throws TypeError `ERR_INVALID_ARG_TYPE` if `host` is not a stack
  */
 export function checkStack(host: SocketHost, call: keyof typeof SHAPES): SocketHost {
   const runtime: unknown = typeof host === 'object' ? host?.runtime : undefined

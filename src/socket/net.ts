@@ -29,8 +29,8 @@ export type ConnectArguments =
   | [path: string, listener?: () => void]
 
 /**
- * A socket on a stack that connects at once, as `net.connect`.
- * @throws TypeError `ERR_INVALID_ARG_TYPE` if the first argument is no stack, and for wrong options as Node does
+ * Creates a socket on a stack and connects it, like `net.connect`.
+ * @throws TypeError `ERR_INVALID_ARG_TYPE` if the first argument is not a stack, and for invalid options as in Node
  */
 export function connect(host: SocketHost, ...args: ConnectArguments): Socket {
   checkStack(host, 'connect')
@@ -40,7 +40,7 @@ export function connect(host: SocketHost, ...args: ConnectArguments): Socket {
   return (socket.connect as (...all: readonly unknown[]) => Socket)(...args)
 }
 
-/** The same, by its other name. */
+/** Alias of `connect`. */
 export const createConnection = connect
 
 /** A server on a stack, as `net.createServer`. @throws TypeError as {@link connect} */
@@ -71,7 +71,7 @@ export interface Net
 }
 
 /**
- * The module for one stack. Its `Socket` and `Server` are classes to be extended, and to be called without `new`, as Node's.
+ * Returns the module for one stack. Like Node's, its `Socket` and `Server` can be extended and called without `new`.
  * @throws TypeError as {@link connect}
  */
 export function netOn(host: SocketHost): Net {

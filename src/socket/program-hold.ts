@@ -4,15 +4,15 @@
  */
 import type { Keepalive } from '../streams/runtime.ts'
 
-/** As long as a timer may be. */
+/** The longest possible timer, in ms. */
 const FOREVER_MS = 2 ** 31 - 1
-/** Between two looks at what a program that has ended has still to deliver. */
+/** Interval between checks for undelivered data after the program has ended, in ms. */
 const DELIVERY_MS = 5
 
 export class ProgramHold {
-  /** For sockets that say themselves when they wait: `net`, `dgram`, remote procedure calls. */
+  /** Keepalive for sockets that report themselves when they are waiting: `net`, `dgram` and RPC. */
   readonly sockets: Keepalive = { ref: () => this.count(1, 0), unref: () => this.count(-1, 0) }
-  /** For streams that a program opened below them. */
+  /** Keepalive for lower-level streams that a program opened directly. */
   readonly streams: Keepalive = { ref: () => this.count(0, 1), unref: () => this.count(0, -1) }
   private openSockets = 0
   private openStreams = 0
@@ -22,8 +22,8 @@ export class ProgramHold {
   private readonly onChange: ((holds: boolean) => void) | null
 
   /**
-   * @param onChange - holds the program in a way of its own; by default a timer does
-   * @param may - false for a stack that never keeps the program running, as a simulated one
+   * @param onChange - custom way to keep the process alive; a timer is used by default
+   * @param may - false for a stack that never keeps the process alive, such as a simulated one
    */
   constructor(onChange: ((holds: boolean) => void) | null = null, may = true) {
     this.onChange = onChange
@@ -36,7 +36,7 @@ export class ProgramHold {
     this.apply()
   }
 
-  /** Whether open streams count. They do at first; sockets do in any case. */
+  /** Sets whether open streams keep the process alive. They do initially; sockets always do. */
   countStreams(on: boolean): void {
     this.streamsCount = on
     this.apply()
@@ -53,7 +53,7 @@ export class ProgramHold {
     this.onChange?.(holds)
   }
 
-  /** The stack is closed: of it there is nothing to wait for. */
+  /** Releases the hold permanently, because the stack is closed. */
   end(): void {
     this.ended = true
     this.apply()
@@ -62,20 +62,20 @@ export class ProgramHold {
 
 const deliveries = new Set<() => boolean>()
 
-/** Node's event loop is empty: the program would end now. */
+/** Called when Node's event loop is empty and the process would exit. */
 function beforeExit(): void {
   for (const isDelivering of deliveries)
     if (isDelivering()) {
-      // When it is over the loop is empty again, and Node asks again.
+      // After this timer the loop is empty again, and Node emits `beforeExit` again.
       setTimeout(() => {}, DELIVERY_MS)
       return
     }
 }
 
 /**
- * A program's end waits for what its closed connections have still to deliver: there is no kernel that would go on with it.
- * @param isDelivering - asked when the program would end, every few milliseconds; must come to an end by itself
- * @returns forgets it
+ * Delays the process's exit until closed connections have delivered their data, since no kernel will do so afterwards.
+ * @param isDelivering - polled every few milliseconds when the process would exit; must eventually return false
+ * @returns a function that removes the check
  */
 export function deliverBeforeExit(isDelivering: () => boolean): () => void {
   if (deliveries.size === 0) process.on('beforeExit', beforeExit)

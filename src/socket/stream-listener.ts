@@ -14,16 +14,16 @@ export interface StreamSocket extends Duplex {
 
 export interface ListenOptions {
   readonly port: number
-  /** One of the node's addresses; all of both families by default. */
+  /** Local address to listen on. Default: all of the node's addresses, in both families. */
   readonly address?: string
 }
 
-/** Where a node listens for connections; each is a socket as `node:net` has them, half-open after the peer's end. */
+/** A node's listener. Each connection is a `node:net`-style socket that stays half-open after the peer's FIN. */
 export interface StreamListener {
   readonly address: string
   readonly port: number
   onConnection: ((socket: StreamSocket) => void) | null
-  /** Stops listening; connections that were handed over go on. */
+  /** Stops listening. Accepted connections stay open. */
   close(): void
 }
 

@@ -49,29 +49,30 @@ const PROGRAM: Holder = { holderName: 'a program that took it with getmsg' }
 export class TcpConnection implements Program {
   /** For plumbing: modules may be pushed on it while it lives. */
   readonly stream: Stream
-  /** Bytes of data taken by {@link getmsg} and {@link fill}. */
+  /** Bytes read through {@link getmsg} and {@link fill}. */
   bytesRead = 0
-  /** Bytes of data taken over by {@link putmsg}, {@link write} and {@link sendOwned}. */
+  /** Bytes accepted by {@link putmsg}, {@link write} and {@link sendOwned}. */
   bytesWritten = 0
-  /** The peer's data ended, and all of it was taken. */
+  /** Whether the peer's data has ended and all of it was read. */
   ended = false
   /** Called once, when the handshake of {@link connect} is complete. */
   onConnect: (() => void) | null = null
-  /** Called when a write that was refused, or taken in part, may go on. */
+  /** Called when a refused or partial write can continue. */
   onWritable: (() => void) | null = null
-  /** Called once, when the peer's data ended in order and all of it was taken. This side may go on sending. */
+  /** Called once, when the peer has closed its side and all its data was read. This side may keep sending. */
   onEnd: (() => void) | null = null
   /**
-   * Called once when it is over, after the data that came before was taken, and not after {@link close} or {@link abort}. `error` is
-   * null for `done`, else what a program would have seen (`ERR_CONN_RESET`, `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, …). The stream is still to be closed.
+   * Called once when the connection has ended and all earlier data was read, but not after {@link close} or
+   * {@link abort}. `error` is null for `done`; otherwise it is the error a program would see (`ERR_CONN_RESET`,
+   * `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, …). The stream must still be closed.
    */
   onClosed: ((reason: CloseReason, error: StackError | null) => void) | null = null
   /** Called when the peer announces urgent data (RFC 6093): {@link urgentAhead} says where it ends. */
   onUrgent: (() => void) | null = null
   /**
-   * Called when something goes wrong that does not end the connection (RFC 9293 §3.9.1.8), once until the peer acknowledges
-   * something: `ERR_TIMED_OUT` when what was sent was not acknowledged for several timeouts (`r1Retries`), `ERR_HOST_UNREACHABLE` and
-   * the like when ICMP says so. Not with the setting `troubleReports` off.
+   * Called for a soft error (RFC 9293 §3.9.1.8), at most once until the peer acknowledges more data: `ERR_TIMED_OUT`
+   * after several retransmission timeouts (`r1Retries`), or `ERR_HOST_UNREACHABLE` and similar from ICMP. Not called if
+   * the setting `troubleReports` is off.
    */
   onTrouble: ((error: StackError, code: number) => void) | null = null
   private dataCallback: (() => void) | null = null
@@ -96,7 +97,7 @@ export class TcpConnection implements Program {
     return new TcpConnection(openTcp(runtime, { options: { connect: options } }))
   }
 
-  /** For `TcpListener`. @param driver - of its stream, with a connection that waits */
+  /** For `TcpListener`. @param driver - the driver of the listener's stream, which has a pending connection */
   static accepted(runtime: Runtime, driver: AnyDriver, options: OpenOptions): TcpConnection {
     return new TcpConnection(Stream.open(runtime, driver, options))
   }
@@ -107,8 +108,8 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * This side's name; of family 4 for IPv4, also where the listener takes both families (node:net shows it v4-mapped there:
-   * compare with the listener's `local.family`).
+   * The local address and port. IPv4 connections have family 4 even on a dual-stack listener, where node:net shows them
+   * v4-mapped; compare with the listener's `local.family`.
    */
   get local(): SocketName {
     return this.connection.local
@@ -118,12 +119,15 @@ export class TcpConnection implements Program {
     return this.connection.remote
   }
 
-  /** Why it ended, known before {@link onClosed} is called, which waits until the data in front was read; null while it lives. */
+  /**
+   * Why the connection ended; null while it is open. Set before {@link onClosed}, which waits until earlier data was
+   * read.
+   */
   get closeReason(): CloseReason | null {
     return this.connection.reason
   }
 
-  /** Called when data waits and none did when it was last called, or when the callback is set: take all of it, or pause. */
+  /** Called when data becomes available (edge-triggered), or when this callback is set. Read all of it, or pause. */
   set onReadable(callback: (() => void) | null) {
     this.dataCallback = callback
     if (callback !== null && this.stream.top.first !== null) qenable(this.stream.top)
@@ -153,8 +157,8 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * Copies data that waits into the caller's memory; the rest stays.
-   * @returns bytes copied; 0 if none wait
+   * Copies received data into the caller's memory. The rest stays queued.
+   * @returns bytes copied; 0 if none are available
    */
   fill(into: Uint8Array, offset: number, length: number): number {
     let done = 0
@@ -183,10 +187,11 @@ export class TcpConnection implements Program {
   // ---- writing
 
   /**
-   * Sends a message, without a copy. Its blocks stay in use until the peer has acknowledged them.
-   * @param mp - a chain of M_DATA; consumed if the answer is true, still the caller's if it is false: wait for {@link onWritable}
-   * @throws StackError if this direction was shut down or the connection is over; `mp` is freed then. TypeError `ERR_INVALID_ARG_TYPE` for
-   * what is no message
+   * Sends a message without copying. Its blocks stay in use until the peer has acknowledged them.
+   * @param mp - an M_DATA chain; consumed if the result is true. If false, the caller keeps it and waits for
+   * {@link onWritable}
+   * @throws StackError if sending was shut down or the connection has ended; `mp` is freed then. TypeError
+   * `ERR_INVALID_ARG_TYPE` if `mp` is not a message
    */
   putmsg(mp: Mblk): boolean {
     checkMessage(mp)
@@ -228,11 +233,13 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * Sends the caller's memory as it lies, without a copy.
-   * @param bytes - not to be changed until `onReleased` was called
-   * @param onReleased - called once, when the peer has acknowledged them or the connection is over; not if the answer is false. It must not throw
+   * Sends the caller's memory without copying it.
+   * @param bytes - must not change until `onReleased` is called
+   * @param onReleased - called once, when the peer has acknowledged the bytes or the connection has ended, unless the
+   * result is false. Must not throw
    * @returns false if there is no room: wait for {@link onWritable}
-   * @throws StackError as {@link putmsg}; `onReleased` was called then. TypeError `ERR_INVALID_ARG_TYPE`, at once
+   * @throws StackError as {@link putmsg}; `onReleased` has been called then. TypeError `ERR_INVALID_ARG_TYPE`,
+   * immediately
    */
   sendOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): boolean {
     checkOwned(bytes, onReleased)
@@ -245,21 +252,22 @@ export class TcpConnection implements Program {
   }
 
   /**
-   * Writes bytes of which the last one ends urgent data (RFC 6093; RFC 9293 MUST-30): all that is in front of it is announced
-   * as urgent. Nothing overtakes anything. If not all is taken, the rest is the caller's to write so again.
-   * @returns bytes taken; @throws StackError as {@link putmsg}
+   * Writes bytes and marks everything up to the last one as urgent (RFC 6093; RFC 9293 MUST-30). Urgent data stays in
+   * order. After a partial write, write the rest with this method too.
+   * @returns bytes accepted
+   * @throws StackError as {@link putmsg}
    */
   writeUrgent(bytes: Uint8Array): number {
     const { stream } = this
     const done = this.write(bytes)
     if (done === 0) return 0
     const mp = makePrimitive(stream.runtime.arena, URGENT_REQ)
-    // Urgency is a hint: without a block for it the data goes as any other.
+    // Urgency is only a hint: if no block is left for it, the data is sent as ordinary data.
     if (mp !== null) putnext(stream.top.other, mp)
     return done
   }
 
-  /** Why nothing can be written; null if it can. */
+  /** The error that a write would get; null if writing is possible. */
   private get refusal(): StackError | null {
     const { stream, connection } = this
     if (stream.isClosed) return new StackError('ERR_STREAM_CLOSED', 'the connection was closed')
@@ -286,14 +294,14 @@ export class TcpConnection implements Program {
   // ---- the end
 
   /**
-   * Gives the connection up: what was written still goes out, then a FIN; a peer whose data was not read gets a reset
-   * (RFC 2525 §2.17). No callback follows. Twice is harmless.
+   * Closes the connection: sends the remaining data, then a FIN. If received data is unread, the peer gets a reset (RFC
+   * 2525 §2.17). No callbacks follow. Idempotent.
    */
   close(): void {
     this.stream.close()
   }
 
-  /** Resets it, and closes. */
+  /** Resets and closes the connection. */
   abort(): void {
     if (this.stream.isClosed) return
     this.stream.release()
@@ -311,7 +319,10 @@ export class TcpConnection implements Program {
     return this.connection.settings
   }
 
-  /** As Linux's TCP_INFO; null once it is over, and where it must be asked for: `stream.ioctl('tcp.info')` answers everywhere. */
+  /**
+   * Returns a snapshot like Linux's TCP_INFO. Null once the connection has ended, and over an IPC port;
+   * `stream.ioctl('tcp.info')` works everywhere.
+   */
   info(): TcpInfo | null {
     return this.connection.info()
   }
@@ -333,7 +344,7 @@ export class TcpConnection implements Program {
       }
       if (this.dataCallback === null) return
       this.dataCallback()
-      // It pauses.
+      // The program left data unread, so it is pausing.
       if (top.first?.type === M_DATA) return
     }
     top.wantsReader = true

@@ -1,4 +1,4 @@
-/** TCP without copies, as programs have it: one level below `net.Socket` and `net.Server`. */
+/** Zero-copy TCP for programs, one level below `net.Socket` and `net.Server`. */
 export type {
   TcpConnectOptions,
   TcpListenOptions,

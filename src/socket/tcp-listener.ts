@@ -1,4 +1,4 @@
-/** Where a program listens for TCP connections, and takes them from. */
+/** A listener from which a program accepts TCP connections. */
 import { StackError } from '../base/errors.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { AnyDriver } from '../streams/module.ts'
@@ -18,12 +18,12 @@ import { rethrow } from './uncaught.ts'
 export class TcpListener {
   readonly stream: Stream
   private readonly listening: ListeningEnd
-  /** One for all: accepting makes no object of its own. */
+  /** Options shared by all accepted connections, so that accepting allocates none. */
   private readonly acceptOptions: OpenOptions
   private waitingCallback: (() => void) | null = null
-  /** Called once where listening takes a while (see {@link isOpen}): it does now, or `error` says why it does not. */
+  /** Called once when an asynchronous listen completes (see {@link isOpen}), with `error` if it failed. */
   onOpen: ((error: StackError | null) => void) | null = null
-  /** Called once when it does not listen any more without having been closed: the stack is gone. */
+  /** Called once if the listener stops without having been closed, because the stack is gone. */
   onDown: ((error: StackError | null) => void) | null = null
 
   private constructor(stream: Stream) {
@@ -47,17 +47,19 @@ export class TcpListener {
     return new TcpListener(Stream.open(runtime, other.driver, { options: { listen } }))
   }
 
-  /** Whether it listens; at once on a stack of this process, after {@link onOpen} over a port to another. */
+  /**
+   * Whether the listener is open: immediately on a stack in this process, and after {@link onOpen} over an IPC port.
+   */
   get isOpen(): boolean {
     return this.listening.isOpen
   }
 
-  /** Where it listens; the port that was chosen, if 0 was asked for. */
+  /** The local address and port, including the chosen port if 0 was requested. */
   get local(): SocketName {
     return this.listening.local
   }
 
-  /** Called when connections wait and none did when it was last called: accept until null. */
+  /** Called when connections become available (edge-triggered). Accept until null. */
   set onConnection(callback: (() => void) | null) {
     this.waitingCallback = callback
     if (callback !== null) this.listening.notifyAgain()
@@ -89,8 +91,8 @@ export class TcpListener {
   }
 
   /**
-   * Takes a connection that is established, oldest first; null if none waits.
-   * @throws StackError what a module pushed by autopush refused with; the connection is closed then
+   * Returns the oldest established connection; null if there is none.
+   * @throws StackError if an autopushed module refuses the connection, which is then closed
    */
   accept(): TcpConnection | null {
     if (this.stream.isClosed || !this.listening.hasNext) return null
@@ -99,8 +101,8 @@ export class TcpListener {
   }
 
   /**
-   * Changes settings of what it answers from now on (SYN-ACKs, resets), and of the connections that come.
-   * @throws StackError `ERR_BAD_ARGUMENT`, and nothing has changed then
+   * Changes the settings for future replies (SYN-ACKs, resets) and future connections.
+   * @throws StackError `ERR_BAD_ARGUMENT`; nothing is changed then
    */
   set(settings: Partial<ConnectionSettings>): void {
     if (!this.stream.isClosed) this.listening.change(settings)

@@ -1,4 +1,4 @@
-/** Opens what lies below connections and listeners. */
+/** Opens the TCP stream for a connection or a listener. */
 import { StackError } from '../base/errors.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../streams/stream.ts'

@@ -8,7 +8,7 @@ import { M_ERROR, M_HANGUP } from './mblk/types.ts'
 const TEXT_BYTES_MAX = 200
 
 /**
- * An M_ERROR that carries a code and a text. The manual's one errno byte says less than a program wants to know.
+ * Creates an M_ERROR with a code and a text. The single errno byte of classic STREAMS says too little.
  * @returns null when no block is left
  */
 export function makeError(arena: Arena, code: ErrorCode, text: string): Mblk | null {

@@ -1,4 +1,4 @@
-/** Modules that threw and were taken off their streams: a mended version can go where they were. */
+/** Remembers modules that threw and were removed from their streams, so that a fixed version can take their place. */
 import type { AnyQueue } from './module.ts'
 
 type Stream = AnyQueue['stream']
@@ -13,7 +13,7 @@ export function fallenOn(stream: Stream): readonly AnyQueue[] {
   return fallen.get(stream) ?? NONE
 }
 
-/** @param read - of an instance that has just been taken off */
+/** @param read - read queue of the instance that was just removed */
 export function noteFallen(read: AnyQueue): void {
   fallen.set(read.stream, [...fallenOn(read.stream), read].slice(-FALLEN_MAX))
 }

@@ -1,8 +1,8 @@
-/** One instance of a module: what it was opened with, and its end. */
+/** A module instance's open options, and its closing. */
 import type { AnyQueue } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq } from './queue.ts'
 
-/** So that a new version can be opened with the same. Few instances have any. */
+/** Open options by instance, kept so that a new version can be opened with them. Few instances have any. */
 const optionsOf = new WeakMap<AnyQueue, unknown>()
 
 const isRecord = (value: unknown): value is object =>
@@ -13,7 +13,7 @@ export function openedWith(read: AnyQueue): unknown {
   return optionsOf.get(read)
 }
 
-/** Notes options of an instance; those that it had already stay, unless they are among these. */
+/** Merges `options` into the instance's recorded options. */
 export function noteOptions(read: AnyQueue, options: unknown): void {
   if (options === undefined) return
   const before = optionsOf.get(read)
@@ -29,13 +29,13 @@ export function closeModule(read: AnyQueue): void {
   }
 }
 
-/** Closes a successor that is not to take over. */
+/** Closes a successor that will not take over. */
 export function dismiss(read: AnyQueue): void {
   closeModule(read)
   retire(read)
 }
 
-/** Takes a pair out of service for good and frees what waits on it. */
+/** Permanently retires a queue pair, and frees its queued messages. */
 export function retire(read: AnyQueue): void {
   retireQueue(read)
   retireQueue(read.other)

@@ -17,7 +17,7 @@ import { qreply } from './putnext.ts'
 /** Request number (4 bytes), length of the command (1 byte). */
 const IOC_HEADER_BYTES = 5
 const COMMAND_BYTES_MAX = 64
-/** JSON text of an argument or an answer, in bytes. */
+/** Maximum size of the JSON text of an argument or an answer, in bytes. */
 export const IOC_ARGUMENT_BYTES_MAX = 1024 * 1024
 
 const encoder = new TextEncoder()
@@ -50,7 +50,7 @@ export function makeIoctl(arena: Arena, id: number, command: string, argument: u
   return mp
 }
 
-/** Reads an M_IOCTL, M_IOCACK or M_IOCNAK; an argument that is no JSON is `undefined`. */
+/** Reads an M_IOCTL, M_IOCACK or M_IOCNAK. An argument that is not JSON becomes `undefined`. */
 export function readIoctl(mp: BorrowedMblk): Ioctl {
   const { bytes, rptr } = mp
   const id = i32(bytes, rptr) >>> 0
@@ -94,7 +94,10 @@ export function ackIoctl(q: AnyQueue, mp: Mblk, answer?: unknown): void {
   qreply(q, mp)
 }
 
-/** Refuses a request, in silence when there is no block to say why: an answer has to come. @param mp - consumed: the M_IOCTL */
+/**
+ * Refuses a request. An answer must be sent, so the reason is omitted if no block is left for it.
+ * @param mp - consumed: the M_IOCTL
+ */
 export function nakIoctl(q: AnyQueue, mp: Mblk, error: StackError): void {
   try {
     setArgument(mp.dblk.arena, mp, { code: error.code, message: error.message, hint: error.hint })

@@ -14,16 +14,16 @@ import { M_CTL } from './mblk/types.ts'
 export const CTL_LINK_QUERY = 1
 export const CTL_LINK_INFO = 2
 
-/** The link finishes checksums (`OFFLOAD_CSUM_NEEDED`) of what is sent. */
+/** The link completes the checksums of outgoing packets (`OFFLOAD_CSUM_NEEDED`). */
 export const LINK_CSUM = 0x01
-/** The link takes TCP super-segments over IPv4, over IPv6. */
+/** The link accepts TCP super-segments over IPv4 and IPv6, respectively. */
 export const LINK_TSO4 = 0x02
 export const LINK_TSO6 = 0x04
-/** The link takes UDP super-datagrams, both families. */
+/** The link accepts UDP super-datagrams, in both families. */
 export const LINK_USO = 0x08
-/** The far end checks nothing: this link cannot corrupt (both ends in one process). */
+/** The link cannot corrupt data (both ends are in one process), so the far end verifies no checksums. */
 export const LINK_TRUSTED = 0x10
-/** The link carries Ethernet frames, not packets: the module "ether" makes them, and clears this. */
+/** The link carries Ethernet frames, not packets. The module "ether" does the framing, and clears this bit. */
 export const LINK_FRAMES = 0x20
 
 export interface LinkInfo {

@@ -1,10 +1,10 @@
-/** Stacks in one virtual time: it stands still until this moves it, from one deadline to the next. */
+/** Runs stacks in one virtual time, which advances only on request, from one deadline to the next. */
 import { Prng } from '../base/prng.ts'
 import { type Duration, ManualClock } from '../base/time.ts'
 import type { Arena } from './mblk/arena.ts'
 import { Runtime, type StackEvent } from './runtime.ts'
 
-/** Turns at one moment after which something is taken to run in circles. */
+/** Maximum turns at one instant before a livelock is assumed. */
 const TURNS_MAX = 100_000
 
 export class Lockstep {
@@ -18,7 +18,7 @@ export class Lockstep {
     this.clock = new ManualClock(startUs)
   }
 
-  /** One more stack. @param seed - of all that is random in it */
+  /** Adds a stack. @param seed - seed for all its randomness */
   add(seed: number, onEvent: (event: StackEvent) => void = () => {}, arena: Arena = this.arena): Runtime {
     const random = new Prng(seed)
     const runtime = new Runtime({ arena, clock: this.clock, random, identity: random, onEvent })
@@ -26,13 +26,13 @@ export class Lockstep {
     return runtime
   }
 
-  /** Runs the stacks by turns until nothing is left to do at this moment. @throws Error if that does not come */
+  /** Runs the stacks in turn until all are idle at this instant. @throws Error if they never become idle */
   settle(): void {
     for (let left = TURNS_MAX; left > 0; left--) if (!this.turn()) return
     throw new Error(`the stacks do not come to rest at ${this.clock.now()} us`)
   }
 
-  /** @returns whether work is left; an earlier stack may have got some from a later one */
+  /** @returns whether work is left; a later stack may have given an earlier one more */
   private turn(): boolean {
     const { runtimes } = this
     let more = false
@@ -61,7 +61,7 @@ export class Lockstep {
     this.moveTo(end)
   }
 
-  /** Goes there at once, and does what is due there. */
+  /** Jumps to `at`, and runs the work that is due then. */
   moveTo(at: number): void {
     this.clock.advance(Math.max(0, at - this.clock.now()) as Duration)
     this.settle()
@@ -76,7 +76,7 @@ export class Lockstep {
     this.settle()
   }
 
-  /** Closes everything. @throws AssertionError unless every block came home */
+  /** Closes everything. @throws AssertionError if any block was leaked */
   finish(): void {
     this.close()
     for (const { arena } of this.runtimes) arena.assertWhole()

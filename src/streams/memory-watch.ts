@@ -5,18 +5,18 @@
 import type { Arena } from './mblk/arena.ts'
 
 const LOOK_EVERY_US = 1_000_000
-/** Full for this long is no burst. */
+/** How long memory must stay full to not count as a burst, in µs. */
 const BURST_US = 5_000_000
-/** Between two reports. */
+/** Minimum interval between reports, in µs. */
 const QUIET_US = 60_000_000
-/** Per cent, from which on programs get no more memory, see {@link Arena.spares}. */
+/** Usage in percent from which programs get no more memory; see {@link Arena.spares}. */
 const FULL = 87
 
 export class MemoryWatch {
-  /** When to look again. */
+  /** Time of the next check. */
   lookAt = 0
   private readonly arena: Arena
-  /** Since when it has been full at every look; null if it was not at the last. */
+  /** Since when memory has been full at every check; null if it was not full at the last one. */
   private fullSince: number | null = null
   private quietUntil = 0
 

@@ -5,10 +5,10 @@ import type { Counters } from '../base/counters.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import type { Queue } from './queue.ts'
 
-/** Takes one message: passes it on, queues it, or frees it. Never waits. @see put(9E) */
+/** Handles one message: passes it on, queues it, or frees it. Never blocks. @see put(9E) */
 export type PutProcedure<S> = (q: Queue<S>, mp: Mblk) => void
 
-/** Works off what was queued, until the queue is empty or the next one is full. @see srv(9E) */
+/** Processes queued messages until the queue is empty or the next one is full. @see srv(9E) */
 export type ServiceProcedure<S> = (q: Queue<S>) => void
 
 /** The procedures of one direction. */
@@ -21,16 +21,16 @@ export interface Side<S> {
 export interface ModuleInfo<S = unknown> {
   /** Lower-case name, at most 32 characters; unique in a registry. */
   readonly name: string
-  /** Bytes on a queue from which the one before it must wait. */
+  /** High-water mark: queued bytes at which the preceding queue must wait. */
   readonly hiwat: number
-  /** Bytes on a queue below which the one before it may go on. */
+  /** Low-water mark: queued bytes below which the preceding queue may resume. */
   readonly lowat: number
   /**
    * Called before the first message, with the read queue.
    * @param options - from the configuration or the command line, unchecked
-   * @param former - where this is a new version that takes the place of a running one: what that one's `handOver` returned
+   * @param former - when replacing a running version: the result of that version's `handOver`
    * @returns the state of this instance, `q.state` of both queues
-   * @throws StackError `ERR_BAD_CONFIG` to refuse the options; the stream is left as it was
+   * @throws StackError `ERR_BAD_CONFIG` to refuse the options; the stream is left unchanged
    */
   open(q: Queue<S>, options?: unknown, former?: unknown): S
   /**
@@ -42,15 +42,17 @@ export interface ModuleInfo<S = unknown> {
   close(q: Queue<S>): void
   readonly read: Side<S>
   readonly write: Side<S>
-  /** Counters for people and metrics, by name. */
+  /** Returns counters by name, for display and metrics. */
   counters?(state: S): Readonly<Counters>
   /** Changes settings of a live instance. Throws `ERR_BAD_CONFIG` and changes nothing if they are wrong. */
   configure?(q: Queue<S>, options: unknown): void
-  /** Settings and state for people, as a JSON value. */
+  /** Returns settings and state as a JSON value, for display. */
   describe?(state: S): unknown
 }
 
-/** The bottom end of a stream: its write side takes what comes down, its read side is where messages begin. */
+/**
+ * The bottom end of a stream: its write side receives downstream messages, and its read side originates upstream ones.
+ */
 export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly driver: true
   /** The name of a stream that was opened without one; called on demand. */
@@ -75,7 +77,10 @@ export interface LowerInfo<L> {
   link(upper: AnyQueue, q: Queue<L>, options?: unknown): L
   /** The stream is about to be unlinked; frees what the state holds. */
   unlink(q: Queue<L>): void
-  /** The link is complete, or a module was pushed on or popped off the linked stream: time to ask for its link info. */
+  /**
+   * Called when the link is complete, or a module was pushed on or popped off the linked stream. Request its link info
+   * here.
+   */
   changed?(q: Queue<L>): void
 }
 

@@ -17,7 +17,7 @@ import { type Head, headInfo } from './stream-head.ts'
 
 export { retire } from './instance.ts'
 
-/** Modules on one stream. */
+/** Maximum modules per stream. */
 export const MODULES_MAX = 24
 const NAME_SEPARATOR = '#'
 const TAKEN_OFF =
@@ -63,12 +63,12 @@ export abstract class Plumbing {
     }
   }
 
-  /** The queues know a whole {@link Stream}, the only class that extends this one. */
+  /** This object as a {@link Stream}, the only subclass. Queues refer to it by that type. */
   private get self(): Stream {
     return this as unknown as Stream
   }
 
-  /** For people and for plumbing commands. */
+  /** The stream's name, for display and for plumbing commands. */
   get name(): string {
     if (this.givenName !== null) return this.givenName
     const { info, state } = this.bottom
@@ -76,7 +76,7 @@ export abstract class Plumbing {
     return streamName === undefined || state === undefined ? info.name : streamName.call(info, state)
   }
 
-  /** Whether it was opened with a name of its own, as links and services are, and not one of many that come and go. */
+  /** Whether the stream was opened with its own name, as links and services are, unlike short-lived connections. */
   get isNamed(): boolean {
     return this.givenName !== null
   }
@@ -113,8 +113,8 @@ export abstract class Plumbing {
   }
 
   /**
-   * Puts a module right below `above`, a read queue of this stream; messages go on flowing.
-   * @throws StackError what the module's `open` throws; the stream is unchanged then
+   * Inserts a module directly below `above`, a read queue of this stream, while messages keep flowing.
+   * @throws StackError if the module's `open` throws; the stream is unchanged then
    */
   insert(module: string | AnyModule, options: unknown, above: AnyQueue): void {
     this.mustBeOpen()
@@ -130,7 +130,7 @@ export abstract class Plumbing {
       )
     }
     const read = makePair<unknown>(this.self, info, undefined)
-    // The new pair leads somewhere before it is led to, so that `open` may send (qprocson of the manual).
+    // Set the new pair's outgoing links before its incoming ones, so that `open` may send (qprocson in STREAMS).
     read.next = above
     read.other.next = above.other.next
     try {
@@ -154,10 +154,10 @@ export abstract class Plumbing {
   }
 
   /**
-   * Opens another version of a module for the place of an instance, with the options that this one has. Nothing changes
-   * before {@link takeOver}.
-   * @param old - the read queue of the instance; one that threw has nothing to hand over
-   * @throws StackError what `open` throws
+   * Opens a new version of a module to replace an instance, with that instance's options. Nothing changes until
+   * {@link takeOver}.
+   * @param old - the instance's read queue; an instance that threw has no state to hand over
+   * @throws StackError if `open` throws
    */
   openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
     this.drain(old)
@@ -239,12 +239,12 @@ export abstract class Plumbing {
     for (const q of [read, read.other]) {
       for (let mp = q.first; mp !== null; mp = mp.next) this.runtime.counters['messages-flushed-by-pop']++
       flushq(q, FLUSHALL)
-      // A queue that waited for the one that went has to look again.
+      // Wake a queue that was waiting for the removed one.
       if (q.back !== null) qenable(q.back)
     }
   }
 
-  /** Joins two instances, given by their read queues, and works flow control's short cuts out again. */
+  /** Joins two instances, given by their read queues, and recomputes the flow control shortcuts. */
   private join(below: AnyQueue, above: AnyQueue): void {
     below.next = above
     above.other.next = below.other
@@ -276,7 +276,7 @@ export abstract class Plumbing {
       'stream.module-fault',
       `${q.holderName}${isTakenOff ? ` ${TAKEN_OFF}` : ''}: ${error instanceof Error ? (error.stack ?? text) : text}`,
     )
-    // Telling the queue that just failed would make it fail again.
+    // Do not notify the queue that just failed: it would fail again.
     if (q.removed || this.closed || read === this.top) return
     const above = read.next!
     if (isTakenOff) {
@@ -320,8 +320,8 @@ export abstract class Plumbing {
     this.links ??= new Map()
     this.links.set(id, { lower, queue: q })
     info.changed?.(q)
-    // Messages that waited at the head belong to the multiplexor now.
-    // The multiplexor may queue them again, so only as many as there are now.
+    // Messages queued at the head now belong to the multiplexor. It may queue them again, so pass on only the current
+    // number.
     for (let left = q.zero.messages; left > 0 && q.first !== null; left--) put(q, getq(q)!)
     return id
   }
@@ -345,7 +345,7 @@ export abstract class Plumbing {
     return new Map([...this.links].map(([id, link]) => [id, link.lower.self]))
   }
 
-  /** Gives the head's queue pair the procedures of a multiplexor's lower side, or its own back. */
+  /** Gives the head's queue pair the procedures of a multiplexor's lower side, or restores its own. */
   private become(info: LowerInfo<unknown> | null): void {
     const q = this.top as AnyQueue
     if (info === null) {
@@ -365,7 +365,7 @@ export abstract class Plumbing {
     this.shortCuts()
   }
 
-  /** Why nothing can be asked of this stream. */
+  /** Returns the error that explains why this stream is unusable. */
   protected downError(): StackError {
     if (this.head.error !== null) return this.head.error
     if (this.closed) return new StackError('ERR_STREAM_CLOSED', `stream ${this.name} is closed`)
@@ -384,7 +384,7 @@ function setState(read: AnyQueue, state: unknown): void {
   read.other.state = state
 }
 
-/** Works out `forward` and `back` of every queue from one end of a stream on. */
+/** Computes `forward` and `back` for every queue, starting from one end of a stream. */
 function shortCutsFrom(start: AnyQueue): void {
   let back: AnyQueue | null = null
   let first = start

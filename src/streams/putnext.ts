@@ -1,12 +1,12 @@
 /**
- * Handing messages on: putnext(9F), qreply(9F), put(9F). A module that throws is caught here, at the hop that
- * called it: its stream is mended and everything else goes on.
+ * Passing messages on: putnext(9F), qreply(9F), put(9F). An exception from a module is caught here, at the hop that
+ * called it. Its stream is repaired, and everything else keeps running.
  */
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import type { AnyQueue } from './module.ts'
 
-/** Calls deep, of `putnext` inside `putnext`, before the run queue takes over: two streams of 24 modules each. */
+/** Maximum nesting of `putnext` calls before the run queue takes over. Enough for two streams of 24 modules each. */
 export const DEPTH_MAX = 96
 
 let depth = 0
@@ -37,7 +37,10 @@ export function put(q: AnyQueue, mp: Mblk): void {
   deliver(q, mp)
 }
 
-/** Calls a put procedure at once, whatever waits before it. Only {@link put} and the run queue do. @param mp - consumed */
+/**
+ * Calls a put procedure immediately, ahead of any deferred messages. Only for {@link put} and the run queue.
+ * @param mp - consumed
+ */
 export function deliver(q: AnyQueue, mp: Mblk): void {
   mp.at = q
   depth++

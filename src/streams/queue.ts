@@ -12,9 +12,9 @@ import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './modu
 import type { RunLevel, Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
 
-/** Highest band number; the manual allows 255, and a band costs a record only when it is used. */
+/** Highest band number: 255, as in STREAMS. A band's record is allocated only when it is used. */
 export const BAND_MAX = 255
-/** Messages on a queue, of whatever size, from which it counts as full. */
+/** Number of messages at which a queue is full, whatever their size. */
 export const QUEUE_MESSAGES_MAX = 4_096
 
 /** Flow control of one priority band. @see qband(9S) */
@@ -29,8 +29,9 @@ export interface Band {
 }
 
 /**
- * One direction of a module instance; it is its own record of band 0, since every stream has four of them and a connection
- * is a stream. @see queue(9S)
+ * One direction of a module instance. The queue itself is the record of band 0, to save memory: every connection is a
+ * stream, and every stream has four queues.
+ * @see queue(9S)
  */
 export class Queue<S = unknown> implements Holder, Band {
   readonly stream: Stream
@@ -39,7 +40,7 @@ export class Queue<S = unknown> implements Holder, Band {
   info: AnyModule
   put: PutProcedure<S>
   service: ServiceProcedure<S> | null
-  /** The instance's own; both queues of a pair have the same. */
+  /** The module instance's state, shared by both queues of the pair. */
   state: S
   /** Where `putnext` leads; null at the end of the stream. */
   next: AnyQueue | null = null
@@ -49,7 +50,7 @@ export class Queue<S = unknown> implements Holder, Band {
   last: Mblk | null = null
   /** Bands 1 and up, by number; null until one is used. */
   bands: (Band | undefined)[] | null = null
-  /** Bytes of band 0. */
+  /** Bytes queued in band 0. */
   count = 0
   messages = 0
   hiwat: number
@@ -58,17 +59,17 @@ export class Queue<S = unknown> implements Holder, Band {
   wantsWriter = false
   /** The level of the run queue at which its service procedure runs. */
   level: RunLevel
-  /** On the run queue. */
+  /** Whether the queue is on the run queue. */
   enabled = false
   runNext: AnyQueue | null = null
   /** `getq` found nothing: the next `putq` enables the service procedure. */
   wantsReader = true
-  /** `noenable(9F)`: only high-priority messages enable. */
+  /** Set by `noenable(9F)`: only high-priority messages enable the service procedure. */
   quiet = false
   /** Messages that arrived too deep in the call chain; the run queue hands them over in order. */
   deferredFirst: Mblk | null = null
   deferredLast: Mblk | null = null
-  /** No longer part of a stream. */
+  /** Whether the queue has been removed from its stream. */
   removed = false
   /** The nearest queue, from here on downstream, that has a service procedure or ends the stream. */
   forward: AnyQueue
@@ -135,7 +136,7 @@ export function bandOf(q: AnyQueue, band: number): Band {
   return q.bands[band]!
 }
 
-/** High-priority messages count with band 0, as in the manual, but are never refused. */
+/** Returns a message's band. High-priority messages count towards band 0, as in STREAMS, but are never refused. */
 const bandFor = (q: AnyQueue, mp: Mblk): Band =>
   mp.band === 0 || isHighPriority(mp) ? q : bandOf(q, mp.band)
 
@@ -143,7 +144,7 @@ const bandFor = (q: AnyQueue, mp: Mblk): Band =>
 const rank = (mp: Mblk): number => (mp.type >= QPCTL ? BAND_MAX + 1 : mp.band)
 
 /**
- * Queues a message behind those of its rank, and enables the service procedure if it waits for one.
+ * Queues a message after those of its priority, and enables the service procedure if that is waiting for a message.
  * @param mp - consumed
  * @see putq(9F)
  */
@@ -162,8 +163,8 @@ export function putq(q: AnyQueue, mp: Mblk): void {
 }
 
 /**
- * Puts a message back in front of those of its rank. The service procedure is not enabled, save by a high-priority
- * message: back-enabling does that, when there is room.
+ * Puts a message back before those of its priority. Only a high-priority message enables the service procedure;
+ * otherwise back-enabling does, once there is room.
  * @param mp - consumed
  * @see putbq(9F)
  */
@@ -243,7 +244,7 @@ export const FLUSHDATA = 0
 export const FLUSHALL = 1
 
 /**
- * Frees messages on a queue: those of data (`FLUSHDATA`: M_DATA, M_PROTO, M_PCPROTO as the manual has it), or all.
+ * Frees a queue's data messages (`FLUSHDATA`: M_DATA, M_PROTO and M_PCPROTO, as in STREAMS), or all its messages.
  * @param band - only this band, -1 for all bands
  * @see flushq(9F), flushband(9F)
  */
@@ -289,7 +290,7 @@ export function enableok(q: AnyQueue): void {
   q.quiet = false
 }
 
-/** The queue counts as full, whatever waits on it, until {@link releaseq}: for a module that keeps elsewhere what it took. */
+/** Marks the queue as full until {@link releaseq}, whatever is on it. For a module that buffers messages elsewhere. */
 export function holdq(q: AnyQueue): void {
   q.full = true
 }

@@ -1,4 +1,7 @@
-/** Modules and drivers by name, and what is pushed by itself when a driver opens: fmodsw, cdevsw and autopush(8). */
+/**
+ * Modules and drivers by name, and the modules pushed automatically when a driver opens: fmodsw, cdevsw and
+ * autopush(8).
+ */
 import { StackError } from '../base/errors.ts'
 import type { AnyModule } from './module.ts'
 
@@ -43,7 +46,7 @@ export class Registry {
     return this.modules.has(name)
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, naming what there is */
+  /** @throws StackError `ERR_NOT_FOUND`, listing the registered modules */
   find(name: string): AnyModule {
     const info = this.modules.get(name)
     if (info !== undefined) return info

@@ -16,7 +16,7 @@ import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
 
-/** Something worth telling a person, with its values. */
+/** An event for the log, with its values. */
 export interface StackEvent {
   readonly at: Instant
   readonly level: 'info' | 'warn' | 'error'
@@ -25,7 +25,7 @@ export interface StackEvent {
   readonly text: string
 }
 
-/** Microseconds that this process has had of processors, since it began. */
+/** CPU time that this process has used since it started, in µs. */
 export interface ProcessorUsage {
   readonly user: number
   readonly system: number
@@ -33,9 +33,9 @@ export interface ProcessorUsage {
 
 /** Keeps the program running while it waits for something from a stack, as a Node handle does. */
 export interface Keepalive {
-  /** One more reason to go on. */
+  /** Adds a reference that keeps the process alive. */
   ref(): void
-  /** One reason fewer. */
+  /** Removes a reference. */
   unref(): void
 }
 
@@ -68,9 +68,12 @@ export class Runtime {
    * the same seed, has a different identity.
    */
   readonly identity: Random
-  /** The time of day in milliseconds since 1970, UTC. It may jump: only for what people or certificates read. */
+  /** Wall-clock time in ms since 1970, UTC. It may jump, so use it only for display and certificates. */
   readonly wallMs: () => number
-  /** null where computing takes no time, as in simulations: what goes on there until its time is up has to wait in between. */
+  /**
+   * Returns CPU usage. Null in simulations, where computing takes no time, so code that runs until a deadline must wait
+   * in between.
+   */
   readonly processorUsage: (() => ProcessorUsage) | null
   readonly scheduler: Scheduler
   readonly timers: Timers
@@ -80,9 +83,9 @@ export class Runtime {
    */
   readonly rights = new Timers(() => {})
   /**
-   * `recent[0]` is the time of this turn: what the clock said at its beginning, or what a device's driver left at its last
-   * exchange. For the data path, since reading it calls nothing and makes no number object. Between turns it is old:
-   * {@link refresh} first.
+   * `recent[0]` is this turn's time: the clock at the turn's start, or the time that a device driver set at its last
+   * exchange. Meant for the data path, since reading it makes no call and allocates no number. It is stale between
+   * turns: call {@link refresh} first.
    */
   readonly recent = new Float64Array(1)
   readonly registry = new Registry()
@@ -94,11 +97,11 @@ export class Runtime {
    * Called when the stack has ended and its streams are closed: for code that waits for a timer, which will never fire.
    */
   readonly ends = new Set<() => void>()
-  /** Why nothing can be opened on this stack any more, if the node that has it is gone: time does not mend that. Null otherwise. */
+  /** The permanent error for opening anything, once this stack's node is gone; otherwise null. */
   gone: StackError | null = null
   /** Keeps the program running while a program's stream is open; null where nothing does, as in simulations. */
   keepalive: Keepalive | null = null
-  /** Queues whose module failed: what they had in hand is freed when no procedure is running any more. */
+  /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: AnyQueue[] = []
   private readonly memory: MemoryWatch
   private readonly wake: () => void
@@ -120,7 +123,7 @@ export class Runtime {
   }
 
   /**
-   * One turn of the stack: rights that have ended, the run queue, then due timers and what they caused.
+   * Runs one turn of the stack: expired `rights` timers, the run queue, then due timers and the work they cause.
    * @returns whether work is left for another turn
    */
   turn(budget?: number): boolean {
@@ -128,7 +131,10 @@ export class Runtime {
     return this.nextTurn(budget)
   }
 
-  /** A turn right after another, or after an exchange with a device: at the time in {@link recent}, without asking the clock. */
+  /**
+   * Runs a turn right after another, or after a device exchange. Uses the time in {@link recent} instead of reading the
+   * clock.
+   */
   nextTurn(budget?: number): boolean {
     if (this.failed.length > 0) this.reclaim()
     if (this.recent[0]! >= this.memory.lookAt) this.lookAtMemory()
@@ -158,7 +164,7 @@ export class Runtime {
     })
   }
 
-  /** A module failed and was taken off: what its queues held is to be freed once its callers have returned. */
+  /** Schedules freeing the messages of a failed module's queues, once its callers have returned. */
   reclaimLater(q: AnyQueue): void {
     this.failed.push(q, q.other)
     this.wake()

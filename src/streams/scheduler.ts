@@ -8,15 +8,21 @@ import type { Mblk } from './mblk/mblk.ts'
 import type { AnyQueue } from './module.ts'
 import { deliver, fault, put } from './putnext.ts'
 
-/** Service procedures run in one go before the caller gets control back. */
+/** Maximum service procedures run before control returns to the caller. */
 export const RUN_BUDGET = 4_096
-/** The same, from the moment on when a program waits for an event of the host's event loop: a segment's way up and its answer's down. */
+/**
+ * The budget once a program is waiting for the host's event loop: enough for one segment going up and its reply going
+ * down.
+ */
 const HURRIED_BUDGET = 16
 
 /** Procedures that may overtake a waiting flush or device. Then both join the first level, so that no level starves. */
 const OVERTAKES_MAX = 8
 
-/** Events in a row after which their answers leave: one exchange with the device serves them all, and no peer waits long. */
+/**
+ * Number of consecutive events after which their replies are sent. One device exchange serves them all, and no peer
+ * waits long.
+ */
 const EVENTS_TOGETHER = 8
 
 /** An event that the host's event loop delivers to a program. */
@@ -127,7 +133,7 @@ export class Scheduler {
     return this.running
   }
 
-  /** Puts a queue on the run queue, once. */
+  /** Puts a queue on the run queue, unless it is already there. */
   enable(q: AnyQueue): void {
     if (q.enabled) return
     q.enabled = true
@@ -196,8 +202,8 @@ export class Scheduler {
 }
 
 /**
- * Gives a queue the messages that were deferred for it: one by one, so that what is sent to it meanwhile waits behind
- * the rest, and only those that wait now, so that two modules that answer each other for ever do not hold the run queue.
+ * Delivers a queue's deferred messages one by one, so that messages sent meanwhile queue up behind the rest. Delivers
+ * only those present now, so that two modules that answer each other forever cannot block the run queue.
  */
 function handOver(q: AnyQueue): void {
   const stop = q.deferredLast
@@ -215,7 +221,9 @@ function handOver(q: AnyQueue): void {
   if (q.deferredFirst !== null) q.scheduler.enable(q)
 }
 
-/** Where the messages of a queue go that was taken off meanwhile: to where it led; nowhere if the stream is closed. */
+/**
+ * Returns the queue that gets a removed queue's messages: the one it led to. They go nowhere if the stream is closed.
+ */
 function successor(q: AnyQueue): AnyQueue {
   while (q.removed && q.next !== null) q = q.next
   return q

@@ -22,7 +22,7 @@ import {
 import type { ModuleInfo } from './module.ts'
 import { FLUSHALL, flushq, putq, type Queue } from './queue.ts'
 
-/** Requests that may wait for an answer on one stream. */
+/** Maximum pending ioctl requests per stream. */
 export const IOCTLS_MAX = 64
 
 interface PendingIoctl {
@@ -31,9 +31,9 @@ interface PendingIoctl {
   readonly reject: (error: StackError) => void
 }
 
-/** The program above a stream head. The run queue calls it; what it throws is no fault of the stream's. */
+/** The program above a stream head. The run queue calls it. Its exceptions do not count as stream faults. */
 export interface Program {
-  /** Messages wait, and none did when it was last called. Take all of them. */
+  /** Called when messages become available (edge-triggered). Read all of them. */
   readable(): void
   /** A write that was refused may be tried again. */
   writable(): void
@@ -41,7 +41,7 @@ export interface Program {
   down(): void
   /** @param mp - consumed: an M_CTL that reached the head */
   control(mp: Mblk): void
-  /** One of the others threw. */
+  /** Called when one of the other callbacks threw. */
   uncaught(error: unknown): void
 }
 

@@ -17,7 +17,9 @@ import type { Runtime } from './runtime.ts'
 import { Callbacks, failIoctls, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
 
 export interface OpenOptions {
-  /** For people and for plumbing commands; the driver's, or what the driver says, by default. */
+  /**
+   * Name for display and plumbing commands. Default: the driver's name, or the stream name that the driver supplies.
+   */
   readonly name?: string
   /** Passed to the driver's `open`. */
   readonly options?: unknown
@@ -41,9 +43,9 @@ export class Stream extends Plumbing {
   private holdsProgram = false
 
   /**
-   * Opens a driver and pushes what is registered for it.
+   * Opens a driver and pushes its autopush modules.
    * @param driver - its name in the registry, or the declaration itself
-   * @throws StackError what the driver, or a module pushed by autopush, throws; nothing stays open then
+   * @throws StackError if the driver or an autopushed module throws; nothing stays open then
    */
   static open(runtime: Runtime, driver: string | AnyDriver, options: OpenOptions = {}): Stream {
     const info = typeof driver === 'string' ? runtime.registry.find(driver) : driver
@@ -88,7 +90,7 @@ export class Stream extends Plumbing {
     this.callbacks.onDown = callback
   }
 
-  /** Takes M_CTL messages that reach the head; the callback consumes them. */
+  /** Called for M_CTL messages that reach the head. The callback consumes them. */
   set onControl(callback: ((mp: Mblk) => void) | null) {
     this.callbacks.onControl = callback
   }
@@ -105,9 +107,9 @@ export class Stream extends Plumbing {
   }
 
   /**
-   * Takes the next message as it came, without a copy: control part first if it begins with an M_PROTO or M_PCPROTO.
-   * @returns an owned message, or null if none waits
-   * @throws StackError the stream's error, once its messages are gone
+   * Returns the next message without copying. A control part (M_PROTO or M_PCPROTO) comes first, if there is one.
+   * @returns an owned message, or null if none is queued
+   * @throws StackError with the stream's error, once all its messages are read
    * @see getmsg(2)
    */
   getmsg(): Mblk | null {
@@ -125,8 +127,8 @@ export class Stream extends Plumbing {
   }
 
   /**
-   * Sends a message down, without a copy.
-   * @param mp - consumed if the answer is true; still the caller's if false: wait for `onWritable`
+   * Sends a message downstream, without copying.
+   * @param mp - consumed if the result is true. If false, the caller keeps it and waits for `onWritable`
    * @throws StackError if the stream failed, hung up or is closed; `mp` is freed
    * @see putmsg(2)
    */
@@ -165,9 +167,10 @@ export class Stream extends Plumbing {
   }
 
   /**
-   * As {@link ioctl}, for a caller that cannot wait.
-   * @param onLate - gets the answer if it takes time, as over a port to another process; the call returns undefined then
-   * @throws StackError also `ERR_WOULD_BLOCK` if the answer takes time and there is no `onLate`; what was asked is done all the same
+   * Synchronous form of {@link ioctl}.
+   * @param onLate - gets the answer if it is asynchronous, as over an IPC port; the call then returns undefined
+   * @throws StackError also `ERR_WOULD_BLOCK` if the answer is asynchronous and there is no `onLate`; the request still
+   * takes effect
    */
   ioctlNow(command: string, argument?: unknown, onLate?: (answer: IoctlAnswer) => void): unknown {
     let answer: IoctlAnswer | null = null

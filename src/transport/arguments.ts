@@ -1,10 +1,10 @@
-/** Arguments of requests and options of streams come from outside: they are checked by these. */
+/** Validates request arguments and stream options, which come from outside. */
 import { fromV4Word, type IpAddress, isMapped, parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** An argument as an object with no fields but those. @throws StackError `ERR_BAD_ARGUMENT` */
+/** Checks that an argument is an object with only the `known` fields. @throws StackError `ERR_BAD_ARGUMENT` */
 export function fields(command: string, argument: unknown, known: readonly string[]): Fields {
   if (argument === undefined || argument === null) return {}
   if (typeof argument !== 'object' || Array.isArray(argument))
@@ -29,7 +29,7 @@ export function flag(argument: Fields, name: string, otherwise: boolean): boolea
   throw new StackError('ERR_BAD_ARGUMENT', `${name} is true or false`)
 }
 
-/** An address from text; a v4-mapped one is the IPv4 address that it maps. @throws StackError `ERR_BAD_ADDRESS` */
+/** Parses an address. A v4-mapped address becomes its IPv4 address. @throws StackError `ERR_BAD_ADDRESS` */
 export function addressArgument(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)

@@ -6,18 +6,21 @@ import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { CONN_CON, CONN_IND, makeDisconnect, makePrimitive } from './primitives.ts'
 
-/** Instead of a primitive's number: the listener is over. */
+/** Stands in place of a primitive's number to mark the listener's end. */
 const END = 0
 
 export class Arrivals<T> {
   private readonly q: AnyQueue
   private readonly retryLater: (q: AnyQueue) => void
   private readonly waiting: T[] = []
-  /** The program knows that connections wait. */
+  /** Whether the program was notified that connections are waiting. */
   private reported = false
   private readonly unreported: number[] = []
 
-  /** @param q - read queue of the driver's end; @param retryLater - enables it again when there may be blocks */
+  /**
+   * @param q - read queue of the driver's end
+   * @param retryLater - enables the queue again when blocks may be available
+   */
   constructor(q: AnyQueue, retryLater: (q: AnyQueue) => void) {
     this.q = q
     this.retryLater = retryLater
@@ -33,12 +36,12 @@ export class Arrivals<T> {
     return this.waiting.length > 0
   }
 
-  /** The one that waits for the longest, without taking it. */
+  /** The oldest waiting connection, which stays queued. */
   get first(): T | null {
     return this.waiting[0] ?? null
   }
 
-  /** @returns the one that waits for the longest, the caller's now; null if none does */
+  /** @returns the oldest waiting connection, now owned by the caller; null if there is none */
   take(): T | null {
     return this.hasNext ? this.waiting.shift()! : null
   }
@@ -55,12 +58,12 @@ export class Arrivals<T> {
     this.notify(CONN_IND)
   }
 
-  /** It listens. */
+  /** Reports that the listener is open. */
   opened(): void {
     this.notify(CONN_CON)
   }
 
-  /** It does not listen any more, or never did. */
+  /** Reports that the listener has stopped, or failed to open. */
   ended(): void {
     this.notify(END)
   }
@@ -70,7 +73,7 @@ export class Arrivals<T> {
     this.serveRead()
   }
 
-  /** The read queue's service procedure: there may be a block now. */
+  /** The read queue's service procedure. Retries primitives that had no block. */
   serveRead(): void {
     const { arena } = this.q.stream.runtime
     while (this.unreported.length > 0) {

@@ -3,7 +3,7 @@ import { errorMeaning } from './path-errors.ts'
 
 /** Why a connection ended. */
 export type CloseReason =
-  /** Both directions ended in order. */
+  /** Both directions closed gracefully. */
   | 'done'
   /** There is no listener at that address, or the peer reset the opening. */
   | 'refused'

@@ -6,22 +6,22 @@
  */
 import type { SocketName } from './names.ts'
 
-/** Answer to most requests. */
+/** An endpoint's local and remote addresses; the answer to most requests. */
 export interface EndpointNames {
-  /** Null while it is not bound. */
+  /** Local address; null until the endpoint is bound. */
   readonly local: SocketName | null
   readonly remote: SocketName | null
 }
 
 /** The state of an endpoint's driver end. */
 export interface DatagramEnd {
-  /** Where it is bound and connected. */
+  /** The endpoint's local and remote addresses. */
   readonly names: EndpointNames
   /** True if refusals of datagrams arrive after the call that sent them: see {@link BARRIER_REQUEST}. */
   readonly refusesLate?: boolean
 }
 
-/** A request without effect. Its answer comes behind the refusals of the datagrams that were sent before it. */
+/** A request without effect. Its answer arrives after the refusals of all datagrams sent before it. */
 export const BARRIER_REQUEST = 'udp.name'
 
 /** Whether a driver's state is an endpoint's; a control stream's is not. */

@@ -16,14 +16,14 @@ export interface ConnectionEnd {
   readonly stateName: StateName
   readonly local: SocketName
   readonly remote: SocketName
-  /** Why it is over; null while it lives. */
+  /** Why the connection ended; null while it is open. */
   readonly reason: CloseReason | null
   /** The error that a program sees for that reason; null while it lives, or if it ended in order. */
   readonly error: StackError | null
   /** Bytes still to be read until the end of urgent data. */
   readonly urgentAhead: number
   readonly settings: ConnectionSettings
-  /** Nothing goes up any more. */
+  /** If true, no more messages are sent upstream. */
   silent: boolean
   /**
    * Some data delivered to its program will not be read, though nothing is queued here: the data is in another process.
@@ -31,28 +31,34 @@ export interface ConnectionEnd {
   losesData?: boolean
   /** Changes settings. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
-  /** A snapshot; null once it is over, or where it would have to be asked for (`tcp.info`). */
+  /** Returns a snapshot; null once the connection has ended, or if it must be requested with `tcp.info`. */
   info(): TcpInfo | null
-  /** Bytes of the largest message that keeps to the bound of what waits to be sent, or nearly so. */
+  /** Size of the largest message that roughly fits within the send buffer's limit, in bytes. */
   readonly messageRoom: number
   /** Enables a queue again when there may be blocks of memory. */
   retryLater(q: AnyQueue): void
-  /** Ends this side's data at once if nothing is in front of it. @returns false if an ORDREL_REQ has to go down behind the data */
+  /**
+   * Shuts down sending immediately if no data is queued ahead.
+   * @returns false if an ORDREL_REQ must be sent after the data instead
+   */
   shutdownNow(): boolean
-  /** Resets it. */
+  /** Resets the connection. */
   abort(): void
 }
 
-/** The state of a listener's driver end. It is also what the open options of an accepted connection's stream name (`accept`). */
+/**
+ * The state of a listener's driver end. Also passed as the `accept` option when an accepted connection's stream is
+ * opened.
+ */
 export interface ListeningEnd {
   readonly local: SocketName
-  /** Whether it listens. If not yet, a CONN_CON comes up when it does, a DISCON_IND if it does not. */
+  /** Whether the listener is open. If not yet, a CONN_CON reports success and a DISCON_IND failure. */
   readonly isOpen: boolean
-  /** Why it does not. */
+  /** Why the listener is not open. */
   readonly error: StackError | null
   /** Whether a connection waits; if not, a CONN_IND comes up when one does. */
   readonly hasNext: boolean
-  /** Changes settings: of what it answers from now on, and of the connections that come. @throws StackError `ERR_BAD_ARGUMENT` */
+  /** Changes the settings for future replies and future connections. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
   /** Announces the waiting connections again, for a program that missed the first announcement. */
   notifyAgain(): void

@@ -1,9 +1,9 @@
 /** Membership of multicast groups, as a transport asks IP for it. */
 import type { AddressWords, IpAddress } from '../base/address.ts'
 
-/** An endpoint's place in a group on one link. The endpoint has it, and IP looks at it. */
+/** An endpoint's membership in a group on one link. The endpoint owns it, and IP reads it. */
 export interface GroupMember {
-  /** Number of the IP interface; 0 once the link is gone, and then nothing comes. */
+  /** Number of the IP interface; 0 once the link is gone, after which nothing is received. */
   link: number
   /** Four int32 words; v4-mapped for IPv4. */
   readonly group: AddressWords
@@ -14,14 +14,14 @@ export interface GroupMember {
 /** The interface that a transport needs from IP for group members. */
 export interface GroupChoice {
   /**
-   * Number of the link that a program means.
-   * @param at - an address of the link's, or `::%eth0`; without it the link that packets to the group leave by
-   * @throws StackError `ERR_DEVICE_GONE` if there is none
+   * Resolves a program's choice of link to its number.
+   * @param at - an address of the link, or `::%eth0`; by default, the link that routing chooses for the group
+   * @throws StackError `ERR_DEVICE_GONE` if there is no such link
    */
   linkFor(group: IpAddress, at?: string): number
   /** @throws StackError `ERR_NO_BUFFERS` at the limit of groups */
   join(member: GroupMember): void
-  /** The member's sources are others now. */
+  /** Reports that the member's sources have changed. */
   changed(member: GroupMember): void
   leave(member: GroupMember): void
 }

@@ -1,10 +1,10 @@
-/** A link of a stack, as programs see it that ask for the interfaces of their host. */
+/** A stack's link, as shown to programs that list their host's interfaces. */
 export interface LinkAddresses {
   readonly name: string
   readonly index: number
   readonly isLoopback: boolean
-  /** As `02:00:5e:10:00:01`; null where a link has no hardware address. */
+  /** MAC address such as `02:00:5e:10:00:01`; null if the link has none. */
   readonly mac: string | null
-  /** With their prefix lengths: `10.77.1.2/24`. */
+  /** Addresses with their prefix lengths, such as `10.77.1.2/24`. */
   readonly addresses: readonly string[]
 }

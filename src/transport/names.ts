@@ -1,13 +1,16 @@
 import { formatV4Word, formatV6Words } from '../base/address.ts'
 
-/** An address and a port for people. */
+/** A socket's address and port, in readable form. */
 export interface SocketName {
   readonly address: string
   readonly family: 4 | 6
   readonly port: number
 }
 
-/** The name of four words, most significant first; an IPv4 address with family 6 is shown v4-mapped. */
+/**
+ * Builds a socket name from four address words, most significant first. With family 6, an IPv4 address is shown
+ * v4-mapped.
+ */
 export function socketNameOf(
   family: 4 | 6,
   w0: number,
@@ -19,7 +22,7 @@ export function socketNameOf(
   return { address: family === 4 ? formatV4Word(w3) : formatV6Words(w0, w1, w2, w3), family, port }
 }
 
-/** `10.77.1.2:80`, `[fd77::2]:80`. */
+/** Formats a name as `10.77.1.2:80` or `[fd77::2]:80`. */
 export function nameText({ address, family, port }: SocketName): string {
   return family === 4 ? `${address}:${port}` : `[${address}]:${port}`
 }

@@ -9,12 +9,12 @@ export const ERROR_NET_UNREACHABLE = 1
 export const ERROR_HOST_UNREACHABLE = 2
 export const ERROR_PROTOCOL_UNREACHABLE = 3
 export const ERROR_PORT_UNREACHABLE = 4
-/** Larger than the path takes; `ERROR_MTU` says what it takes. */
+/** The packet exceeds the path MTU, which is in `ERROR_MTU`. */
 export const ERROR_TOO_BIG = 5
 export const ERROR_PROHIBITED = 6
 export const ERROR_HOP_LIMIT = 7
 export const ERROR_REASSEMBLY_TIME = 8
-/** A header field was wrong; of a REJECT_REQ, the pointer is 0. */
+/** A header field was invalid. For a REJECT_REQ, the pointer is 0. */
 export const ERROR_PARAMETER = 9
 /** IPv6: a next header that is not known. */
 export const ERROR_NEXT_HEADER = 10
@@ -26,22 +26,22 @@ export const ERROR_HEADER_CHAIN = 13
 /** IPv4: as {@link ERROR_PROHIBITED}, which Linux reports to IPv4 programs as an unreachable host. */
 export const ERROR_FILTERED = 14
 
-/** From here on: IP's own answers to a request, never seen on the wire. */
+/** Codes from here on are IP's local refusals of a request, and never appear on the wire. */
 export const ERROR_SOURCE_NOT_OURS = 32
-/** To a broadcast address without `UD_BROADCAST`. */
+/** The destination is a broadcast address, but `UD_BROADCAST` is not set. */
 export const ERROR_BROADCAST = 33
-/** To a multicast address. */
+/** The destination is a multicast address. */
 export const ERROR_MULTICAST = 34
 export const ERROR_NO_BUFFERS = 35
-/** The request makes no sense. */
+/** The request is malformed. */
 export const ERROR_MALFORMED = 36
-/** To a link-local address whose zone is no link of this stack. */
+/** The destination is a link-local address whose zone is not a link of this stack. */
 export const ERROR_ZONE = 37
 
 interface Meaning {
   readonly error: ErrorCode
   readonly text: string
-  /** RFC 1122 §4.2.3.9: the peer or the path says that trying again is of no use. */
+  /** Whether this is a hard error, so that retrying is pointless (RFC 1122 §4.2.3.9). */
   readonly hard: boolean
 }
 

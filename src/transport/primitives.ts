@@ -10,23 +10,23 @@ import type { CloseReason } from './close-reason.ts'
 
 /** Up a listener's stream: connections wait to be accepted. Sent again only after the program has found none left. */
 export const CONN_IND = 0x101
-/** Up: the connection that was asked for is there. */
+/** Upstream: the requested connection is established. */
 export const CONN_CON = 0x102
-/** Up: the peer's data ended in order. */
+/** Upstream: orderly release; the peer's data has ended. */
 export const ORDREL_IND = 0x103
-/** Down: this side's data ends here. */
+/** Downstream: orderly release; this side's data ends here. */
 export const ORDREL_REQ = 0x104
-/** Up, and last: the connection is over. The second word says why. */
+/** Upstream, as the last message: the connection has ended. The second word says why. */
 export const DISCON_IND = 0x105
-/** Up, as an M_PCPROTO: the peer announced urgent data (RFC 6093); the bytes themselves are in the stream. */
+/** Upstream, as an M_PCPROTO: the peer announced urgent data (RFC 6093). The bytes themselves stay in the stream. */
 export const URGENT_IND = 0x106
 /**
- * Up, as an M_PCPROTO: something goes wrong that does not end the connection (RFC 9293 §3.9.1.8). The second word is the code
- * of an ICMP error (`transport/path-errors.ts`), 0 if what is sent is not acknowledged.
+ * Upstream, as an M_PCPROTO: a soft error (RFC 9293 §3.9.1.8). The second word is an ICMP error code
+ * (`transport/path-errors.ts`), or 0 if sent data is not being acknowledged.
  */
 export const TROUBLE_IND = 0x108
 
-/** Down: the data in front of it is urgent. */
+/** Downstream: the preceding data is urgent. */
 export const URGENT_REQ = 0x107
 
 const REASONS: readonly CloseReason[] = [

@@ -10,7 +10,7 @@ export interface SettingRange {
   readonly min: number
   readonly max: number
   readonly unit: SettingUnit
-  /** For people: what it is, as one sentence. */
+  /** One-sentence description of the setting. */
   readonly text: string
   /** The meaning of each number, if the setting is a choice rather than an amount. */
   readonly choices?: string
@@ -74,7 +74,7 @@ export const TCP_SETTING_RANGES: Readonly<Record<keyof TcpSettings, SettingRange
   portLast: count(1, 65_535, 'Last port that is chosen'),
 }
 
-/** Pairs of which the first must not be more than the second. */
+/** Pairs of settings in which the first must not exceed the second. */
 const ORDERED: readonly (readonly [keyof TcpSettings, keyof TcpSettings])[] = [
   ['receiveBytes', 'receiveBytesMax'],
   ['sendBytes', 'sendBytesMax'],
@@ -83,7 +83,7 @@ const ORDERED: readonly (readonly [keyof TcpSettings, keyof TcpSettings])[] = [
   ['portFirst', 'portLast'],
 ]
 
-/** 0 always stands for the stack's own. */
+/** Valid ranges of connection settings. 0 always means the stack's default. */
 const CONNECTION_RANGES: Readonly<Record<string, SettingRange>> = {
   keepIdleMs: ms(1, 24 * HOUR, ''),
   keepIntervalMs: ms(1, 24 * HOUR, ''),
@@ -99,7 +99,7 @@ const CONNECTION_RANGES: Readonly<Record<string, SettingRange>> = {
 
 const UNIT_MS: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1_000, m: 60_000, h: HOUR }
 
-/** A number from what was written: `65536`, `"64KiB"`, `"1.5s"`, `true`. NaN if it is none. */
+/** Parses a setting's value: `65536`, `"64KiB"`, `"1.5s"`, `true`. Returns NaN if it is invalid. */
 function toNumber(value: unknown, unit: SettingUnit): number {
   if (typeof value === 'number') return value
   if (typeof value === 'boolean') return unit === 'count' ? Number(value) : Number.NaN
@@ -133,8 +133,8 @@ function asFields(what: string, value: unknown, known: readonly string[], code: 
 }
 
 /**
- * Settings of the stack from outside; those not named are left out.
- * @param before - what holds now: some only make sense together
+ * Validates stack settings from outside. The result has only the settings that were given.
+ * @param before - the current settings, since some are only valid in combination
  * @throws StackError `ERR_BAD_CONFIG`, naming the setting and its range
  */
 export function readTcpSettings(
@@ -163,7 +163,7 @@ export function readTcpSettings(
 }
 
 /**
- * Settings of a connection from outside, on top of others.
+ * Validates connection settings from outside, and applies them on top of `before`.
  * @throws StackError `ERR_BAD_ARGUMENT`, naming the setting and its range
  */
 export function readConnectionSettings(value: unknown, before: ConnectionSettings): ConnectionSettings {

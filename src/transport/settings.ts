@@ -8,21 +8,21 @@ import type { CongestionName } from './congestion/controls.ts'
 export interface TcpSettings {
   /** Memory limit of all connections together, in bytes of blocks: data waiting to be sent, read or put in order. */
   memoryBytes: number
-  /** Bounds of a connection's window: at first, and what auto-tuning may reach. */
+  /** A connection's receive window: its initial size, and the maximum that auto-tuning may reach. */
   receiveBytes: number
   receiveBytesMax: number
   sendBytes: number
   sendBytesMax: number
-  /** 0 keeps windows at their first size. */
+  /** Receive window auto-tuning; 0 keeps windows at their initial size. */
   autoTuning: 0 | 1
   timestamps: 0 | 1
   sack: 0 | 1
   windowScaling: 0 | 1
-  /** 0 never, 1 when asked for by the peer, 2 asks too (RFC 3168). */
+  /** ECN (RFC 3168): 0 off, 1 when the peer requests it, 2 also request it. */
   ecn: 0 | 1 | 2
   /** 0 off, 1 when the backlog overflows, 2 always (RFC 4987). */
   synCookies: 0 | 1 | 2
-  /** Half-open connections of all listeners together. */
+  /** Maximum half-open connections of all listeners together. */
   synBacklog: number
   synRetries: number
   synAckRetries: number
@@ -32,12 +32,15 @@ export interface TcpSettings {
    */
   r1Retries: number
   r2Ms: number
-  /** RFC 6298: initial, least and greatest retransmission timeout. The least is Linux's, not the RFC's (docs/divergence.md). */
+  /**
+   * Initial, minimum and maximum retransmission timeout (RFC 6298). The minimum is Linux's, not the RFC's
+   * (docs/divergence.md).
+   */
   rtoInitialMs: number
   rtoMinMs: number
   rtoMaxMs: number
   delayedAckMs: number
-  /** Keep-alive where a connection asks for it and names no times (MUST-24 to 29). */
+  /** Keep-alive defaults, for connections that enable it without giving times (MUST-24 to 29). */
   keepIdleMs: number
   keepIntervalMs: number
   keepProbes: number
@@ -47,18 +50,21 @@ export interface TcpSettings {
   /** Time limit of FIN-WAIT-2 for an orphaned connection. */
   finWait2Ms: number
   connectionsMax: number
-  /** Connections of one peer address with nothing but zero windows (Sockstress). */
+  /** Maximum connections per peer address that only advertise zero windows (against Sockstress). */
   zeroWindowPerSource: number
   challengeAcksPerSecond: number
-  /** Resets that answer strays, of the whole stack. */
+  /** Stack-wide limit on resets per second in reply to stray segments. */
   resetsPerSecond: number
-  /** Segments out of order that one connection may hold. */
+  /** Maximum out-of-order segments held per connection. */
   reassemblySegments: number
   initialWindowSegments: number
   mssMin: number
   /** RFC 4821/8899: 0 off, 1 when a black hole is suspected, 2 always. */
   mtuProbing: 0 | 1 | 2
-  /** 0 as the windows let it, 1 over the round trip: at 1.2 times `cwnd / srtt`, in slow start at twice (`pacing.ts`). */
+  /**
+   * 0 sends as the windows allow. 1 paces over the round trip: at 1.2 times `cwnd / srtt`, and twice in slow start
+   * (`pacing.ts`).
+   */
   pacing: 0 | 1
   portFirst: number
   portLast: number
@@ -110,33 +116,37 @@ export const TCP_SETTINGS: Readonly<TcpSettings> = {
  */
 export interface ConnectionSettings {
   readonly noDelay: boolean
-  /** Partial segments wait until it is off again, or for 200 ms: for a program that writes a message in pieces. */
+  /**
+   * Holds back partial segments until it is turned off, or for 200 ms. For a program that writes a message in pieces.
+   */
   readonly cork: boolean
   readonly keepAlive: boolean
-  /** 0: the stack's. */
+  /** Keep-alive idle time, in ms; 0 for the stack's default. */
   readonly keepIdleMs: number
   readonly keepIntervalMs: number
   readonly keepProbes: number
-  /** RFC 5482: how long data may stay unacknowledged; 0: R2. */
+  /** User timeout (RFC 5482): how long data may stay unacknowledged; 0 uses the retransmission limit R2. */
   readonly userTimeoutMs: number
-  /** TTL or hop limit; 0: IP's. */
+  /** TTL or hop limit; 0 for IP's default. */
   readonly ttl: number
   readonly trafficClass: number
-  /** Upper bound of what we announce and send; 0: the path's. */
+  /** Maximum segment size to announce and send; 0 for the path's. */
   readonly maxSegment: number
-  /** Fixes the buffer; 0: auto-tuned. */
+  /** Fixed receive buffer size; 0 for auto-tuning. */
   readonly receiveBytes: number
   /**
    * Initial buffer size for auto-tuning, if larger than the stack's: for programs that read large messages whole. A
    * nearby sender would otherwise stop at each window and wait for an acknowledgment.
    */
   readonly firstReceiveBytes: number
-  /** Bytes that wait to be sent or acknowledged: the message that reaches the bound is taken whole, and none after it. */
+  /**
+   * Limit on unsent and unacknowledged bytes. The message that reaches the limit is accepted whole, and none after it.
+   */
   readonly sendBytes: number
   readonly congestion: CongestionName
   /** Urgent data stays in the stream (RFC 6093's advice); otherwise the user is notified of it. */
   readonly urgentInline: boolean
-  /** Quick acknowledgments always: none is delayed. */
+  /** Disables delayed acknowledgments. */
   readonly quickAck: boolean
   /** Whether the user is notified of errors that do not end the connection (RFC 9293 §3.9.1.8). */
   readonly troubleReports: boolean

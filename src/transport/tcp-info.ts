@@ -20,7 +20,7 @@ export interface TcpInfo {
   readonly rcvScale: number
   /** The program sends less than the path would take. */
   readonly appLimited: boolean
-  /** With its present doublings. */
+  /** Retransmission timeout including the current backoff, in ms. */
   readonly rtoMs: number
   readonly srttUs: number
   readonly rttvarUs: number
@@ -28,27 +28,29 @@ export interface TcpInfo {
   readonly backoff: number
   /** Keep-alive or window probes that were not answered. */
   readonly probes: number
-  /** Segments sent again since the connection last was idle. */
+  /** Segments retransmitted since the connection was last idle. */
   readonly retransmits: number
   readonly sndMss: number
   readonly rcvMss: number
   readonly pathMtu: number
   readonly cwndBytes: number
-  /** In segments of `sndMss`, as Linux counts. */
+  /** Congestion window in segments of `sndMss`, as in Linux. */
   readonly cwnd: number
-  /** 0x7fffffff: none yet. */
+  /** Slow start threshold; 0x7fffffff until it is first set. */
   readonly ssthreshBytes: number
   readonly ssthresh: number
-  /** Segments in flight, and of these SACKed, taken for lost, sent again and not acknowledged since. */
+  /**
+   * Segments in flight; and of those, the number SACKed, considered lost, and retransmitted but not yet acknowledged.
+   */
   readonly unacked: number
   readonly sacked: number
   readonly lost: number
   readonly retrans: number
   readonly unackedBytes: number
   readonly notSentBytes: number
-  /** Segments; 3: nothing was reordered so far. */
+  /** Reordering estimate, in segments; 3 if no reordering was seen yet. */
   readonly reordering: number
-  /** Bytes a second; 0: not paced. */
+  /** Pacing rate in bytes per second; 0 if not paced. */
   readonly pacingRate: number
   readonly sndWnd: number
   readonly rcvWnd: number

@@ -10,7 +10,7 @@ export interface TcpConnectOptions {
   readonly port: number
   /** One of the stack's addresses; IP chooses by default. */
   readonly localAddress?: string
-  /** 0, the default: chosen by RFC 6056. */
+  /** Local port. The default, 0, picks one as in RFC 6056. */
   readonly localPort?: number
   /** Whether {@link localPort} may be one that this stack listens on. */
   readonly reuseAddress?: boolean
@@ -18,9 +18,9 @@ export interface TcpConnectOptions {
 }
 
 export interface TcpListenOptions {
-  /** `::` by default, which takes IPv4 too unless `ipv6Only`; `0.0.0.0` takes IPv4 alone. */
+  /** Local address. Default: `::`, which also accepts IPv4 unless `ipv6Only`; `0.0.0.0` accepts only IPv4. */
   readonly address?: string
-  /** 0: chosen. */
+  /** Port to listen on; 0 for any free port. */
   readonly port: number
   /** Connections that may wait to be accepted; 511 by default. */
   readonly backlog?: number

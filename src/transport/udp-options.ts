@@ -1,4 +1,4 @@
-/** Options and settings of endpoints: of a stream of `udp`, and of the request `udp.set`. */
+/** Options and settings of endpoints, for opening a `udp` stream and for the request `udp.set`. */
 import { StackError } from '../base/errors.ts'
 import { fields, flag, integer } from './arguments.ts'
 
@@ -10,23 +10,23 @@ export interface EndpointSettings {
   readonly trafficClass?: number
   /** May send to broadcast addresses. */
   readonly broadcast?: boolean
-  /** TTL or hop limit of what goes to multicast groups, 0 to 255; 1 by default, 0 keeps it in this stack. */
+  /** TTL or hop limit of multicast datagrams, 0 to 255. Default: 1. With 0 they stay within this stack. */
   readonly multicastTtl?: number
   /** Whether datagrams sent to a group are also delivered to its members in this stack; true by default. */
   readonly multicastLoopback?: boolean
-  /** An address of the link by which datagrams to groups leave, or `::%eth0`; the routes' choice if it is empty. */
+  /** An address of the outgoing link for multicast, or `::%eth0`. If empty, routing chooses. */
   readonly multicastInterface?: string
-  /** Too big for the path is an error, not fragments. */
+  /** Makes a datagram that exceeds the path MTU an error, instead of fragmenting it. */
   readonly dontFragment?: boolean
-  /** Takes super-datagrams whole, with `SEGMENT_BYTES` set. */
+  /** Whether to receive super-datagrams whole, with `SEGMENT_BYTES` set. */
   readonly superDatagrams?: boolean
-  /** Bytes that may wait for the program, control blocks included. */
+  /** Receive buffer size in bytes, including control blocks. */
   readonly receiveBytes?: number
 }
 
 /** Options of `Stream.open(runtime, 'udp', { options })` for an endpoint. */
 export interface EndpointOptions extends EndpointSettings {
-  /** 6 by default: both families, unless `ipv6Only`. */
+  /** Address family. Default: 6, which covers both families unless `ipv6Only`. */
   readonly family?: 4 | 6
   readonly reuseAddress?: boolean
   readonly ipv6Only?: boolean

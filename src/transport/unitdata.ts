@@ -12,7 +12,7 @@ import { M_PROTO } from '../streams/mblk/types.ts'
 /** Kinds (word 0). The same layout serves all of them. */
 export const UNITDATA_REQ = 1
 export const UNITDATA_IND = 2
-/** An ICMP error that concerns the receiver; behind it nothing. Word {@link ERROR_CODE} says which. */
+/** An ICMP error for the receiver, with no data after it. Word {@link ERROR_CODE} says which error. */
 export const ERROR_IND = 3
 /**
  * From a transport to IP: an indication, turned round, whose datagram has no receiver; the data is as it was indicated.
@@ -22,17 +22,17 @@ export const REJECT_REQ = 4
 
 /** Word indexes, relative to `mp.rptr >> 2`. */
 export const KIND = 0
-/** 4 or 6. */
+/** Address family: 4 or 6. */
 export const FAMILY = 1
 /** IP protocol number. */
 export const PROTOCOL = 2
 export const REMOTE_PORT = 3
 export const LOCAL_PORT = 4
-/** Four words, most significant first; an IPv4 address is ::ffff:a.b.c.d, so its value is word 3. */
+/** Remote address: four words, most significant first. An IPv4 address is ::ffff:a.b.c.d, so its value is word 3. */
 export const REMOTE = 5
-/** As {@link REMOTE}; all zero in a request: IP chooses the source. */
+/** Local address, in the format of {@link REMOTE}. If all zero in a request, IP chooses the source. */
 export const LOCAL = 9
-/** Number of the IP interface it came in by; in a request, the one to leave by, 0 for the routes' choice. */
+/** Number of the incoming IP interface. In a request, the outgoing one; 0 lets routing choose. */
 export const INTERFACE = 13
 /** TTL or hop limit; 0 in a request means the default. */
 export const HOP_LIMIT = 14
@@ -45,11 +45,14 @@ export const FLAGS = 17
 /** In an ERROR_IND: a code of `transport/path-errors.ts`; for a packet that was too big, {@link ERROR_MTU} is the new MTU. */
 export const ERROR_CODE = 18
 export const ERROR_MTU = 19
-/** In an indication: bytes of IP header that still lie in the data block right in front of `rptr`. */
+/** In an indication: size of the IP header that is still in the data block, directly before `rptr`. */
 export const HEADER_BYTES = 20
 /** The program's own number for a request; it comes back in the ERROR_IND of a request that was refused here. */
 export const TAG = 21
-/** In an ERROR_IND for TCP: the sequence number of the packet that caused it, by which it is believed (RFC 5927 §4.1). */
+/**
+ * In an ERROR_IND for TCP: the sequence number of the packet that caused it, used to validate the error (RFC 5927
+ * §4.1).
+ */
 export const QUOTED_SEQ = 22
 export const UNITDATA_WORDS = 24
 export const UNITDATA_BYTES = 4 * UNITDATA_WORDS
@@ -60,18 +63,18 @@ export const UD_NOT_UNICAST = 0x01
 export const UD_DONT_FRAGMENT = 0x02
 /** Request: the program allowed broadcast. */
 export const UD_BROADCAST = 0x04
-/** In an ERROR_IND: the request turned round, refused by this stack itself; no peer and no router said anything. */
+/** In an ERROR_IND: this stack itself refused and returned the request; no peer or router was involved. */
 export const UD_REFUSED_HERE = 0x08
 /** Request: may go to a multicast group. */
 export const UD_GROUP = 0x10
-/** Request to a group: nothing comes back to this stack. */
+/** Multicast request: do not loop the datagram back to this stack. */
 export const UD_GROUP_NO_LOOP = 0x20
-/** Request to a group: nothing leaves this stack. */
+/** Multicast request: do not send the datagram beyond this stack. */
 export const UD_GROUP_STAYS = 0x40
 
-/** Data of one datagram over IPv4: 65,535 less both headers. */
+/** Maximum datagram payload over IPv4: 65,535 minus the IP and UDP headers. */
 export const UDP_PAYLOAD_MAX_V4 = 65_507
-/** Data of one datagram over IPv6, whose length field does not count the IP header. */
+/** Maximum datagram payload over IPv6, whose length field excludes the IP header. */
 export const UDP_PAYLOAD_MAX_V6 = 65_527
 
 /** A control block with all fields zero. @returns null when no block is left */
@@ -104,8 +107,9 @@ export function unitdataAt(mp: BorrowedMblk): number {
 }
 
 /**
- * Makes an indication the request that answers it: addresses stay in place, since "remote" is the peer both ways.
- * @param mp - borrowed; an UNITDATA_IND for a unicast address
+ * Turns an indication into the request that answers it. Addresses stay in place, since "remote" is the peer in both
+ * directions.
+ * @param mp - borrowed; a UNITDATA_IND for a unicast address
  */
 export function turnRound(mp: Mblk): void {
   const words = mp.dblk.arena.words

@@ -1,39 +1,39 @@
-/** Scales with their ticks. A log axis that must show nothing at all has a place for 0 of its own. */
+/** Axis scales and ticks. A log axis that must show 0 gets a separate position for it. */
 import { TICK_FONT_SIZE, textWidth } from './svg.ts'
 
 interface Tick {
   readonly at: number
-  /** Empty for a mark alone. */
+  /** Label. Empty for an unlabelled tick. */
   readonly text: string
 }
 
 interface Axis {
-  /** From a value to a coordinate. */
+  /** Maps a value to a coordinate. */
   readonly place: (value: number) => number
   readonly ticks: readonly Tick[]
 }
 
 export interface AxisOptions {
-  /** By default only where a linear one would hide the small values. */
+  /** Use a log scale. Default: only if a linear scale would hide the small values. */
   readonly log?: boolean
-  /** Values with a tick; round ones by default. */
+  /** Tick values. Default: round numbers. */
   readonly at?: readonly number[]
   readonly text?: (value: number) => string
 }
 
-/** Where an axis begins and ends, in coordinates; upwards the first is the larger one. */
+/** Start and end coordinates of an axis. On a vertical axis the start is the larger. */
 type Span = readonly [number, number]
 
 const LOG_RATIO = 30
-/** Between the place of 0 and the smallest value of a log axis. */
+/** Gap between 0 and the smallest value on a log axis, in drawing units. */
 const ZERO_GAP = 30
 const TEXT_GAP = 8
 const TICKS_MAX = 6
-/** Beyond these, rounding to a tick's number ends in infinity or in 0. */
+/** Range of usable magnitudes. Outside it, rounding to a tick value gives infinity or 0. */
 const MAGNITUDES = [1e-300, 1e300] as const
 const KIBI = 1024
 
-/** `64 B`, `4 KiB`, `1 MiB` */
+/** Formats a size as `64 B`, `4 KiB` or `1 MiB`. */
 export function bytesText(bytes: number): string {
   const power = bytes < KIBI ? 0 : bytes < KIBI * KIBI ? 1 : 2
   return `${tickText(bytes / KIBI ** power)}\u00a0${['B', 'KiB', 'MiB'][power]}`
@@ -58,7 +58,7 @@ interface Scale {
   readonly steps: readonly number[]
 }
 
-/** Contains 0, and ends where the values end. */
+/** A linear scale that includes 0 and ends at the extreme values. */
 function linearAxis(values: readonly number[], [from, to]: Span, at: readonly number[] | undefined): Scale {
   const low = Math.min(0, ...values)
   const high = Math.max(0, ...values) || (low < 0 ? 0 : 1)
@@ -70,7 +70,7 @@ function linearAxis(values: readonly number[], [from, to]: Span, at: readonly nu
   return { place: value => from + ((value - low) / (high - low)) * (to - from), steps }
 }
 
-/** Values of 0 (and below, as noise around 0 is) stand at the beginning, with a gap before the others. */
+/** A log scale. Zero and negative values (noise around 0) go at the start, followed by a gap. */
 function logAxis(
   values: readonly number[],
   hasZero: boolean,
@@ -91,7 +91,7 @@ function logAxis(
   }
 }
 
-/** 1, 2, 5, 10, … from one at or below `low` to one at or above `high`. */
+/** The steps 1, 2, 5, 10, … that cover the range from `low` to `high`. */
 function roundSteps(low: number, high: number): number[] {
   const [first, last] = [low, high].map(value => Math.floor(Math.log10(value))) as [number, number]
   return Array.from({ length: last - first + 2 }, (_, i) => first + i).flatMap(power =>
@@ -99,7 +99,7 @@ function roundSteps(low: number, high: number): number[] {
   )
 }
 
-/** Empties the texts that would run into others; decades and 0 go first. Upwards, texts are a line high. */
+/** Blanks labels that would overlap, keeping powers of ten and 0 first. On a vertical axis a label needs one line. */
 function thinned(ticks: readonly Tick[], [from, to]: Span): Tick[] {
   const room = ({ text }: Tick): number =>
     (to < from ? TICK_FONT_SIZE : textWidth(text, TICK_FONT_SIZE)) + TEXT_GAP
@@ -110,7 +110,7 @@ function thinned(ticks: readonly Tick[], [from, to]: Span): Tick[] {
   return ticks.map(tick => (kept.includes(tick) ? tick : { at: tick.at, text: '' }))
 }
 
-/** `0.5`, `500`, `20 k`, `3 M`: to find the place by; the numbers stand beside the marks. */
+/** A short tick label: `0.5`, `500`, `20 k`, `3 M`. Exact values are printed beside the marks. */
 function tickText(value: number): string {
   const size = Math.abs(value)
   const short = (one: number): string =>

@@ -9,15 +9,15 @@ import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 
 export interface ReportFigure {
-  /** Unique in the page; the beginning of all ids in its drawings. */
+  /** Unique in the page. Prefixes all ids in the figure's drawings. */
   readonly id: string
   readonly title: string
-  /** SVG. */
+  /** Plots as SVG markup. */
   readonly plots: readonly string[]
   readonly tables: readonly ResultTable[]
 }
 
-/** Small panels, each of a question. An arm may stand in several of them. */
+/** Small panels that each answer one question. An arm may appear in several. */
 const PANELS: readonly { readonly title: string; readonly ids: readonly string[] }[] = [
   { title: 'A process between, or none', ids: ['a', 'b', 'g'] },
   { title: 'Copies, or chains', ids: ['c', 'd', 'e'] },
@@ -27,7 +27,7 @@ const PANELS: readonly { readonly title: string; readonly ids: readonly string[]
   { title: "At the program's edge", ids: ['write', 'sendOwned'] },
 ]
 
-/** Figures of arms, by what they are about. The first ones are drawn. */
+/** Per-arm figures, grouped by topic. The first ones are plotted. */
 const BY_ARM: readonly (readonly [
   id: string,
   title: string,
@@ -127,7 +127,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
   const panels: Panel[] = isSize
     ? PANELS.flatMap(({ title: question, ids }) => {
         const series = ids.flatMap(arm => all.filter(line => line.id === arm))
-        // A panel compares: one line alone says nothing.
+        // Skip panels with fewer than two lines to compare.
         return series.length < 2 ? [] : [{ title: question, series }]
       })
     : [{ title: 'Modules that do nothing', series: all }]

@@ -1,4 +1,4 @@
-/** The report of `putnext bench copies` as a page. */
+/** Renders the report of `putnext bench copies` as an HTML page. */
 import type { CopiesResult } from '../copies-result.ts'
 import { moduleCost } from '../module-cost.ts'
 import { digits } from '../numbers.ts'

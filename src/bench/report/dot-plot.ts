@@ -1,4 +1,4 @@
-/** One quantity by arm: each round a dot, the range a line, the median a mark, and its number. */
+/** Plots one quantity per arm: a dot for each round, a line for the range, and a labelled mark for the median. */
 import { digits } from '../numbers.ts'
 import { median } from '../statistics.ts'
 import { axisOf } from './axis.ts'
@@ -18,7 +18,7 @@ interface DotPlot {
   /** Label of the axis, with its unit. */
   readonly axis: string
   readonly rows: readonly DotRow[]
-  /** Ratios: a log axis around 1, which is marked. */
+  /** Plot ratios, on a log axis with 1 marked. */
   readonly isRatio?: boolean
 }
 

@@ -1,4 +1,4 @@
-/** One quantity over another: small panels with the same axes, and a key beside each. */
+/** Line plots of one quantity against another: small panels with shared axes, each with a legend. */
 import { type AxisOptions, axisOf } from './axis.ts'
 import { mark, styleOf } from './marks.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, units, wrap } from './svg.ts'
@@ -35,7 +35,7 @@ const GUTTER = 18
 const KEY_CHARACTERS = 17
 const KEY_WIDTH = KEY_CHARACTERS * 7.5 + 20
 const PANEL_HEIGHT = 210
-/** Above a panel: its title. Below: ticks, and what the axis means. */
+/** Heights reserved above a panel for its title, and below it for the ticks and axis label. */
 const TITLE_HEIGHT = 26
 const FOOT = 46
 const HEAD = 22

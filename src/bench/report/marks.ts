@@ -1,7 +1,7 @@
-/** How the arms of an experiment look: a shape, a filling and a dash each, so that they differ without colour too. */
+/** Plot styles of the arms. Each has a shape, fill and dash pattern, so that they differ even without colour. */
 import { element, units } from './svg.ts'
 
-/** Paths around 0,0. */
+/** SVG paths centred on 0,0. */
 const SHAPES = {
   circle: 'M4,0A4,4,0,1,1,-4,0A4,4,0,1,1,4,0Z',
   square: 'M-3.4,-3.4H3.4V3.4H-3.4Z',
@@ -13,12 +13,15 @@ const SHAPES = {
 } as const
 
 export interface Style {
-  /** A colour of the style sheet: blue avoids copies, red makes them, green has a process between, grey is not ours. */
+  /**
+   * Colour index in the style sheet: blue for zero-copy arms, red for copying, green for an extra process, grey for
+   * third-party.
+   */
   readonly tone: 0 | 1 | 2 | 3
   readonly shape: keyof typeof SHAPES
   /** Drawn as an outline. */
   readonly hollow: boolean
-  /** `stroke-dasharray` of its line; none for a whole one. */
+  /** The line's `stroke-dasharray`. Undefined for a solid line. */
   readonly dash: string | undefined
 }
 

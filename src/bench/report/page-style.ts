@@ -1,7 +1,9 @@
-/** The style sheet of a report: quiet, the same in print, and dark where the reader wants that. */
+/** The style sheet of a report: plain, printable, and with a dark mode. */
 import { FONT_SIZE, TICK_FONT_SIZE } from './svg.ts'
 
-/** Each has at least 4.5 to 1 against the ground; in print shape, dash and pattern carry what colour does here. */
+/**
+ * Light colours, each with at least 4.5:1 contrast to the background. In print, shape, dash and pattern replace colour.
+ */
 const LIGHT = `--ground: #fffefb; --ink: #1d1d1b; --faint: #5c5c58; --rule: #deddd6; --band: #eeece4;
   --t0: #0b5394; --t1: #a63c06; --t2: #00664f; --t3: #4d4d4d;`
 const DARK = `--ground: #15171a; --ink: #e8e6e1; --faint: #a5a49e; --rule: #35383d; --band: #24272c;

@@ -1,4 +1,4 @@
-/** A report as one HTML file: no script is needed to read it, nothing is fetched, and what it was made from is inside. */
+/** Renders a report as one self-contained HTML file. It embeds its source data and is readable without scripts. */
 import type { Cell, ResultTable } from '../tables.ts'
 import { PAGE_STYLE } from './page-style.ts'
 import { escapeText } from './svg.ts'
@@ -6,7 +6,7 @@ import { escapeText } from './svg.ts'
 export interface Section {
   readonly id: string
   readonly title: string
-  /** Markup. */
+  /** HTML markup. */
   readonly body: string
 }
 
@@ -16,7 +16,7 @@ export interface Page {
   readonly sections: readonly Section[]
   /** The data that the report was made from. */
   readonly document: unknown
-  /** For the file that the document is saved as. */
+  /** File name under which the embedded document is saved. */
   readonly fileName: string
 }
 
@@ -53,7 +53,7 @@ ${body.join('\n')}
 </tbody></table></div>`
 }
 
-/** Inside a script element nothing may look like its end. */
+/** Escapes `<` so that the text cannot close its script element. */
 const scriptText = (text: string): string => text.replace(/</g, '\\u003c')
 
 export function pageMarkup({ title, subtitle, sections, document, fileName }: Page): string {

@@ -1,12 +1,12 @@
-/** SVG as text: elements, and how wide a text will be. Nothing here knows what is drawn. */
+/** Generic helpers that build SVG markup and estimate text widths. */
 
 export type SvgAttributes = Readonly<Record<string, string | number | undefined>>
 
 /** Font size in figures, in units of the drawing; matches the page's style sheet. */
 export const FONT_SIZE = 12
-/** Beside ticks. */
+/** Font size of tick labels. */
 export const TICK_FONT_SIZE = 11
-/** A line of text with the room it needs. */
+/** Height of a line of text, including spacing. */
 export const LINE_HEIGHT = 15
 
 /**
@@ -17,13 +17,13 @@ const CHARACTER_WIDTH = 0.58
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
 
-/** Text for the inside of an element, or of a quoted attribute. */
+/** Escapes text for element content or a quoted attribute. */
 export const escapeText = (text: string): string => text.replace(/[&<>"]/g, found => ESCAPES[found]!)
 
-/** A coordinate: a tenth of a unit is finer than any eye. */
+/** Formats a coordinate to a tenth of a unit. Finer steps are invisible. */
 export const units = (value: number): string => String(Math.round(value * 10) / 10)
 
-/** @param children - markup already */
+/** @param children - markup, inserted without escaping */
 export function element(name: string, attributes: SvgAttributes, ...children: readonly string[]): string {
   const given = Object.entries(attributes)
     .filter((entry): entry is [string, string | number] => entry[1] !== undefined)
@@ -32,7 +32,7 @@ export function element(name: string, attributes: SvgAttributes, ...children: re
   return children.length === 0 ? `<${name}${given}/>` : `<${name}${given}>${children.join('')}</${name}>`
 }
 
-/** One line of text at a point. @param anchor - which end of the text stands there */
+/** Draws one line of text at a point. @param anchor - which end of the text is at that point */
 export function textAt(
   x: number,
   y: number,
@@ -47,7 +47,7 @@ export function textAt(
 export const line = (x1: number, y1: number, x2: number, y2: number, className: string): string =>
   element('line', { x1, y1, x2, y2, class: className })
 
-/** @returns units of the drawing, rather too many than too few */
+/** @returns a generous estimate of the text's width, in drawing units */
 export const textWidth = (text: string, fontSize: number = FONT_SIZE): number =>
   text.length * fontSize * CHARACTER_WIDTH
 

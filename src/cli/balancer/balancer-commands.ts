@@ -1,4 +1,4 @@
-/** `putnext farm`, as data; see {@link CommandSpec}. */
+/** Declaration of `putnext farm`; see {@link CommandSpec}. */
 import { type CommandSpec, NODE } from '../command.ts'
 
 const farm: CommandSpec = {

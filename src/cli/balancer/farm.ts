@@ -13,7 +13,7 @@ import { tableText } from '../output.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const WATCH_MS = 1_000
-/** Characters of the longest bar. */
+/** Width of the longest bar, in characters. */
 const BAR = 20
 const CHANGES = ['drain', 'undrain', 'add', 'remove'] as const
 
@@ -52,7 +52,10 @@ export const farm: CommandRun = async invocation => {
   out.report(status, () => statusText(status))
 }
 
-/** The address of a backend. Nodes of a lab know each other by name, and may have several: the one that serves already, or else one of the farm's kind. */
+/**
+ * Resolves a backend's address. If a lab node's name has several addresses, prefers the one already serving, then one
+ * of the farm's address family.
+ */
 async function placeOf(client: ControlClient, backend: string): Promise<string> {
   const [, name = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(backend) ?? []
   const { hosts = {} } = await client.status()
@@ -66,7 +69,7 @@ async function placeOf(client: ControlClient, backend: string): Promise<string> 
   return address.includes(':') && port !== '' ? `[${address}]${port}` : address + port
 }
 
-/** For people. */
+/** Formats the balancer's status for display. */
 export function statusText({ counters, farms, serves }: BalancerStatus): string {
   const { broken = 0, evicted = 0, refused = 0 } = counters
   const trouble = [

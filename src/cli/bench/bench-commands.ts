@@ -1,4 +1,4 @@
-/** The measurements, as data; see {@link CommandSpec}. */
+/** Declarations of the `putnext bench` commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 
 const SCENARIOS: ArgumentSpec = { name: 'SCENARIO', summary: 'run only these', optional: true, repeat: true }
@@ -12,7 +12,7 @@ const ROUNDS: OptionSpec = {
   fallback: '5',
 }
 
-/** @param fallback - how long without it */
+/** @param fallback - the default duration, as shown in help */
 function seconds(fallback: string): OptionSpec {
   return { type: 'number', value: 'N', min: 0.1, max: 3_600, summary: 'length of each load', fallback }
 }

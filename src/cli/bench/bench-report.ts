@@ -1,4 +1,4 @@
-/** `putnext bench report` and `putnext bench compare`: what is done with measurements that were taken. */
+/** `putnext bench report` and `putnext bench compare`: commands that work on saved results. */
 
 import { constants } from 'node:fs'
 import { access, stat, writeFile } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { writeError } from '../../host/write-error.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
 
-/** Longer reports are refused: one has some 100 KB. */
+/** Maximum size of a report file in bytes. A typical report is about 100 KB. */
 const REPORT_BYTES_MAX = 64 * 1024 * 1024
 
 export const benchReport: CommandRun = async ({ args, out }) => {
@@ -48,13 +48,13 @@ export const benchCompare: CommandRun = async ({ args, out }) => {
   return isWorse && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
 }
 
-/** The report of a run as a page; drawing is loaded only here. */
+/** Renders a run's report as HTML. The drawing code is loaded on demand. */
 export async function copiesPageOf(result: CopiesResult): Promise<string> {
   const { copiesPage } = await import('../../bench/report/copies-page.ts')
   return copiesPage(result)
 }
 
-/** Before long work whose result goes there. @throws StackError if it cannot be written */
+/** Checks an output file before long work starts. @throws StackError if the file cannot be written */
 export async function assertWritable(file: string): Promise<void> {
   try {
     const found = await stat(file).catch(() => null)
@@ -77,7 +77,7 @@ export async function writePage(file: string, page: string): Promise<void> {
 function readJson(file: string): unknown {
   const text = readTextFile(file, { maxBytes: REPORT_BYTES_MAX })
   if (text.trim() === '') throw new StackError('ERR_BAD_ARGUMENT', `${file} is empty`)
-  // Names of figures have characters like µ: garbled, they would be missed in the other run.
+  // Figure names contain characters such as µ. If garbled, they would not match those in the other run.
   if (text.includes(UNREADABLE))
     throw new StackError('ERR_BAD_ARGUMENT', `${file} has characters that are not readable`, {
       hint: 'save it as UTF-8',

@@ -35,7 +35,7 @@ async function ownModule(name: string | undefined): Promise<string | null> {
 const bench =
   (load: Measure): CommandRun =>
   async ({ args, out, signal }) => {
-    // Reading the code alone takes seconds on a busy machine.
+    // Just loading the code takes seconds on a busy machine.
     out.progress('preparing the measurement')
     const { run } = await load()
     const file = args.string('output')

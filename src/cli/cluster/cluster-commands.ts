@@ -1,4 +1,4 @@
-/** The commands about what several nodes have together, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for state that several nodes share; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
 
 const options = { port: portOption("the stores' port", '7379') }

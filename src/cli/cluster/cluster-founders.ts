@@ -4,7 +4,7 @@ import { MemberStage, type MembersTold } from '../../store/protocol/store-types.
 
 /**
  * @param first - the node that would found the store
- * @throws StackError `ERR_NOT_SUPPORTED` it has a store alone; `ERR_ALREADY` it has one with others
+ * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares one
  */
 export function checkWaits(node: string, { stage }: MembersTold, first: string): void {
   if (stage === MemberStage.ALONE) throw hasItAlone(node)
@@ -16,7 +16,7 @@ export function checkWaits(node: string, { stage }: MembersTold, first: string):
   throw new StackError('ERR_ALREADY', `${node} belongs to a store already; nothing was founded`, { hint })
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` the same node, or one of the same name, was given before */
+/** @throws StackError `ERR_BAD_ARGUMENT` if this node, or another with the same name, was already listed */
 export function checkIsNew(node: string, reported: MembersTold, before: readonly MembersTold[]): void {
   const same = before.find(({ name }) => name === reported.name)
   if (same === undefined) return

@@ -1,4 +1,4 @@
-/** `putnext cluster`: which nodes have a store together. */
+/** `putnext cluster`: manages which nodes share a store. */
 import { isIP } from 'node:net'
 import { ETCD_CLUSTER } from '../../service/etcd-client/store-server.ts'
 import { Group } from '../../store/client/group.ts'
@@ -38,7 +38,7 @@ const OTHER_HINT =
 export const clusterFound: CommandRun = async invocation => {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
   const places: MembersTold[] = []
-  // A store that is founded stays so: all that can be wrong is looked at before.
+  // Founding a store cannot be undone, so run all checks first.
   const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
   for (const [index, node] of [first, ...others].entries()) {
     const place = reported[index]!

@@ -1,4 +1,4 @@
-/** The commands about members that share work, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for members that share work; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, type OptionSpec, portOption } from '../command.ts'
 
 const cluster: OptionSpec = {

@@ -15,10 +15,10 @@ import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { findSoon } from '../remote/young-node.ts'
 
-/** Pieces of a member that are named. */
+/** Maximum pieces of work listed per member. */
 const WORK_SHOWN = 8
 const STORE_HINT = "the cluster's store is where cluster.store or services.member.store of the node says"
-/** A member goes on until it has joined: the store may start after it. */
+/** Time in ms to wait for a member to join. It keeps retrying, because the store may start after it. */
 const JOIN_MS = 10_000
 const HOW_TO_JOIN =
   'a node joins one if its file has cluster: {name: NAME, store: ADDRESS} and services: [member]'
@@ -53,7 +53,7 @@ export const clusterWatch: CommandRun = async invocation => {
   }
 }
 
-/** The cluster as its store has it now. If several nodes have the store, each knows the one that leads. */
+/** Reads the cluster's current state from its store. In a replicated store, any member can name the leader. */
 export async function findCluster(invocation: Invocation): Promise<FoundCluster> {
   const node = nodeClient(invocation)
   const { services, uptimeSeconds } = await node.status()
@@ -69,7 +69,7 @@ export async function findCluster(invocation: Invocation): Promise<FoundCluster>
   return findSoon(patience, () => read(found, given))
 }
 
-/** For what a cluster does as soon as it is there. A node that is a member says itself which one, and where its store is. */
+/** Finds a cluster's store, even if the cluster does not exist yet. A member node reports its own cluster and store. */
 export async function findClusterStore(invocation: Invocation): Promise<Omit<FoundCluster, 'cluster'>> {
   const { args, signal } = invocation
   const node = nodeClient(invocation)
@@ -92,7 +92,10 @@ async function read(store: StoreClient, given: string | null): Promise<FoundClus
   return { name, store, cluster }
 }
 
-/** @throws StackError `ERR_NOT_FOUND`, UsageError if there are several */
+/**
+ * Returns the name of the store's only cluster.
+ * @throws StackError `ERR_NOT_FOUND` if there is none, UsageError if there are several
+ */
 async function onlyOne(store: StoreClient): Promise<string> {
   const { values } = await store.list(CLUSTERS, { keysOnly: true })
   const names = new Set(values.map(({ key }) => textOfKey(key).split('/')[1]!))

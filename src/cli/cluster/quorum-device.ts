@@ -1,4 +1,4 @@
-/** Where a quorum device is, as a command line names it. */
+/** Resolves the location of a quorum device given on the command line. */
 import { isIP } from 'node:net'
 import { StackError } from '../../base/errors.ts'
 import { isReachable } from '../../node/live-addresses.ts'
@@ -6,12 +6,13 @@ import type { NodeStatus } from '../../node/node.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 
 const PORT_MAX = 65_535
-/** `n3` or `LAB/n3`; what has only digits and dots is a wrong address. */
+/** Matches `n3` or `LAB/n3`. Text with only digits and dots is a malformed address, not a name. */
 const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
 
 /**
- * @param statusOf - asks a node of this machine
- * @returns empty for none. @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_FOUND` no such node, or it has no witness
+ * @param statusOf - gets the status of a local node
+ * @returns empty for no device
+ * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_FOUND` if the node does not exist or has no witness
  */
 export async function placeOfDevice(
   place: string,
@@ -38,7 +39,7 @@ function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'lin
   return `${host.includes(':') ? `[${host}]` : host}:${services.witness.port}`
 }
 
-/** The members know why a place is no quorum device, and do not name it. */
+/** Rethrows the members' refusal of a quorum device with its location added, which their message omits. */
 export function refusedAt(place: string, error: unknown): never {
   if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
   const { code, message, hint } = error

@@ -1,4 +1,4 @@
-/** `putnext doctor`, as data; see {@link CommandSpec}. */
+/** Declaration of `putnext doctor`; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
 const doctor: CommandSpec = {
@@ -14,7 +14,7 @@ const doctor: CommandSpec = {
   load: async () => (await import('./doctor.ts')).doctor,
 }
 
-/** Run by the doctor in a namespace of its own; not in the help. */
+/** Internal command that `doctor` runs in a separate namespace. Hidden from help. */
 export const DOCTOR_PROBE: CommandSpec = {
   name: 'doctor-probe',
   summary: 'open a TUN device here and report its capabilities',

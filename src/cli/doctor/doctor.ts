@@ -1,4 +1,4 @@
-/** `putnext doctor`: each thing that a node needs, whether it is there, and the remedy. */
+/** `putnext doctor`: checks each prerequisite of a node and suggests a fix for any that is missing. */
 
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
@@ -28,7 +28,7 @@ import { SERVICES } from '../../service/services.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 
-/** `privilege` and `missing` keep nodes on devices from running; `optional` is only good to know. */
+/** `privilege` and `missing` prevent nodes from running on devices. `optional` is informational. */
 export type CheckState = 'ok' | 'missing' | 'privilege' | 'optional'
 
 export interface DoctorCheck {
@@ -135,7 +135,7 @@ function compilerCheck({ compiler }: Privileges, built: boolean): DoctorCheck {
   return { name: 'C compiler', state: 'optional', detail, remedy }
 }
 
-/** States that a privilege would mend; the others lack the device. */
+/** TUN states that more privileges would fix. In the other failure states the device is missing. */
 const TUN_PRIVILEGES: readonly TunNodeState[] = ['denied', 'barred', 'restricted']
 
 export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): DoctorCheck {

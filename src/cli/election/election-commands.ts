@@ -1,4 +1,4 @@
-/** `putnext election`, as data; see {@link CommandSpec}. */
+/** Declaration of `putnext election`; see {@link CommandSpec}. */
 import { type CommandSpec, portOption } from '../command.ts'
 
 const election: CommandSpec = {

@@ -1,4 +1,4 @@
-/** An election between nodes that run: each is asked for what it did, through its own control port. */
+/** Follows an election among running nodes by querying each node's control port. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -16,7 +16,7 @@ import { throughNode } from '../remote/node-calls.ts'
 
 const WAIT_MS = 30_000
 const LOOK_MS = 100
-/** A node that stands still does not answer for longer. */
+/** Timeout in ms after which a node counts as stalled. */
 const ANSWER_MS = 1_000
 /** Time allowed for members to learn the winner once there is one. */
 const NEWS_MS = 2_000
@@ -37,7 +37,7 @@ export async function electAmongNodes(invocation: Invocation): Promise<number> {
   const { names, election } = await first.progress({ time: 0, after: Number.MAX_SAFE_INTEGER })
   if (number === null && election === 0)
     throw new StackError('ERR_NOT_FOUND', 'there was no election yet', { hint: 'begin one: without --last' })
-  // The nodes of a lab have their sockets side by side.
+  // The sockets of a lab's nodes are in the same directory.
   const sockets = names.map(name => [name, join(dirname(path), `${name}.sock`)] as const)
   const watch = new Watch(new Map(sockets.map(([name, socket]) => [name, [socket, memberAt(socket)]])))
   const wanted = number ?? election
@@ -91,7 +91,7 @@ class Watch {
         try {
           answers.set(name, await member.progress(question(name)))
         } catch {
-          // It is down, or stands still: the others go on.
+          // The node is down or stalled. Continue with the others.
         }
       }),
     )

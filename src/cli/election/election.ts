@@ -1,4 +1,4 @@
-/** `putnext election`: on nodes that run, or on a lab file in virtual time. */
+/** `putnext election`: runs an election on live nodes, or on a lab file in virtual time. */
 import { statSync } from 'node:fs'
 import { readLab } from '../../lab/lab-file.ts'
 import type { LabEvent, Topology } from '../../lab/topology.ts'
@@ -13,7 +13,7 @@ export const election: CommandRun = async invocation => {
   return isFile ? electInSimulation(invocation, where) : electAmongNodes(invocation)
 }
 
-/** A file that lets no election happen gets one, by its first member. */
+/** Adds an election, started by the first member, if the lab file schedules none. */
 function withElection(file: string, topology: Topology): Topology {
   const { events = [], nodes } = topology
   if (events.some(({ action }) => action === 'elect')) return topology

@@ -1,4 +1,4 @@
-/** The commands about files of NFS servers, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for files on NFS servers; see {@link CommandSpec}. */
 import { type ArgumentSpec, type CommandSpec, type OptionSpec, portOption, STORE } from '../command.ts'
 import { LEASE_RUN } from '../lease/lease-commands.ts'
 

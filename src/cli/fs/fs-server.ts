@@ -1,4 +1,4 @@
-/** The file servers that a command line names, reached by a node's stack or the kernel's. */
+/** Connects to the file servers named on a command line, through a node's stack or the kernel's. */
 import { StackError } from '../../base/errors.ts'
 import { attach } from '../../ipc/index.ts'
 import { kernelHost } from '../../kernel/index.ts'
@@ -12,7 +12,7 @@ import { nodeClient } from '../remote/node-target.ts'
 
 const WAIT_MS = 120_000
 
-/** Ends with the command, which has several if it copies from one server to another. */
+/** The file server connections of one command, closed when it ends. A copy between servers needs several. */
 export class FileServers {
   private readonly invocation: Invocation
   private readonly host: SocketHost & { close(): Promise<void> }
@@ -23,7 +23,7 @@ export class FileServers {
     this.host = host
   }
 
-  /** Does something with them, until the command is interrupted. */
+  /** Runs `act` with the servers until it completes or the command is interrupted. */
   static async use<R>(
     invocation: Invocation,
     act: (servers: FileServers) => Promise<R>,
@@ -82,7 +82,7 @@ export class FileServers {
   }
 }
 
-/** The addresses of a lab are out of reach from outside. */
+/** Rethrows the error with a `--node` hint, because lab addresses are unreachable from outside the lab. */
 function pointAtNode(error: unknown): never {
   if (!(error instanceof StackError) || error.hint === undefined) throw error
   const hint = `${error.hint}. In a lab, add --node LAB/NODE`
@@ -97,7 +97,7 @@ function placeOf(url: string): FilesPlace {
   }
 }
 
-/** Any node lets programs in when it is asked to. */
+/** Attaches to a node. Every node opens its port for programs on request. */
 async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
   const client = nodeClient(invocation, node)
   return attach(await client.programs(portPathBeside(client.path)))

@@ -1,4 +1,4 @@
-/** The commands about programs that a cluster runs, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for programs that a cluster runs; see {@link CommandSpec}. */
 import { type ArgumentSpec, type CommandSpec, NODE, portOption } from '../command.ts'
 
 const port = portOption('a node that runs jobs', '7383')

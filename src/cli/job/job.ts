@@ -19,12 +19,12 @@ const HINT =
 const WAITS = new Set(['JOBS_SHOW', 'JOBS_OUTPUT'])
 const WAIT_MS = 20_000
 const LOOK_MS = 2_000
-/** Files are copied to a second node first. */
+/** Timeout in ms for submitting a job, which includes copying its files to a second node. */
 const SUBMIT_MS = 600_000
-/** Files that arrive sooner are no news. */
+/** Show upload progress only after this many ms. */
 const SENDING_SHOWN_MS = 1_000
 
-/** @param signal - gives calls up; that of the command by default */
+/** @param signal - aborts calls; defaults to the command's signal */
 function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
   const node = invocation.args.required('NODE')
   const service = {
@@ -32,11 +32,11 @@ function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
     timeoutMs: (procedure: string) =>
       WAITS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
   }
-  // Control ports are sockets of this machine.
+  // Control ports are always local sockets.
   return new Jobs(throughNode(nodeClient(invocation), service, signal), () => {}, true)
 }
 
-/** MapReduce jobs are known by these. */
+/** Matches the id of a MapReduce job. */
 const MAPREDUCE_ID = /^[\da-f]{12}$/
 const mapreduceJobs = () => import('../mapreduce/mapreduce-jobs.ts')
 
@@ -65,7 +65,7 @@ export const jobSubmit: CommandRun = async invocation => {
   })
   if (!args.flag('wait')) return void out.report({ id }, `${id}`)
   out.note(`job ${id}`)
-  // Ctrl-C is for the program: its last words are shown, too.
+  // Ctrl-C cancels the job but not these calls, so that its final output is still shown.
   const patient = jobsOf(invocation, new AbortController().signal)
   const cancel = (): void => void patient.cancel(id).catch(() => {})
   signal.addEventListener('abort', cancel, { once: true })
@@ -101,7 +101,7 @@ async function submitted(invocation: Invocation, options: JobOptions): Promise<n
   }
 }
 
-/** Says how far files are that take more than a moment. */
+/** Returns a callback that shows the progress of slow file uploads. */
 function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
   const began = performance.now()
   let reported = ''
@@ -130,7 +130,7 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
     },
   )
 
-/** Says what a job waits for, unless it begins soon. */
+/** Reports what a job is waiting for, if it does not start soon. */
 async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
   for (;;) {
     await delay(LOOK_MS, undefined, { signal: begun })
@@ -147,7 +147,7 @@ function variableOf(text: string): [name: string, value: string] {
   throw new UsageError(`${inLine(text)} sets no variable`, 'write: --env NAME=VALUE')
 }
 
-/** With `--json` stdout has the report of the command. */
+/** Prints a job's output. With `--json`, stdout is reserved for the command's report. */
 function printer({ out, host }: Invocation): (printed: Printed) => Promise<void> {
   const starts = new Map<number, bigint>()
   return async ({ task, number, stream, bytes, missing }) => {
@@ -164,7 +164,7 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
 
 /** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
 function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number): number {
-  // A program that ended well has no other trouble.
+  // If a task exited with 0, its only possible trouble is lost output.
   const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')
   if (missing === 0 && !isCut) return 0
   const message = `job ${id} succeeded, but part of its output is lost`
@@ -198,7 +198,7 @@ export const jobList: CommandRun = async invocation => {
   ])
   const jobs = own.status === 'fulfilled' ? own.value : []
   if (own.status === 'rejected') {
-    // A node may take no programs, and still know of MapReduce jobs.
+    // A node may not run programs but still have MapReduce jobs to list.
     const isWithout = own.reason instanceof StackError && own.reason.code === 'ERR_CONN_REFUSED'
     if (!isWithout || (others.status === 'fulfilled' && others.value === null)) throw own.reason
     if (others.status === 'rejected') throw others.reason
@@ -287,7 +287,7 @@ export const jobCancel: CommandRun = async invocation => {
         out.note(`job ${id} had ended: ${end.state}${end.why === '' ? '' : `, ${end.why}`}`)
       }
     } catch (error) {
-      // The others are to end all the same.
+      // Keep cancelling the other jobs.
       failures.push(error)
     }
   for (const failure of failures.slice(1)) out.warn((failure as Error).message)
@@ -295,14 +295,14 @@ export const jobCancel: CommandRun = async invocation => {
   out.report({ cancelled, ended })
 }
 
-/** @returns null if it has not ended */
+/** @returns null if the job has not ended */
 function endOf({ job }: KnownJob): { readonly state: string; readonly why: string } | null {
   if (!hasJobEnded(job)) return null
   const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
   return { state: stateOf(job), why: failed === undefined ? '' : howItEnded(failed) }
 }
 
-/** For programs. */
+/** Describes a job for `--json` output. */
 function documentOf({ id, job, waitsFor }: KnownJob): object {
   const { order, submitter, submittedMs, beganMs, endedMs, tasks } = job
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString())

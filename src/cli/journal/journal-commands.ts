@@ -1,4 +1,4 @@
-/** The commands about journals on disk, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for journals on disk; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec } from '../command.ts'
 
 const FOLDER: ArgumentSpec = { name: 'FOLDER', summary: 'the folder of a store or a journal' }

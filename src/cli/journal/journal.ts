@@ -1,4 +1,4 @@
-/** `putnext journal`: what a store has written, read without changing it. */
+/** `putnext journal`: inspects a store's journal without changing it. */
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -21,7 +21,7 @@ import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 const SHOWN = 20
 const DISK = new HostDisk(null)
 
-/** A file of a journal stands for its folder. */
+/** Given a journal file, returns its folder. */
 const folderOf = (path: string): string =>
   statSync(path, { throwIfNoEntry: false })?.isFile() === true ? dirname(path) : path
 

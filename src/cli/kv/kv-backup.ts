@@ -17,11 +17,11 @@ export interface Backup {
   close(): Promise<void> | void
 }
 
-/** Read at once. With a limit of keys instead, the store would count all that follow for each page. */
+/** Page size of reads, in bytes. A limit on keys would make the store count all remaining keys for each page. */
 const PAGE_BYTES = 512 * 1024
 const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
 
-/** All keys of one moment. */
+/** Yields all keys as of one revision. */
 export async function* allKeys(store: StoreClient, more: Partial<Range> = {}): AsyncGenerator<KeyValue> {
   const end = prefixEnd('')
   let revision = 0n
@@ -35,12 +35,12 @@ export async function* allKeys(store: StoreClient, more: Partial<Range> = {}): A
   }
 }
 
-/** @throws StackError it is none, is damaged, or has a key that no store takes */
+/** @throws StackError if the path is not a backup, is damaged, or contains a key that a store would reject */
 export async function openBackup(path: string): Promise<Backup> {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no ${path}`)
   if (found.isFile()) return openSnapshot(path)
-  // A store would begin in any other folder, and pass for an empty copy.
+  // Opening any other folder would create a new store there, which would look like an empty backup.
   if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
     throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })
   const copy = await openStore(path)

@@ -1,4 +1,4 @@
-/** The commands about the store of a node, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for a node's store; see {@link CommandSpec}. */
 
 import { type ArgumentSpec, type CommandSpec, STORE, STORE_OPTIONS } from '../command.ts'
 import { LEASE_RUN } from '../lease/lease-commands.ts'

@@ -1,4 +1,4 @@
-/** `putnext kv save` and `kv load`: a copy of a store in a folder, which is a store as well. */
+/** `putnext kv save` and `kv load`: back up a store to a folder and restore it. The backup is itself a store. */
 import { existsSync } from 'node:fs'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
@@ -18,12 +18,12 @@ import type { Output } from '../output.ts'
 import { storeOf } from '../remote/node-store.ts'
 import { allKeys, type Backup, openBackup, type SavedKey } from './kv-backup.ts'
 
-/** A copy that takes longer shows its progress. */
+/** Show progress once a copy takes longer than this many ms. */
 const SHOWN_MS = 1_000
-/** Limits of one transaction, which an etcd behind the store takes, too. A larger value goes alone. */
+/** Limits per transaction, small enough for an etcd backend too. A larger value gets its own transaction. */
 const TXN_KEYS = 100
 const TXN_BYTES = 1024 * 1024
-/** Least distance of a jump from the revisions that are known. */
+/** Minimum number of revisions to jump past the highest known one. */
 const JUMP_MIN = 1_000_000
 
 export const kvSave: CommandRun = async invocation => {
@@ -53,7 +53,7 @@ export const kvLoad: CommandRun = async invocation => {
     const start = await jump(store, backup, out)
     const keys = await copyKeys(backup.keys(), store, out)
     if (replaces) await removeOlder(store, start)
-    // Clients must not take a revision of the half loaded store for one that ever held.
+    // Compact, so that clients cannot read revisions of the half-loaded store.
     const revision = await revisionOf(store)
     const refusal = await store.api.compact(revision)
     if (refusal !== '' && new StoreRefusal(refusal).reason !== 'compacted') throw new StoreRefusal(refusal)
@@ -75,8 +75,9 @@ async function refuseIfUsed(store: StoreClient): Promise<void> {
 }
 
 /**
- * Takes the store beyond every revision that a client may know. No copy says how far its store went afterwards, or whether it was loaded before. So the
- * revision becomes the time in microseconds: no store makes more than one revision in each.
+ * Advances the store past every revision that a client may have seen. A backup does not record how far its store got
+ * afterwards, or whether it was loaded before. So use the current time in microseconds: no store creates revisions
+ * faster than that.
  * @returns the revision before the first key is loaded
  */
 async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bigint> {
@@ -128,7 +129,7 @@ async function removeOlder(store: StoreClient, revision: bigint): Promise<void> 
 const change = (store: StoreClient, success: readonly Operation[]): Promise<unknown> =>
   store.txn({ compares: [], success, failure: [] })
 
-/** Leaves out keys that end with a lease: its holder is not in the copy. @returns how many were copied */
+/** Skips keys that have a lease, because the copy has no holder for it. @returns the number of keys copied */
 async function copyKeys(
   from: AsyncIterable<SavedKey> | Iterable<SavedKey>,
   to: StoreClient,

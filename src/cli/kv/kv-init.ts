@@ -1,4 +1,4 @@
-/** `putnext kv init`: lets a store begin on a disk of its own. */
+/** `putnext kv init`: initializes a store on a dedicated disk. */
 import { statSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import { HostMachine } from '../../machine/host.ts'

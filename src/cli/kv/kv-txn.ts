@@ -1,4 +1,4 @@
-/** `putnext kv txn`: compares and changes keys of a node's store in one step. */
+/** `putnext kv txn`: atomically compares and changes keys in a node's store. */
 import { keyOf, storedValue } from '../../store/protocol/bytes.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
@@ -27,7 +27,7 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
   changes: CompareTarget.COMPARE_CHANGES,
 }
 
-/** `KEY = VALUE`, `mod(KEY) > 5`; a key with spaces is a JSON string. */
+/** Matches a condition such as `KEY = VALUE` or `mod(KEY) > 5`. A key with spaces is written as a JSON string. */
 const CONDITION = /^(?:(value|create|mod|changes)\((.+)\)|(".+?(?<!\\)"|\S+)) (=|!=|>|<) (.*)$/s
 const STEP = /^(get|put|remove) (".+?(?<!\\)"|\S+)(?: (.*))?$/s
 

@@ -19,7 +19,7 @@ export const kvGet: CommandRun = async invocation => {
 export const kvPut: CommandRun = async invocation => {
   const { args, out, host } = invocation
   const given = args.optional('VALUE')
-  // An empty variable of a script is no wish for an empty value.
+  // Require an explicit source, so that an empty shell variable does not store an empty value.
   if ((given === undefined) !== args.flag('stdin')) throw new UsageError('give either VALUE or --stdin')
   const value = given ?? (await valueFrom(host.stdin))
   const revision = await storeOf(invocation).put(args.required('KEY'), value)
@@ -60,7 +60,7 @@ export const kvWatch: CommandRun = async invocation => {
   }
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` it is too long */
+/** @throws StackError `ERR_BAD_ARGUMENT` if the value is too long */
 async function valueFrom(stdin: CommandHost['stdin']): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0

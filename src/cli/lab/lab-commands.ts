@@ -1,4 +1,4 @@
-/** The `lab` commands, as data; see {@link CommandSpec}. */
+/** Declarations of the `lab` commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 
 const NODE_ARGUMENT: ArgumentSpec = {

@@ -1,4 +1,4 @@
-/** `lab fault`: one command, an action on a link, on a node, or between groups of nodes. */
+/** `lab fault`: applies a fault to a link, to a node, or between groups of nodes. */
 
 import { StackError } from '../../base/errors.ts'
 import { loadShim } from '../../host/shim.ts'
@@ -45,7 +45,7 @@ const ON_NODES: Readonly<Record<string, Act>> = {
 const AS_EVENT: Readonly<Record<string, string>> = { down: 'cut', up: 'join' }
 const ON_PROCESSES = ['pause', 'continue']
 
-/** A lab in one process is asked to do it, in the words of a lab file. */
+/** Sends the fault, in lab file syntax, to a single-process lab. */
 async function askFor(
   action: string,
   targets: readonly string[],
@@ -85,7 +85,7 @@ function impairOptions(args: Arguments): Record<string, string> {
   return Object.fromEntries(given)
 }
 
-/** The lab that a fault between groups is in: the one that has the first node named, or the only one. */
+/** Picks the lab for a fault between groups: the lab of the first node named, or the only lab. */
 function labOfGroups(args: Arguments): string {
   const chosen = args.string('lab')
   if (chosen !== undefined) return chosen

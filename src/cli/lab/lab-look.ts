@@ -79,7 +79,7 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
   return healthy ? undefined : EXIT_CHECK_FAILED
 }
 
-/** The shell of a terminal, or the one for a script that is piped in. */
+/** Picks the preferred shell for a terminal, or /bin/sh for a piped script. */
 function shellFor(node: string, preferred = '/bin/sh'): string {
   if (isatty(0)) return preferred
   const input = fstatSync(0)
@@ -101,7 +101,7 @@ export const labExec: CommandRun = async ({ args, out, signal, host }) => {
   if (isShell && advice !== null) out.note(advice)
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
   const exitCode = await execInNode(running, name, command, signal, { stdio: stdio as StdioOptions })
-  // Most programs that fail there have looked for the network.
+  // Most failures here come from programs that tried to use the network.
   if (!isShell && exitCode !== EXIT_DONE && advice !== null) out.note(advice)
   out.report({ lab, node: name, command, exitCode })
   return exitCode
@@ -151,7 +151,7 @@ async function readFrom(file: Awaited<ReturnType<typeof open>>, position: number
   return new TextDecoder().decode(bytes.subarray(0, bytesRead))
 }
 
-/** Until the file changes, half a second has passed, or the user has enough. */
+/** Waits until the file changes, half a second passes, or the user interrupts. */
 function changed(path: string, signal: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     const end = (): void => {

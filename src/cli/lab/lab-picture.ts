@@ -65,7 +65,7 @@ export const labDraw: CommandRun = async ({ args, out }) => {
   out.report({ name: topology.name, file }, file)
 }
 
-/** @returns null for any other lab @throws StackError if its process does not answer */
+/** @returns null if the lab does not run in a single process @throws StackError if its process does not answer */
 async function labInOneProcess(name: string): Promise<AskedLab | null> {
   const directory = new LabDirectory(name)
   const topology = directory.readTopology()
@@ -102,7 +102,7 @@ export const labPing: CommandRun = async ({ args, out, signal }) => {
   return lost.length === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-/** Milliseconds from the node of the row to that of the column, at its first address. */
+/** Formats ping times in ms from each row's node to the first address of each column's node. */
 function tableOf(names: readonly string[], results: readonly Reached[]): string {
   const cell = (from: string, to: string): string => {
     const found = results.find(one => one.from === from && one.to === to)

@@ -27,10 +27,10 @@ import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
 
-/** How long a command that is bringing a lab up may take to undo it. */
+/** Time in ms allowed for an unfinished `lab up` to roll back. */
 const ROLL_BACK_MS = 10_000
 
-/** Progress with the time since the start. */
+/** Returns a progress printer that prefixes the elapsed time. */
 function timed(out: Output): (text: string) => void {
   const start = performance.now()
   return text => out.note(`[${((performance.now() - start) / 1_000).toFixed(2).padStart(6)} s] ${text}`)
@@ -47,7 +47,7 @@ export const labUp: CommandRun = async invocation => {
   const mode = args.string('mode')
   const seed = args.number('seed')
   const topology = readLab(file, {
-    // Addresses that the file leaves open stay as they are there.
+    // Keep the running lab's addresses where the file does not specify any.
     running: name => new LabDirectory(name).readTopology(),
     // When running inside, the same command has already printed the warnings.
     ...(isInside() ? {} : { warn: text => out.warn(text) }),
@@ -78,7 +78,7 @@ export const labUp: CommandRun = async invocation => {
   if (topology.mode === 'sim') return await simulate(topology, invocation)
   const isThere = new LabDirectory(topology.name).exists
   const changes = args.flag('reconfigure') && isThere
-  // A lab of an ordinary user has its namespaces in a user namespace of its own.
+  // A non-root user's lab keeps its network namespaces inside its own user namespace.
   const inLab = changes ? runInLab(topology.name, signal) : null
   if (inLab !== null) {
     out.handOver()
@@ -112,7 +112,7 @@ export const labUp: CommandRun = async invocation => {
 async function simulate(topology: Topology, { args, out, signal }: Invocation): Promise<number> {
   const { simulateLab } = await import('../../sim/lab.ts')
   const { withSite } = await import('../../lab/inproc-foreground.ts')
-  // Virtual time has nothing to wait for: what happens in it is the result.
+  // In virtual time the events are the result, so print them as output instead of progress.
   const say = (text: string): void => (out.json || out.quiet ? out.note(text) : out.line(text))
   const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
   const options = { say, ...(seconds === undefined ? {} : { seconds }) }

@@ -1,4 +1,4 @@
-/** The commands about leases of a node's store, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for leases in a node's store; see {@link CommandSpec}. */
 import { type CommandSpec, STORE, STORE_OPTIONS } from '../command.ts'
 
 const options = STORE_OPTIONS

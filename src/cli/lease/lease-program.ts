@@ -8,21 +8,24 @@ import { cannotRun } from '../run/child.ts'
 
 /** Longest time between SIGTERM and SIGKILL. */
 const GRACE_MS = 1_000
-/** Shares of a lease's time: SIGKILL comes this early, and SIGTERM that much earlier still. Neither exceeds the grace. */
+/**
+ * Fractions of the lease's TTL, each capped at `GRACE_MS`. SIGKILL precedes expiry by `EARLY_SHARE`, and SIGTERM
+ * precedes SIGKILL by `WARNING_SHARE`.
+ */
 const EARLY_SHARE = 0.1
 const WARNING_SHARE = 0.15
 
 export interface HeldLeases {
   readonly ttlMs: number
-  /** The one that the user named. An operator may revoke it at any time. */
+  /** The lease that the user named. An operator may revoke it at any time. */
   readonly named: Lease
-  /** Keeps the next program waiting until this one has ended, also after a revocation. */
+  /** A second lease that blocks the next program until this one has ended, even after a revocation. */
   readonly running: Lease
 }
 
 /**
- * @returns the program's exit code, when none of its processes is left
- * @throws StackError it cannot be run, or was ended because a lease did
+ * @returns the program's exit code, once all its processes have exited
+ * @throws StackError if the program cannot be run, or was stopped because a lease ended
  */
 export async function runLeased({ args, out, signal }: Invocation, leases: HeldLeases): Promise<number> {
   const { ttlMs, named, running } = leases

@@ -22,7 +22,7 @@ export const leaseRun: CommandRun = invocation => {
   )
 }
 
-/** Changes of the file by others wait meanwhile. */
+/** Runs a command under a file lock. Other clients' changes to the file wait until it ends. */
 export const fsLock: CommandRun = invocation => {
   const { args } = invocation
   const [node, path, address] = [args.required('NODE'), args.required('PATH'), args.string('for')]
@@ -50,7 +50,7 @@ async function runUnderLease(
   const { args, out, signal } = invocation
   const machine = new HostMachine()
   const time = { clock: machine.clock, timers: timersOf(machine) }
-  // Ctrl-C is for the program; the lease is given back when that has ended.
+  // Ctrl-C must not abort store calls: the lease is released only after the program has ended.
   const api = storeApi(invocation, new AbortController().signal)
   const store = new StoreClient(Object.assign(api, { isAway }))
   const [ttlMs = TTL_MS, waitMs] = [args.number('ttl'), args.number('wait')]
@@ -73,7 +73,7 @@ async function runUnderLease(
   }
 }
 
-/** If the store does not answer, the lease ends by itself: waiting longer than that is useless. */
+/** Releases a lease, waiting at most until it would expire anyway. */
 async function release(lease: Lease): Promise<void> {
   const expired = delay(lease.remainingMs, undefined, { ref: false })
   await Promise.race([expired, lease.release().catch(() => {})])

@@ -1,4 +1,4 @@
-/** `putnext mapreduce`, as data; see {@link CommandSpec}. */
+/** Declaration of `putnext mapreduce`; see {@link CommandSpec}. */
 import { type CommandSpec, NODE } from '../command.ts'
 
 const run: CommandSpec = {
@@ -119,7 +119,7 @@ const task: CommandSpec = {
   load: async () => (await import('./mapreduce-task.ts')).mapreduceTask,
 }
 
-/** For Hadoop, and for pipes. */
+/** Runs a module's functions under Hadoop or in a shell pipeline. */
 const filter: CommandSpec = {
   name: 'mapreduce-filter',
   summary: 'run the functions of a module as a program that reads lines and writes KEY<TAB>VALUE',

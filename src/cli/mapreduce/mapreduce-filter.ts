@@ -1,4 +1,4 @@
-/** `putnext mapreduce-filter`: functions of a module between standard input and output. */
+/** `putnext mapreduce-filter`: runs a module's functions as a filter from stdin to stdout. */
 import { readSync, writeSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import type { BytesSource, Sink } from '../../service/mapreduce/bytes-source.ts'
@@ -20,7 +20,7 @@ const STDOUT = 1
 const PAUSE_MS = 1
 const clock = new Int32Array(new SharedArrayBuffer(4))
 
-/** Waits where a pipe that does not block has nothing, or no room. */
+/** Retries `act` while a non-blocking pipe is empty or full. */
 function patiently(act: () => number): number {
   for (;;)
     try {
@@ -38,7 +38,7 @@ const INPUT: BytesSource = {
   close: () => {},
 }
 
-/** The same for reduce, which needs an LF after each line, also after the last one. */
+/** Wraps the input for reduce, which needs an LF after every line, including the last. */
 function withPlainLines(input: BytesSource): BytesSource {
   const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
   let rest: Buffer = Buffer.alloc(0)

@@ -1,4 +1,4 @@
-/** MapReduce jobs among the others of a cluster: they go on when the command that gave them is gone. */
+/** MapReduce jobs in a cluster's job list. They keep running after the submitting command has exited. */
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { type KnownJob, knownJobs } from '../../service/mapreduce/known-jobs.ts'
@@ -24,7 +24,7 @@ type Cluster = Omit<FoundCluster, 'cluster'>
 async function clusterOf(invocation: Invocation): Promise<Cluster | null> {
   const { services } = await nodeClient(invocation).status()
   if (services.member === null) return null
-  // The port that is given is that of other jobs.
+  // Drop `--port`: it refers to the service for ordinary jobs.
   const node = new Map([['NODE', invocation.args.required('NODE')]])
   return findClusterStore({ ...invocation, args: new Arguments(node, new Map(), []) })
 }
@@ -43,7 +43,7 @@ async function find(invocation: Invocation, job: string): Promise<Cluster & { re
  * @throws StackError the store does not answer
  */
 export async function listed(invocation: Invocation): Promise<ListedJob[] | null> {
-  // Other jobs are known without the store, and are not to wait for it.
+  // Time out, because listing ordinary jobs does not need the store and must not wait for it.
   const late = AbortSignal.timeout(LIST_MS)
   try {
     const cluster = await clusterOf({ ...invocation, signal: AbortSignal.any([invocation.signal, late]) })
@@ -96,7 +96,7 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
   invocation.out.report(documentOf(known), lines.join('\n'))
 }
 
-/** @throws StackError why it failed */
+/** @throws StackError if the job failed, with the reason */
 export async function waitFor(invocation: Invocation, job: string): Promise<undefined> {
   const { store, name, known } = await find(invocation, job)
   for await (const state of statesOf({ store, name, job }, invocation)) {
@@ -105,7 +105,7 @@ export async function waitFor(invocation: Invocation, job: string): Promise<unde
   }
 }
 
-/** @returns how it had ended before; null if it had not */
+/** @returns the job's final state if it had already ended, otherwise null */
 export async function cancel(
   invocation: Invocation,
   job: string,

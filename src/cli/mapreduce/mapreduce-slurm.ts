@@ -1,4 +1,4 @@
-/** The same job on a Slurm cluster: an array of map tasks, then one of reduce tasks, over a folder that all its machines see. */
+/** Runs a job on a Slurm cluster: an array of map tasks, then an array of reduce tasks, in a shared folder. */
 
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -17,7 +17,7 @@ const ERROR_SHOWN = 2_000
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
-/** @throws StackError `ERR_NOT_FOUND` there is no Slurm here; `ERR_HOST` the job failed */
+/** @throws StackError `ERR_NOT_FOUND` if Slurm is not installed, `ERR_HOST` if the job failed */
 export async function runOnSlurm(
   { args, out, signal }: Invocation,
   spec: JobSpec,
@@ -53,12 +53,12 @@ export async function runOnSlurm(
   const began = performance.now()
   try {
     out.progress(`map: ${job.maps} tasks at Slurm`)
-    // An empty folder has no files.
+    // An empty input folder yields no map tasks.
     if (job.maps > 0) await submit('map', job.maps)
     if (spec.reduces > 0) await submit('reduce', spec.reduces)
-    // It waits for all, and ends as the last one does.
+    // The final step waits for all tasks and exits with the status of the last.
     await submit('end', null, ['--wait'])
-    // It ends well, too, when Slurm has removed it because a task failed.
+    // The final step also reports success if Slurm removed it after a task failed, so check the output.
     if (!existsSync(spec.output)) throw new StackError('ERR_HOST', 'a task failed at Slurm')
   } catch (error) {
     cancel()

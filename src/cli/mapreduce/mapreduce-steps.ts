@@ -9,7 +9,10 @@ import { loadSteps } from '../../service/mapreduce/load-steps.ts'
 import { type JobSpec, type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { isProgram } from '../../service/mapreduce/program.ts'
 
-/** Workers see the same files, and find the same programs. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_BAD_ARGUMENT` */
+/**
+ * Checks locally, since workers see the same files and programs.
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_BAD_ARGUMENT`
+ */
 export async function checkSteps(spec: JobSpec): Promise<void> {
   const { map, combine, reduce, folder } = spec
   for (const { kind, what } of [map, combine, reduce]) {
@@ -19,7 +22,7 @@ export async function checkSteps(spec: JobSpec): Promise<void> {
   await loadSteps(spec)
 }
 
-/** `importFile` says at which line a module fails, but starts a thread first. */
+/** Loads a module. `importFile` reports the line of a failure, but has to start a thread first. */
 const load = (path: string, folder: string): Promise<unknown> =>
   import(pathToFileURL(path).href).catch(() => importFile(path, folder))
 

@@ -1,4 +1,4 @@
-/** One task of a job in a shared folder, as a batch engine starts it. */
+/** Runs one task of a job in a shared folder. Started by a batch engine. */
 import { randomBytes } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import { FolderJob } from '../../service/mapreduce/folder-job.ts'

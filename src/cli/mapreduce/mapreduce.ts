@@ -16,7 +16,7 @@ import { inputWarnings } from './mapreduce-inputs.ts'
 import { checkSteps, ownReduce } from './mapreduce-steps.ts'
 
 const MIB = 1_048_576
-/** How long the store may be away while a job runs, and between two looks whether it is back. */
+/** Longest store outage tolerated while a job runs, and the interval between retries, in ms. */
 const STORE_AWAY_MS = 120_000
 const LOOK_MS = 500
 
@@ -36,12 +36,12 @@ export const mapreduce: CommandRun = async invocation => {
   try {
     await run(invocation, spec, leftOut)
   } finally {
-    // At the end, where they are seen. They may also explain a failure.
+    // Print warnings last, where the user sees them. They may also explain a failure.
     for (const warning of warnings) invocation.out.warn(warning)
   }
 }
 
-/** A module that has map and reduce need not be named twice. */
+/** Uses the map module's own reduce function if the user named none. */
 async function completed(spec: JobSpec, combines: boolean): Promise<JobSpec> {
   const { reduce, combine } = spec
   const own = reduce.kind === StepKind.NOTHING ? await ownReduce(spec) : null
@@ -52,7 +52,7 @@ async function completed(spec: JobSpec, combines: boolean): Promise<JobSpec> {
 async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readonly LeftOut[]): Promise<void> {
   const { out, signal } = invocation
   await checkSteps(spec)
-  // Ctrl-C ends the job, too, and that needs calls after it.
+  // Use a separate signal: Ctrl-C cancels the job, which requires further calls.
   const calls = new AbortController()
   const giveUp = (): void => calls.abort(signal.reason)
   signal.addEventListener('abort', giveUp, { once: true })
@@ -75,7 +75,7 @@ interface GivenJob {
   readonly output: string
 }
 
-/** Tells how a job goes. @returns its end; null if the user has ended it */
+/** Reports a job's progress. @returns its final state, or null if the user cancelled it */
 async function follow({ args, out, signal }: Invocation, given: GivenJob): Promise<JobState | null> {
   const { store, name, job, output } = given
   const remove = (): Promise<boolean> =>
@@ -112,7 +112,10 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
   }
 }
 
-/** Its states up to its end, also if the store is away meanwhile: the job goes on as soon as its master reaches the store. */
+/**
+ * Yields a job's states until it ends. Tolerates store outages: the job resumes once its master reaches the store
+ * again.
+ */
 export async function* statesOf(
   { store, name, job }: Omit<GivenJob, 'output'>,
   { out, signal }: Pick<Invocation, 'out' | 'signal'>,

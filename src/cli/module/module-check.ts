@@ -21,13 +21,13 @@ const KNOWN: readonly string[] = [
   'patience',
 ] satisfies (keyof ComplianceOptions)[]
 
-/** For a rule that holds as soon as the number and the bytes of messages do not count. */
+/** Hint for a rule that fails only because the module changes the number or bytes of messages. */
 const CHANGES =
   'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }'
 
-/** Longest time for one rule, by default. Most need a few milliseconds. */
+/** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
-/** Least time for the import of the file, which includes all that it imports. */
+/** Minimum timeout in ms for importing the file and its dependencies. */
 const IMPORT_MS_MIN = 3_000
 
 /** The result of one rule. */
@@ -75,16 +75,16 @@ function checkModule({ args, out }: Invocation, info: AnyModule, options: Compli
     if (problem !== '') out.line(`       ${problem}`)
     if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
     results.push({ module: info.name, rule, ok: problem === '', problem, hint })
-    // It was stopped in the middle of its code, and would probably loop again.
+    // The module was interrupted mid-execution, and would probably loop again.
     if (found === null) break
   }
   return results
 }
 
-/** @returns '' if the rule is kept; null if its check had to be stopped */
+/** @returns the problem, '' if the rule holds, or null if the check timed out */
 function problemOf(run: () => void, timeout: number): string | null {
   try {
-    // V8 ends whatever the script has called, and no `catch` within can prevent that.
+    // On timeout V8 terminates everything the script called, and no `catch` inside can prevent it.
     runInNewContext('run()', { run }, { timeout })
     return ''
   } catch (error) {

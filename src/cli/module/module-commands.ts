@@ -1,4 +1,4 @@
-/** The commands about modules of one's own, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for user modules; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
 const moduleNew: CommandSpec = {

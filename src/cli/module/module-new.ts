@@ -1,4 +1,4 @@
-/** `putnext module new`: a protocol module that works, with its test. */
+/** `putnext module new`: creates a working protocol module with a test. */
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, relative, resolve } from 'node:path'
@@ -11,7 +11,7 @@ import { UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
 import { moduleTemplate } from './module-template.ts'
 
-/** As the registry of modules wants it. */
+/** Valid module names, as the module registry requires. */
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
 const PACKAGE_ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
@@ -51,7 +51,7 @@ function write(directory: string, files: Readonly<Record<string, string>>): void
 }
 
 /**
- * Makes `import 'putnext/streams'` work in the directory: where no package is found, by a link to this one.
+ * Makes `import 'putnext/streams'` work in the directory, by linking to this package if none is installed there.
  * @returns whether a link was made
  */
 function makeResolvable(directory: string): boolean {

@@ -1,11 +1,11 @@
 /** The files that `putnext module new` writes. */
 
-/** File names and their texts. */
+/** File contents by file name. */
 export type Template = Readonly<Record<string, string>>
 
 /**
- * @param name - of the module: lower-case letters, digits and dashes
- * @param place - where Putnext is, for a module that has a link to it; null if the project around it provides Putnext
+ * @param name - module name: lower-case letters, digits and dashes
+ * @param place - path of Putnext if the module links to it; null if the enclosing project provides Putnext
  */
 export function moduleTemplate(name: string, version: string, place: string | null): Template {
   const id = name.replace(/-([a-z0-9])/g, (_dash, letter: string) => letter.toUpperCase())
@@ -53,7 +53,7 @@ export const ${id} = {
 }
 
 /**
- * Up, from the device to IP.
+ * Handles messages going up, from the device to IP.
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  */
@@ -72,7 +72,7 @@ function readPut(q, mp) {
 }
 
 /**
- * Down, from IP to the device.
+ * Handles messages going down, from IP to the device.
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  */
@@ -107,7 +107,7 @@ import { test } from 'node:test'
 import { insertBetween, makeRig, makeTestRuntime, moduleCompliance, numberedPacket, packetNumber } from 'putnext/testing'
 import { compliance, ${id} } from './${name}.mjs'
 
-// The rules that every module keeps: order, flow control, control messages, memory.
+// Rules that every module must follow: order, flow control, control messages, memory.
 for (const { name, run } of moduleCompliance(() => ${id}, compliance)) test(name, run)
 
 test('drops every third packet on its way up, and none on its way down', () => {
@@ -122,14 +122,14 @@ test('drops every third packet on its way up, and none on its way down', () => {
   assert.deepEqual(rig.top.got.map(packetNumber), [1, 2, 4, 5])
   assert.equal(rig.bottom.got.length, 6)
   assert.deepEqual(${id}.counters?.(/** @type {any} */ (q.state)), { up: 6, down: 6, dropped: 2 })
-  // Closes the stream and makes sure that every block came home.
+  // Closes the stream and checks that every block was freed.
   runtime.finish()
 })
 `
 
 /**
- * The module uses the Putnext of the project that it is installed in. No registry has Putnext, so npm must not look for it there:
- * it is optional. For work on the module itself, its folder has a link.
+ * The module uses the Putnext of the project that installs it. Putnext is in no registry, so the peer dependency is
+ * optional to stop npm from fetching it. For development, the module's folder links to Putnext.
  */
 const putnextNeed = (version: string, place: string | null): object => ({
   peerDependencies: { putnext: `>=${version}` },

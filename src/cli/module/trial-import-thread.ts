@@ -1,4 +1,4 @@
-/** The thread of `trial-import.ts`. Its message starts the time limit. */
+/** The worker thread of `trial-import.ts`. The time limit starts when it posts its message. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { importFile } from '../../node/module-loader.ts'
 

@@ -1,22 +1,25 @@
-/** Imports a module file in a thread first: only there can code that loops during the import be stopped. */
+/** Test-imports a module file in a worker thread, where an infinite loop during the import can be stopped. */
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 
 /** Node's exit code for a top-level `await` that nothing can settle. */
 const UNSETTLED_AWAIT = 13
-/** The limit counts processor time, since a busy machine stretches an import. One that only waits may take this many times as long. */
+/**
+ * Wall-clock limit as a multiple of the timeout. The timeout itself counts CPU time, since a busy machine slows
+ * imports.
+ */
 const WAIT_FACTOR = 6
 const POLL_MS = 100
 
 /**
- * Other failures are left to the real import, which names their line.
- * @throws StackError `ERR_BAD_CONFIG` if the import does not end; the reason of `signal`
+ * Other failures are left to the real import, which reports their line.
+ * @throws StackError `ERR_BAD_CONFIG` if the import does not finish; or the abort reason of `signal`
  */
 export async function trialImport(file: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted()
   const options = { workerData: file, execArgv: [], stdout: true, stderr: true }
   const thread = new Worker(new URL('./trial-import-thread.js', import.meta.url), options)
-  // The real import prints the same again.
+  // Discard the thread's output: the real import prints it again.
   thread.stdout.resume()
   thread.stderr.resume()
   let timer: NodeJS.Timeout | undefined

@@ -1,4 +1,4 @@
-/** The commands about services by name, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for named services; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
 
 const SERVICE = { name: 'SERVICE', summary: 'as web: a label of DNS' }

@@ -1,4 +1,4 @@
-/** `putnext name register`: keeps the entry of a service that knows nothing of us, and looks after its health. */
+/** `putnext name register`: registers an external service by name and runs health checks on it. */
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { addressesOfHost } from '../../base/hosts.ts'
@@ -13,7 +13,7 @@ import { nodeClient } from '../remote/node-target.ts'
 import { namesStore, openNames } from './name-store.ts'
 
 const EVERY_MS = 5_000
-/** A check that takes longer has failed. */
+/** Timeout of a health check, in ms. */
 const CHECK_MS = 5_000
 
 export const nameRegister: CommandRun = async invocation => {
@@ -49,7 +49,7 @@ export const nameRegister: CommandRun = async invocation => {
       await pause(args.number('every') ?? EVERY_MS, end)
       if (end.aborted) break
       const now = (await check()) ? 'well' : 'ill'
-      // A node that is just starting again says nothing of the service.
+      // A check that fails while the node restarts says nothing about the service's health.
       if (now === health || end.aborted || !(await isListening(client.path))) continue
       health = now
       await made.update({ health })
@@ -70,7 +70,7 @@ function pairOf(pair: string): [string, string] {
   return [pair.slice(0, at), pair.slice(at + 1)]
 }
 
-/** A check that takes too long is ended with all that it started. */
+/** Runs a check command. On timeout, kills it with all its child processes. */
 async function succeeds(command: string, interrupt: AbortSignal): Promise<boolean> {
   const check = spawnPiped('sh', ['-c', command], { detached: true })
   const { child, stdout, stderr } = check

@@ -1,4 +1,4 @@
-/** The store where a node's names are, asked through the node's own stack. */
+/** Connects to the store that holds a node's names, through the node's own stack. */
 
 import { HostMachine } from '../../machine/host.ts'
 import { timersOf } from '../../machine/timers.ts'
@@ -14,7 +14,7 @@ import { nodeClient } from '../remote/node-target.ts'
 const WITHOUT_NAMES =
   'ask a node that uses the names, or let this one use them, too: cluster: {store: ADDRESS} and services: [names] in its file'
 
-/** @param signal - gives calls up; that of the command by default */
+/** @param signal - aborts calls; defaults to the command's signal */
 export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
   const node = invocation.args.required('NODE')
   const client = nodeClient(invocation)
@@ -39,7 +39,7 @@ export async function openNames(invocation: Invocation, options: NamesOptions = 
   return new Names(store, { clock: machine.clock, timers: timersOf(machine) }, options)
 }
 
-/** Until Ctrl-C. */
+/** Resolves on Ctrl-C. */
 export const interrupted = (signal: AbortSignal): Promise<void> =>
   new Promise(resolve => {
     if (signal.aborted) resolve()

@@ -54,7 +54,7 @@ export const nameWatch: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const service = args.required('SERVICE')
   checkLabel(service, 'a service')
-  // The first question fails at once if there is no store; a watch would wait for it.
+  // Query once to fail fast if there is no store. A watch would wait for it.
   await bookOf(invocation)
   const names = await openNames(invocation, { onEvent: (_, __, text) => out.note(text) })
   names.watch(service, instances =>

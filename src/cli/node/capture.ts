@@ -1,4 +1,4 @@
-/** `putnext capture`: packets at a joint of a live node's plumbing, or on an interface of the kernel, as pcapng. */
+/** `putnext capture`: writes packets as pcapng, from a joint in a live node's plumbing or from a kernel interface. */
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -46,7 +46,7 @@ async function captureNode(invocation: Invocation, file: string): Promise<Captur
   const response = await client.capture(JSON.parse(JSON.stringify(asked)) as object)
   out.note(`capturing${file === '-' ? '' : ` to ${file}`}; Ctrl-C ends it`)
   const id = String(response.headers[CAPTURE_ID_HEADER])
-  // The node writes the end of the file, so it is asked to, instead of being cut off.
+  // Ask the node to stop instead of disconnecting, so that it writes the end of the file.
   const stop = (): void => void client.stopCapture(id).catch(() => response.destroy())
   signal.addEventListener('abort', stop, { once: true })
   if (signal.aborted) stop()
@@ -61,7 +61,7 @@ async function captureNode(invocation: Invocation, file: string): Promise<Captur
   return JSON.parse(reported) as CaptureTotals
 }
 
-/** Opened before anything is captured. @throws StackError as {@link writeError} says */
+/** Opens the output. Call it before the capture starts. @throws StackError; see {@link writeError} */
 function sinkOf({ host }: Invocation, file: string): Writable {
   if (file === '-') return host.stdout as Writable
   try {
@@ -73,7 +73,7 @@ function sinkOf({ host }: Invocation, file: string): Writable {
 
 const KERNEL_SNAPLEN_MAX = 65_535
 
-/** NODE is an interface here, in the namespace that the command is started in. */
+/** Captures on a kernel interface in the command's namespace. The NODE argument names the interface. */
 async function captureKernel(invocation: Invocation, file: string): Promise<CaptureTotals> {
   const { args, out, signal } = invocation
   if (args.string('at') !== undefined) throw new UsageError('--at is for nodes: the kernel has one joint')

@@ -2,8 +2,8 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * By the major version of Node. 20 counts the bytes of code that a function runs, later ones count its calls; those from 24 on have a second
- * compiler, which begins early enough.
+ * V8 flags by major Node version. Node 20 counts executed bytecode; later versions count calls. From 24 on, a second
+ * compiler starts early enough without flags.
  */
 const FLAGS: Readonly<Record<number, string>> = {
   20: '--interrupt-budget=10000',

@@ -1,4 +1,4 @@
-/** `putnext copies`: how many bytes a live node copies, where, and for each byte that it moves for programs. */
+/** `putnext copies`: shows how many bytes a live node copies at each place, and per byte of program data. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CopyTotals } from '../../node/copy-totals.ts'
 import type { CommandRun } from '../command.ts'
@@ -15,7 +15,7 @@ const PLACES: readonly (readonly [Place, string])[] = [
   ['ipc-kernel', 'port/kernel'],
 ]
 const WIDTH = 12
-/** Lines after which the names of the columns come again. */
+/** Number of lines between repeated column headers. */
 const PAGE_LINES = 20
 
 interface Sample extends CopyTotals {
@@ -23,11 +23,11 @@ interface Sample extends CopyTotals {
 }
 
 interface CopyLine {
-  /** Since the line before; null of the first, which is about all the time that the node has run. */
+  /** Seconds since the previous line. Null for the first line, which covers the node's whole uptime. */
   readonly seconds: number | null
   readonly movedBytes: number
   readonly copiedBytes: Readonly<Record<Place, number>>
-  /** Copied for each byte that was moved; null if none was. */
+  /** Bytes copied per byte moved. Null if no bytes were moved. */
   readonly perByte: number | null
 }
 

@@ -8,13 +8,13 @@ import { FLAG_INBOUND, FLAG_OUTBOUND, LINKTYPE_ETHERNET, LINKTYPE_RAW } from '..
 import { isPcapng, readPcapng } from '../../module/capture/pcapng-reader.ts'
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024
-/** Raw IP, as other systems number it. */
+/** Link types that mean raw IP, including the numbers other systems use. */
 const RAW_TYPES = [LINKTYPE_RAW, 12, 14, 228, 229]
 const IP_TYPES = [ETHERTYPE_IPV4, ETHERTYPE_IPV6]
 
 export interface Joint {
   readonly direction: 'up' | 'down'
-  /** Whether Ethernet frames pass there, not packets. */
+  /** Whether the joint carries Ethernet frames instead of IP packets. */
   readonly hasFrames: boolean
 }
 
@@ -35,7 +35,8 @@ export interface Sendable {
 }
 
 /**
- * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_PROTOCOL` for what is no capture, `ERR_NOT_SUPPORTED` for another kind of link
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_PROTOCOL` if the file is not a capture, `ERR_NOT_SUPPORTED`
+ * for an unsupported link type
  */
 export function packetsOf(file: string, joint: Joint): Sendable {
   const other = joint.direction === 'up' ? FLAG_OUTBOUND : FLAG_INBOUND
@@ -77,7 +78,9 @@ function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; is
   return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), isCut }
 }
 
-/** @returns null for a frame without IP, where packets pass */
+/**
+ * Converts a captured packet to the joint's format. @returns null for a non-IP frame if the joint carries IP packets
+ */
 function asJointHas(bytes: Uint8Array, linkType: number, hasFrames: boolean): Uint8Array | null {
   const isFrame = linkType === LINKTYPE_ETHERNET
   if (!isFrame && !RAW_TYPES.includes(linkType))

@@ -1,4 +1,4 @@
-/** `putnext inject`: packets of a capture, or written in hexadecimal, put on a joint of a live node's plumbing. */
+/** `putnext inject`: injects packets from a capture or from hex text at a joint in a live node's plumbing. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'

@@ -1,4 +1,4 @@
-/** The commands about one node, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for a single node; see {@link CommandSpec}. */
 import { type CommandSpec, NODE } from '../command.ts'
 
 const nodeRun: CommandSpec = {

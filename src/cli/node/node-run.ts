@@ -1,4 +1,4 @@
-/** `putnext node run`: a node, its control port, and the life of the process around them. */
+/** `putnext node run`: runs a node and its control port, and manages the process's lifecycle. */
 
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
@@ -50,7 +50,7 @@ export const nodeRun: CommandRun = async invocation => {
     )
     return EXIT_DONE
   }
-  // A worker's loops run for long: V8 makes better code of them when it has seen more.
+  // Except on MapReduce workers: V8 optimizes their long loops better after more profiling.
   if (config.services.mapreduce === null) compileSooner()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
@@ -86,7 +86,7 @@ export const nodeRun: CommandRun = async invocation => {
   return report(out, node, end)
 }
 
-/** Descriptors that this process inherited, and the ports of the node that they lead to. @throws UsageError */
+/** Pairs each inherited descriptor with the node port that it leads to. @throws UsageError */
 const published = (args: Arguments): [fd: number, port: number][] =>
   args.strings('publish').map(text => {
     const [fd, port] = text.split(':').map(Number)
@@ -94,7 +94,10 @@ const published = (args: Arguments): [fd: number, port: number][] =>
     return [fd!, port!]
   })
 
-/** The reader of YAML is loaded for files of people: a lab writes hundreds in JSON, and each node starts sooner without. */
+/**
+ * Loads the YAML parser only for hand-written files. A lab generates hundreds of JSON configs, and nodes start faster
+ * without it.
+ */
 async function readConfig(file: string): Promise<NodeConfig> {
   const text = readTextFile(file)
   const config = validNodeConfig(writtenByProgram(text))
@@ -114,7 +117,7 @@ function writtenByProgram(text: string): unknown {
   }
 }
 
-/** @param path - of `--ipc` */
+/** @param path - value of `--ipc` */
 function withPort(
   config: NodeConfig,
   path: string | undefined,
@@ -142,7 +145,7 @@ function controlPath(
 /** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
 class Ending {
   readonly wait: Promise<void>
-  /** Asks for the end. */
+  /** Requests shutdown. */
   readonly ask: () => void
   /** The uncaught error; null if there was none. */
   fault: unknown = null

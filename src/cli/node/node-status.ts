@@ -29,7 +29,7 @@ export const nodeStatus: CommandRun = async invocation => {
 
 function statusLines(status: NodeStatus): string[] {
   const { name, version, pid, uptimeSeconds, arena, services } = status
-  // A node of an earlier version does not say.
+  // Older nodes do not report `dns`.
   const { dns = { servers: [], search: [] } } = status
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
@@ -80,7 +80,7 @@ export const nodeStop: CommandRun = async invocation => {
   out.report({ name, ended: true }, `${name} ended`)
 }
 
-/** The socket goes when the node has ended. @throws StackError `ERR_TIMED_OUT` */
+/** Waits for a node to exit, which removes its socket. @throws StackError `ERR_TIMED_OUT` */
 async function ended(path: string, name: string, signal: AbortSignal): Promise<void> {
   for (let waited = 0; existsSync(path); waited += STOP_POLL_MS) {
     if (waited > STOP_TIMEOUT_MS) throw new StackError('ERR_TIMED_OUT', `${name} does not end`)

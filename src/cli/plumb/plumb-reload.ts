@@ -1,4 +1,4 @@
-/** `putnext plumb NODE reload FILE`: an edited module takes the place of what runs of it, once or after each change. */
+/** `putnext plumb NODE reload FILE`: replaces a running module with its edited version, once or after each change. */
 import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,7 +8,7 @@ import { findModuleFile } from '../../node/module-path.ts'
 import type { Reloaded } from '../../node/reload.ts'
 import type { Invocation } from '../command.ts'
 
-/** How often the file is looked at. */
+/** Interval in ms for polling the file. */
 const LOOK_MS = 200
 
 export async function reload(
@@ -74,9 +74,9 @@ class Faults {
     this.file = file
   }
 
-  /** Since the last time. */
+  /** Returns the faults since the previous call. */
   async news(): Promise<string[]> {
-    // A node that starts anew counts from 1 again.
+    // A restarted node numbers its events from 1 again.
     const events = await this.client.events(this.last).catch(() => null)
     this.last = events === null ? 0 : (events.at(-1)?.number ?? this.last)
     return (events ?? [])
@@ -84,7 +84,7 @@ class Faults {
       .flatMap(({ text }) => this.relevantLines(text))
   }
 
-  /** The first line says what happened; of the others, the first in the file says where. */
+  /** Summarizes a fault: its message, and the first stack frame in the module's file. */
   private relevantLines(text: string): string[] {
     const [what, ...stack] = text.split('\n')
     const name = `/${basename(this.file)}?changed=`

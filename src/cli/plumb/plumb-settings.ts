@@ -1,11 +1,11 @@
-/** The settings of a node's TCP, read: each with its value, its range and what it is. And the same as a page of the manual. */
+/** Shows a node's TCP settings with value, range and description. Also generates their manual page. */
 import type { ControlClient } from '../../node/control-client.ts'
 import { type SettingRange, TCP_SETTING_RANGES } from '../../transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../transport/settings.ts'
 import { type Output, tableText } from '../output.ts'
 import { wrapLine } from './wrap.ts'
 
-/** The stream that has them. */
+/** Name of the stream that holds the TCP settings. */
 export const TCP_STREAM = 'tcp'
 
 type Name = keyof TcpSettings
@@ -17,7 +17,7 @@ const BYTE_UNITS: readonly (readonly [number, string])[] = [
   [1024, 'KiB'],
 ]
 
-/** `plumb NODE set tcp`, with nothing to set: prints what holds. */
+/** `plumb NODE set tcp` without assignments: prints the current settings. */
 export async function showTcpSettings(client: ControlClient, out: Output): Promise<void> {
   const { answer } = await client.change({ op: 'ioctl', stream: TCP_STREAM, command: 'tcp.settings' })
   const values = answer as Readonly<Record<string, number>>
@@ -37,7 +37,7 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
   })
 }
 
-/** `64 KiB`, `200 ms`, `3`: in the greatest unit that leaves a whole number. */
+/** Formats a value in the largest unit that gives a whole number: `64 KiB`, `200 ms`, `3`. */
 export function amountText(value: number, { unit }: SettingRange): string {
   const [size, name] = (unit === 'bytes' &&
     BYTE_UNITS.find(([bytes]) => value >= bytes && value % bytes === 0)) || [1, UNITS[unit].trim()]

@@ -1,4 +1,4 @@
-/** `putnext plumb`: the modules of a live node, shown and changed. */
+/** `putnext plumb`: shows and changes the modules of a live node. */
 
 import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -16,7 +16,7 @@ import { reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
 import { wrapLine } from './wrap.ts'
 
-/** Characters of a module's settings that a line of the tree shows. */
+/** Maximum characters of a module's settings shown per line of the tree. */
 const SETTINGS_MAX = 100
 
 const ACTIONS = ['show', 'push', 'insert', 'set', 'remove', 'pop', 'ioctl', 'reload', 'modules'] as const
@@ -63,13 +63,13 @@ function driverLine(stream: StreamView, request: PlumbingRequest): string | null
   return `${stream.name}: now ${changed.map(name => `${name}=${String(now[name])}`).join(' ')}`
 }
 
-/** By module: what a link is without it. */
+/** For each essential module, what breaks if it is removed from a link. */
 const NEEDED: Readonly<Record<string, string>> = {
   ether: 'IP reaches no host there without it, and connections over the link stall',
   bypass: 'the other end goes on sending large frames through it, and they get lost',
 }
 
-/** @throws StackError `ERR_PLUMBING` if the link would be of no use afterwards */
+/** @throws StackError `ERR_PLUMBING` if the request would leave the link unusable */
 async function refuseToCutOff(request: PlumbingRequest, client: ControlClient): Promise<void> {
   if (request.op !== 'remove' && request.op !== 'pop') return
   const { streams } = await client.plumbing()
@@ -88,7 +88,7 @@ async function refuseToCutOff(request: PlumbingRequest, client: ControlClient): 
 
 const isAction = (word: string): word is Action => (ACTIONS as readonly string[]).includes(word)
 
-/** How the words of an action are written, for messages. */
+/** Usage syntax of each action, for error messages. */
 const FORMS: Readonly<Record<Exclude<Action, 'show' | 'modules' | 'reload'>, string>> = {
   push: 'push LINK MODULE [KEY=VALUE...]',
   insert: 'insert LINK MODULE [KEY=VALUE...] --below LABEL',
@@ -141,7 +141,9 @@ async function requestOf(
   }
 }
 
-/** A module by its name; one that is written as a file, or that only a package here has, is loaded into the node first. */
+/**
+ * Resolves a module's name. If `word` is a file path, or a package that the node lacks, loads it into the node first.
+ */
 async function moduleName(word: string, client: ControlClient): Promise<string> {
   const file = findModuleFile(word, '.')
   if (!isModulePath(word) && (file === null || (await client.plumbing()).modules.includes(word))) return word
@@ -152,7 +154,7 @@ async function moduleName(word: string, client: ControlClient): Promise<string> 
   })
 }
 
-/** Which instance of a stream is meant when none is named: the only one that has settings. @param key - one that is to be set */
+/** Picks the default instance of a stream: the only one that has settings. @param key - a setting to be changed */
 async function labelFor(client: ControlClient, name: string, key: string): Promise<string> {
   const { streams } = await client.plumbing()
   const instances = streams.find(stream => stream.name === name)?.instances ?? []
@@ -180,7 +182,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** `key=value` words; a value that reads as JSON is that, else text. */
+/** Parses `key=value` words. A value is parsed as JSON if possible, otherwise kept as text. */
 export function optionsOf(words: readonly string[]): { options?: Record<string, unknown> } {
   if (words.length === 0) return {}
   const pairs = words.map((word): [string, unknown] => {
@@ -249,7 +251,7 @@ function plainLine(out: Output, stream: StreamView, reported: Set<string>): stri
   return `${out.style('bold', stream.name)}: ${stream.under ?? stream.instances[0]!.label}, ${driver.label}${fresh}`
 }
 
-/** A stream as a tree: what stands above it, its modules, its driver, each with its counters. */
+/** Renders a stream as a tree: its upper end, its modules and its driver, each with counters. */
 export function streamLines(out: Output, stream: StreamView, about: string | null): string[] {
   const title = `${out.style('bold', stream.name)}${about === null ? '' : ` (${about})`}`
   const trouble = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
@@ -280,7 +282,7 @@ function instanceText(out: Output, instance: InstanceView): string {
   return [counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
 }
 
-/** Settings as JSON, cut where a line would get out of hand; --verbose and --json have all of it. */
+/** Formats settings as JSON, truncated if long. --verbose and --json show them in full. */
 function settingsText(out: Output, settings: unknown): string {
   const text = JSON.stringify(settings)
   return out.verbose || text.length <= SETTINGS_MAX ? text : `${text.slice(0, SETTINGS_MAX - 1)}…`

@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from 'node:util'
 
 const widthOf = (text: string): number => stripVTControlCharacters(text.trimEnd()).length
 
-/** Between the items of a list, also of one in JSON, and between columns. */
+/** Matches break points: between list items, including in JSON, and between columns. */
 const BETWEEN_ITEMS = /(?<=, | {2}|,(?="))(?! )/
 
 /**

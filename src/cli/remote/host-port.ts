@@ -1,4 +1,4 @@
-/** Hosts and ports as people write them. */
+/** Parsing of hosts and ports from the command line. */
 
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
@@ -9,7 +9,7 @@ import { nearest } from '../../node/did-you-mean.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const PORT_MAX = 65_535
-/** Ports that one command asks at the most. */
+/** Maximum number of ports per command. */
 const PORTS_MAX = 1_024
 
 /** @throws UsageError */
@@ -19,7 +19,7 @@ export function parsePort(text: string | undefined): number {
   throw new UsageError(`"${text ?? ''}" is not a port`)
 }
 
-/** `80`, or `20-25`. @throws UsageError */
+/** Parses a port (`80`) or a range (`20-25`). @throws UsageError */
 export function portsOf(text: string | undefined): number[] {
   const [from, to, more] = (text ?? '').split('-')
   if (to === undefined) return [parsePort(from)]
@@ -45,7 +45,7 @@ export async function addressFrom(
   const known = addressesOfHost(hosts ?? {}, name)
   const [own] = known.filter(address => family === 0 || isIP(address) === family)
   if (own !== undefined) return own
-  // A node of an earlier version has none that it asks itself.
+  // Older nodes report no DNS servers of their own.
   const asks = dns !== undefined && dns.servers.length > 0
   const found = asks ? foundBy(client, name, family, dns.servers) : resolveAddress(name, family)
   return await found.catch((error: StackError) => {
@@ -81,7 +81,7 @@ async function foundBy(
 }
 
 /**
- * The address of a host, as this host's own resolver has it.
+ * Resolves a host name with this machine's resolver.
  * @throws StackError `ERR_NOT_FOUND`
  */
 export async function resolveAddress(name: string, family: 0 | 4 | 6 = 0): Promise<string> {

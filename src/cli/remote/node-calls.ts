@@ -1,4 +1,4 @@
-/** Remote calls of a service that a node has, made by the node on its own stack. */
+/** Calls a node's service by having the node make the RPC on its own stack. */
 import { setMaxListeners } from 'node:events'
 import { StackError } from '../../base/errors.ts'
 import type { ControlClient } from '../../node/control-client.ts'
@@ -13,11 +13,11 @@ const HERE = '127.0.0.1'
 export const CALL_MS = 10_000
 
 export interface NodeService {
-  /** `store`. */
+  /** Service name, such as `store`. */
   readonly name: string
-  /** The node that is asked, as its user calls it. */
+  /** Name of the target node, as the user gave it. */
   readonly node?: string
-  /** The node itself by default. */
+  /** Address of the service. Default: the node itself. */
   readonly address?: string
   readonly port: number
   /** Advice for the user if the service is not there. */
@@ -26,9 +26,9 @@ export interface NodeService {
   readonly timeoutMs?: (procedure: string) => number | undefined
 }
 
-/** @param signal - gives calls up */
+/** @param signal - aborts calls */
 export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
-  // Each call that is under way listens.
+  // Each pending call adds a listener.
   setMaxListeners(0, signal)
   const xdr = new XdrBytes()
   return {
@@ -55,7 +55,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
   }
 }
 
-/** One that was sent, and may have run. */
+/** A call that was sent but got no reply, so it may have run. */
 export class UnansweredCall extends StackError {}
 
 function withoutService(error: unknown, { name, node = 'this node', port, hint }: NodeService): unknown {

@@ -1,4 +1,4 @@
-/** For commands that go on until Ctrl-C: their node may end meanwhile. One that starts again is there again soon. */
+/** Lets commands that run until Ctrl-C detect that their node is gone. A quick restart does not count. */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -6,7 +6,7 @@ import { isListening } from '../../host/socket-file.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 
 const LOOK_MS = 500
-/** Others do not find what a node has registered for longer than that, either. */
+/** Time in ms after which a node counts as gone. Its registrations expire after the same time. */
 const GONE_MS = 10_000
 
 /**

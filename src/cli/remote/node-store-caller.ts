@@ -1,4 +1,7 @@
-/** Calls of commands, which a node makes on its own stack, or this machine: to a store, or to the member that leads that store, if several nodes have it. */
+/**
+ * Sends a command's calls to a store, or to its leader if it is replicated. Uses a node's stack or this machine's
+ * sockets.
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 import type { ControlClient } from '../../node/control-client.ts'
@@ -22,9 +25,9 @@ const LEADERLESS_LOOKS = 60
 /** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
 const LOOK_MS = 1_000
 const SILENT_MS = 3_000
-/** The same for a renewal, if other members are known: a lease of ten seconds must outlast the change to one of them. */
+/** Shorter timeout in ms for a renewal if other members are known, so that a ten-second lease survives the failover. */
 const SILENT_RENEWAL_MS = 1_000
-/** The next member is asked, too, if those before it have said nothing for so long. */
+/** Delay in ms before also trying the next member, if none has answered. */
 const STAGGER_MS = 300
 
 const STORE = {
@@ -33,7 +36,7 @@ const STORE = {
   timeoutMs: (procedure: string) => (procedure === storeV1Procedures.changes.name ? WATCH_MS : undefined),
 }
 
-/** Where the store is asked: at the node, as its user calls it, or at the addresses of members, of which some may be gone. */
+/** Where to reach the store: through a named node, or at member addresses, some of which may be down. */
 export type StorePlace = { readonly port: number } & (
   | { readonly node: string; readonly hint?: string }
   | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
@@ -50,7 +53,7 @@ export class NodeStoreCaller implements RpcCaller {
   /** The leader as of the last query; null means `home`. */
   private leader: NodeService | null = null
 
-  /** @param control - of the node that makes the calls; null: the sockets of this machine do */
+  /** @param control - control client of the node that makes the calls; null to use this machine's sockets */
   constructor(control: ControlClient | null, place: StorePlace, signal: AbortSignal) {
     this.control = control
     this.signal = signal
@@ -128,7 +131,7 @@ export class NodeStoreCaller implements RpcCaller {
     return this.control === null ? throughKernel(place, signal) : throughNode(this.control, place, signal)
   }
 
-  /** One that is gone would be waited for: the first one that answers is asked from now on. */
+  /** Selects the first member that answers, so that later calls do not wait for one that is down. */
   private async find(): Promise<void> {
     const found = new AbortController()
     const answers = this.places.map(async (place, index) => {
@@ -184,6 +187,6 @@ export class NodeStoreCaller implements RpcCaller {
   }
 }
 
-/** These calls leave a member that is silent or no longer leads, and go to the next one. */
+/** Whether a call may be retried on the next member if this one is unresponsive or no longer leads. */
 const isRepeatable = ({ name }: { readonly name: string }): boolean =>
   name === storeV1Procedures.changes.name || name === storeV1Procedures.renew.name

@@ -1,4 +1,4 @@
-/** The store that a command names: that of a node, asked through the node's own stack, or one at an address. */
+/** Connects to the store that a command names: a node's store, through that node's stack, or a store at an address. */
 import { StackError } from '../../base/errors.ts'
 import { StoreClient } from '../../store/client/client.ts'
 import { storeStatus } from '../../store/client/status.ts'
@@ -14,12 +14,12 @@ import { storeAddresses } from './store-address.ts'
 const ADDRESS_HINT =
   'name a member of the store that this machine has a route to, or a node that runs here. The port is that of services.store (7379), not of etcd; on 127.0.0.1 the store needs kernel: true'
 
-/** Its calls as they are. @param signal - gives calls up; that of the command by default */
+/** Returns a client for the store's raw API. @param signal - aborts calls; defaults to the command's signal */
 export function storeApi(invocation: Invocation, signal = invocation.signal): StoreV1Client {
   return new StoreV1Client(storeCallerOf(invocation, signal))
 }
 
-/** @param node - of the command's arguments; the one called NODE by default */
+/** @param node - the node to call; defaults to the NODE argument */
 export function storeCallerOf(
   invocation: Invocation,
   signal = invocation.signal,
@@ -35,7 +35,7 @@ export function storeCallerOf(
   return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal)
 }
 
-/** For what a member that does not lead cannot answer: its calls go to the one that does. */
+/** Returns a client whose calls go to the leader, for requests that a follower cannot answer. */
 export async function leaderApi(invocation: Invocation): Promise<StoreV1Client> {
   const api = storeApi(invocation)
   await storeStatus(api)
@@ -46,13 +46,13 @@ export const storeOf = (invocation: Invocation): StoreClient => new StoreClient(
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** A key or value as text; `base64:...` if it is no UTF-8, or could be taken for that. */
+/** Formats a key or value as text. Uses `base64:...` if it is not UTF-8, or itself starts with that prefix. */
 export function valueText(value: Uint8Array): string {
   try {
     const text = utf8.decode(value)
     if (!text.startsWith('base64:')) return text
   } catch {
-    // Bytes that are no text.
+    // Not valid UTF-8.
   }
   return `base64:${Buffer.from(value).toString('base64')}`
 }
@@ -69,7 +69,7 @@ const escaped = (hidden: string): string =>
     .map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
     .join('')
 
-/** A text for people, in one line: as it is, or as JSON has it if that could be taken for something else. */
+/** Formats text for a single line. Quotes it as JSON if it would otherwise be ambiguous. */
 export function inLine(text: string, separator?: string): string {
   const isPlain = text.search(HIDDEN) === -1 && !text.startsWith('"')
   if (isPlain && (separator === undefined || !text.includes(separator))) return text
@@ -77,7 +77,7 @@ export function inLine(text: string, separator?: string): string {
 }
 
 /**
- * The one thing that an id names; its beginning is enough.
+ * Finds the single item whose id starts with `id`.
  * @throws StackError `ERR_NOT_FOUND`
  */
 export function chosen<T>(things: readonly T[], idOf: (thing: T) => string, id: string, list: string): T {

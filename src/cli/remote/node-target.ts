@@ -4,7 +4,7 @@ import { resolveNode } from '../../node/state-dir.ts'
 import type { Invocation } from '../command.ts'
 
 /**
- * @param node - the one called NODE by default
+ * @param node - defaults to the NODE argument
  * @throws StackError `ERR_NOT_FOUND` if no node has that name
  */
 export function nodeClient({ args, host }: Invocation, node = args.required('NODE')): ControlClient {

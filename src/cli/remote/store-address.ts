@@ -1,4 +1,4 @@
-/** A store that a command names by its address, and calls over the sockets of this machine: no node has to run here. */
+/** Calls a store by address over this machine's sockets, so no local node is needed. */
 import { StackError } from '../../base/errors.ts'
 import { knownNodes } from '../../node/state-dir.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
@@ -24,7 +24,7 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
   if (text.includes('/') || text.endsWith('.sock') || !/[.:,]|^localhost$/.test(text)) return null
   if (knownNodes(env).some(node => node === text || node.endsWith(`/${text}`))) return null
   return text.split(',').map(one => {
-    // Without brackets, the colons of an IPv6 address begin no port.
+    // An IPv6 address needs brackets to carry a port. Without them, all colons belong to the address.
     const [, bracketed, plain, given] = /^(?:\[(.+)\]|([^:]+))(?::([^:]*))?$/.exec(one.trim()) ?? []
     const address = bracketed ?? plain ?? one.trim()
     if (address === '') throw new UsageError(`an address is missing in "${text}"`)
@@ -32,7 +32,7 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
   })
 }
 
-/** Each call has a connection of its own, as those through a node have. @param signal - gives calls up */
+/** Opens a new connection per call, as calls through a node do. @param signal - aborts calls */
 export function throughKernel(service: NodeService, signal: AbortSignal): RpcCaller {
   const { name, port, hint } = service
   return {

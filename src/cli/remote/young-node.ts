@@ -1,4 +1,7 @@
-/** Nodes answer a moment before they have joined their cluster and registered their services: what a command looks for right after `lab up` may be about to appear. */
+/**
+ * Retries lookups on a freshly started node. Right after `lab up`, a node answers before it has joined its cluster and
+ * registered its services.
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 
@@ -10,11 +13,11 @@ export interface StartupWait {
   /** Uptime of the node that was asked. */
   readonly uptimeSeconds: number
   readonly signal: AbortSignal
-  /** Wait for this time at least, however old the node is. */
+  /** Minimum time to keep retrying, in ms, regardless of the node's uptime. */
   readonly leastMs?: number
 }
 
-/** Looks again while something is not there, and may be soon. @throws what `look` throws */
+/** Retries `look` while its target is missing but may appear soon. @throws any error from `look` */
 export async function findSoon<T>(
   { uptimeSeconds, signal, leastMs = 0 }: StartupWait,
   look: () => Promise<T>,

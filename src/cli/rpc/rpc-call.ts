@@ -1,4 +1,4 @@
-/** `putnext rpc call`: a procedure by its interface file, arguments and result in JSON. */
+/** `putnext rpc call`: calls a procedure described by an interface file, with arguments and result in JSON. */
 import { decodeText } from '../../host/text-file.ts'
 import type { RpcCallLine } from '../../node/rpc-calls.ts'
 import { analyze } from '../../rpc/idl/analyze.ts'
@@ -98,7 +98,7 @@ const BYTES: WireType = {
   style: { hyper: 'bigint', string: 'utf8', opaque: 'bytes' },
 }
 
-/** Without an interface: numbers, and bytes as they are on the wire. */
+/** A target without an interface file: procedures by number, arguments as raw wire bytes. */
 function rawTarget({ args }: Invocation): Target {
   const [program, version] = programAndVersion(args.required('PROG[:VERS]'))
   if (version === undefined)

@@ -1,4 +1,4 @@
-/** The commands that speak ONC RPC through a node's own stack or the kernel's, as data; see {@link CommandSpec}. */
+/** Declarations of the ONC RPC commands, which use a node's stack or the kernel's; see {@link CommandSpec}. */
 import { type ArgumentSpec, type CommandSpec, type OptionSpec, portOption } from '../command.ts'
 
 const HOST: ArgumentSpec = { name: 'HOST', summary: 'an IP address, or a name that this host finds' }

@@ -53,7 +53,7 @@ function summaryText({ address, sent, received, lossPercent, rtt }: PingSummary)
   return `${head}\nmin/avg/max/mdev = ${times} ms`
 }
 
-/** The newest version that the server says it has. */
+/** The highest program version that the server reports. */
 async function newest(make: CallMaker, base: CallBase, program: number): Promise<number> {
   const line = await callOnce(make, { ...base, program, version: NO_VERSION, procedure: 0, args: '' })
   if (line.kind === 'failed' && line.versions !== null) return line.versions[1]

@@ -44,7 +44,7 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
   })
 }
 
-/** Says what is waited for before each answer; the pause between two calls is no wait. */
+/** Shows a waiting message until each reply arrives, but not during the pause between calls. */
 export function reportingWaits(make: CallMaker, out: Output): CallMaker {
   return async (request, report) => {
     const text = waitText(request)
@@ -112,7 +112,6 @@ export async function callBase(invocation: Invocation): Promise<CallBase> {
   }
 }
 
-/** One call. */
 export async function callOnce(
   make: CallMaker,
   request: Omit<RpcCallsRequest, 'count' | 'intervalMs'>,
@@ -132,7 +131,7 @@ export function failureDocument({ code, message, hint }: Failed): {
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }
 
-/** `100003`, `0x20000001`. @returns null for anything else */
+/** Parses a 32-bit number such as `100003` or `0x20000001`. @returns null for anything else */
 export function parseNumber(text: string): number | null {
   if (!/^(?:0x[0-9a-f]{1,8}|[0-9]{1,10})$/i.test(text)) return null
   const number = Number(text)

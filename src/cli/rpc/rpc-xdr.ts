@@ -1,4 +1,4 @@
-/** XDR between values and the base64 of requests for calls. */
+/** Converts between values and the base64-encoded XDR used in call requests. */
 
 import { StackError } from '../../base/errors.ts'
 import { encodeMessage, type XdrCodec, XdrDecoder, XdrEncoder } from '../../rpc/xdr/index.ts'
@@ -28,7 +28,7 @@ export function fromBase64<T>(codec: XdrCodec<T>, text: string): T {
   try {
     decoder.start(mp, 'result')
     const value = codec.decode(decoder)
-    // More may follow, as in what a client of C takes.
+    // Allow trailing bytes, as C clients do.
     decoder.leave()
     return value
   } finally {

@@ -1,4 +1,4 @@
-/** The compiler of interface files, as data; see {@link CommandSpec}. */
+/** Declaration of `putnext rpcgen`, the interface compiler; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
 const rpcgen: CommandSpec = {

@@ -1,4 +1,4 @@
-/** `putnext rpcgen`: reads interface files, writes what the compiler of src/rpc/idl makes of them. */
+/** `putnext rpcgen`: compiles interface files with the compiler in src/rpc/idl and writes the result. */
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'

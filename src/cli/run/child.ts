@@ -1,4 +1,4 @@
-/** A program that a command runs: it has the terminal, and its exit code becomes that of the command. */
+/** Runs a child program on the command's terminal. Its exit code becomes the command's. */
 import { type StdioOptions, spawn } from 'node:child_process'
 import { StackError } from '../../base/errors.ts'
 import { runInForeground } from '../../host/foreground.ts'
@@ -6,13 +6,13 @@ import { runInForeground } from '../../host/foreground.ts'
 export interface ChildOptions {
   /** Added to the environment of this process. */
   readonly env: Readonly<Record<string, string>>
-  /** The program's output goes to stderr, because stdout has the report of the command. */
+  /** Send the program's output to stderr, because stdout is reserved for the JSON report. */
   readonly isJson: boolean
-  /** Ctrl-C is for the program. */
+  /** Aborted on Ctrl-C, which is forwarded to the program. */
   readonly interrupt: AbortSignal
 }
 
-/** @returns the program's exit code @throws StackError it cannot be run */
+/** @returns the program's exit code @throws StackError if the program cannot be run */
 export async function runChild(
   [program, ...words]: readonly string[],
   options: ChildOptions,

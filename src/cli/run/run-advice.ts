@@ -16,10 +16,13 @@ const STARTERS = new Set(
     .split(' '),
 )
 
-/** @param program - as a command line names it @returns false if neither it nor, likely, what it starts is run by Node */
+/**
+ * @param program - as given on the command line
+ * @returns false if the program does not run on Node and probably starts nothing that does
+ */
 export function isForNode(program: string): boolean {
   const path = program.includes('/') ? program : findProgram([program])
-  // If there is none, running it says so.
+  // If the program is missing, running it will report that.
   if (path === null || STARTERS.has(basename(program))) return true
   try {
     const runner = interpreterOf(path) ?? basename(realpathSync(path))
@@ -29,7 +32,7 @@ export function isForNode(program: string): boolean {
   }
 }
 
-/** @returns null for a program that is no script */
+/** @returns null if the program is not a script */
 function interpreterOf(path: string): string | null {
   const bytes = Buffer.alloc(FIRST_LINE_BYTES)
   const file = openSync(path, 'r')
@@ -45,11 +48,11 @@ function interpreterOf(path: string): string | null {
     .trim()
     .split(/\s+/)
     .map(word => basename(word))
-  // "#!/usr/bin/env -S node --flag" names it later.
+  // In "#!/usr/bin/env -S node --flag", the interpreter follows env and its options.
   return (names[0] === 'env' ? names.slice(1).find(word => !/^-|=/.test(word)) : names[0]) ?? null
 }
 
-/** Where the sockets of such a program are. */
+/** Where a non-Node program's sockets are opened. */
 export type OtherSockets = 'host' | 'namespace' | 'namespace without links'
 
 const WHERE: Readonly<Record<OtherSockets, string>> = {

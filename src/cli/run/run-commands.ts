@@ -1,4 +1,4 @@
-/** The commands that give other programs the network of a node, as data; see {@link CommandSpec}. */
+/** Declarations of the commands that let other programs use a node's network; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
 
 const run: CommandSpec = {

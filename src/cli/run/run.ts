@@ -1,4 +1,4 @@
-/** `putnext run`: a program of Node's whose sockets are those of a node. */
+/** `putnext run`: runs a Node.js program with its sockets on a node's stack. */
 import type { StdioOptions } from 'node:child_process'
 import { basename, dirname } from 'node:path'
 import { loadShim } from '../../host/shim.ts'
@@ -34,7 +34,7 @@ export const run: CommandRun = async invocation => {
   const advice = dropsPreload(args.rest)
   if (advice !== null) out.warn(advice)
   const path = await client.programs(portPathBeside(client.path))
-  // Programs that this one starts get it, too.
+  // Child processes inherit the preload too.
   const NODE_OPTIONS = withPreload(host.env['NODE_OPTIONS'])
   const env = { NODE_OPTIONS, PUTNEXT_PORT: path, PUTNEXT_CONTROL: client.path }
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
@@ -55,7 +55,9 @@ function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } |
   return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'
 }
 
-/** In a lab with namespaces the program runs in that of the node, where it knows the others by their names. */
+/**
+ * Returns the node's lab if it has namespaces. The program then runs in the node's namespace, where lab names resolve.
+ */
 function labOf(socket: string): string | null {
   const folder = dirname(socket)
   const topology = new LabDirectory(basename(folder), dirname(folder)).readTopology()

@@ -1,6 +1,6 @@
 /**
- * Leads a command through the port of `putnext socks`: most programs by their environment, ssh by its options. For programs that are known
- * to ignore both there is advice.
+ * Routes a command through the port of `putnext socks`: most programs by environment variables, ssh by options. Prints
+ * advice for programs known to ignore both.
  */
 import { accessSync, constants, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,20 +8,20 @@ import { basename, delimiter, join } from 'node:path'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { findProgram } from '../../host/privilege.ts'
 
-/** All take the options of ssh. */
+/** Programs that accept ssh's options. */
 const SSH_PROGRAMS = ['ssh', 'scp', 'sftp']
 
 const quoted = (text: string): string => `'${text.replace(/'/g, "'\\''")}'`
 
-/** @param port - of the SOCKS port on this host */
+/** @param port - the local SOCKS port */
 function sshOptions(port: number): string[] {
   const program = [process.execPath, `${PACKAGE_ROOT}dist/cli/run/socks-connect.js`].map(quoted).join(' ')
   const proxy = `${program.replaceAll('%', '%%')} ${port} %h %p`
-  // A connection that ssh shares with an earlier one left from this host.
+  // Disable connection sharing: an existing master connection would bypass the proxy.
   return ['-o', 'ControlPath=none', '-o', `ProxyCommand=${proxy}`]
 }
 
-/** Variables that would lead some requests around the port. npm and pip prefer their own to the common ones. */
+/** Variables that would make some requests bypass the proxy. npm and pip prefer their own to the standard ones. */
 const OTHER_PROXIES =
   /^(?:(?:all|https?|ftps?|wss?|socks|grpc|no|no_grpc)_proxy|npm_config_(?:https?[_-]|no[_-]?)?proxy|pip_proxy|yarn_https?_proxy)$/i
 /** curl prefers these to ALL_PROXY. */
@@ -35,15 +35,15 @@ const allSet = (names: readonly string[], value: string): Record<string, string>
 export interface ProxiedCommand {
   readonly words: readonly string[]
   readonly env: Readonly<Record<string, string>>
-  /** Whether git, rsync and scripts find the ssh that goes through the port. */
+  /** Whether git, rsync and scripts will find our ssh wrapper. */
   readonly isSshFound: boolean
-  /** Removes what was made for the command. */
+  /** Removes the command's temporary files. */
   end(): void
 }
 
 /**
- * The command with all that it needs to go through the SOCKS port. git, rsync and scripts look for ssh in PATH, with options
- * of their own or of their user's: they find one there that adds ours.
+ * Prepares a command to use the SOCKS port. git, rsync and scripts run ssh from PATH with their own options, so this
+ * puts a wrapper in PATH that adds ours.
  */
 export function throughSocks([program = '', ...rest]: readonly string[], port: number): ProxiedCommand {
   const proxy = `socks5h://127.0.0.1:${port}`
@@ -61,11 +61,11 @@ export function throughSocks([program = '', ...rest]: readonly string[], port: n
     return isRunnable(join(folder, name))
   }
   const isSshFound = SSH_PROGRAMS.map(name => wrap(name, '', options)).every(Boolean)
-  // curl stays with SOCKS: its bytes pass unchanged, and a refused connection is an error instead of a page with status 502.
+  // Keep curl on SOCKS: its bytes pass unchanged, and a refused connection is an error instead of a 502 page.
   wrap('curl', HTTP_PROXIES.map(name => `[ "$${name}" = ${httpProxy} ] && unset ${name}\n`).join(''), [])
   const isCurlByPath = program !== 'curl' && basename(program) === 'curl'
   return {
-    // One that is named with its folder is not looked for in PATH.
+    // An ssh given by path bypasses the wrapper in PATH, so pass the options directly.
     words: [program, ...(SSH_PROGRAMS.includes(basename(program)) ? options : []), ...rest],
     env: {
       ...allSet(
@@ -82,7 +82,7 @@ export function throughSocks([program = '', ...rest]: readonly string[], port: n
   }
 }
 
-/** The folder for temporary files may be mounted without the right to run any. */
+/** Whether a file can be executed. The temporary directory may be mounted noexec. */
 function isRunnable(file: string): boolean {
   try {
     accessSync(file, constants.X_OK)

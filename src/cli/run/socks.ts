@@ -1,4 +1,4 @@
-/** `putnext socks`: a proxy port, for SOCKS5 and HTTP, on this host whose connections leave from a node. */
+/** `putnext socks`: a local SOCKS5 and HTTP proxy whose outgoing connections use a node's stack. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { StackError } from '../../base/errors.ts'
@@ -9,16 +9,16 @@ import { nodeClient } from '../remote/node-target.ts'
 import { runChild } from './child.ts'
 import { socksAdvice, throughSocks } from './socks-programs.ts'
 
-/** Until a program has said where it wants to go. */
+/** Timeout in ms for a client to send its destination. */
 const PATIENCE_MS = 10_000
-/** At the same time. */
+/** Maximum concurrent connections. */
 const CONNECTIONS_MAX = 1_024
 const LOCAL = '127.0.0.1'
 
 export const socks: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const client = nodeClient(invocation)
-  // A node that is not there is named at once.
+  // Fail early if the node is not running.
   const { name } = await client.status()
   const sockets = new Set<Socket>()
   let asked = 0

@@ -1,4 +1,4 @@
-/** The commands about services that move between nodes, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for services that move between nodes; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
 
 const options = { port: portOption("the store's port", '7379') }

@@ -1,8 +1,8 @@
-/** How far a campaign has come, and how long it still takes. */
+/** Shows a campaign's progress and estimated time left. */
 import type { CommandHost } from '../command-host.ts'
 import type { Output } from '../output.ts'
 
-/** A terminal draws over the line; elsewhere each is one more. */
+/** Progress intervals in ms. A terminal redraws the line; other outputs get a new line each time. */
 const TERMINAL_MS = 500
 const ELSEWHERE_MS = 30_000
 

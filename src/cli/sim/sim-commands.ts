@@ -1,4 +1,4 @@
-/** The commands about simulations, as data; see {@link CommandSpec}. */
+/** Declarations of the simulation commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 
 const SECONDS: OptionSpec = {

@@ -42,11 +42,11 @@ function printResult(out: Output, result: CampaignResult): void {
   for (const problem of problems) out.line(`  ${problem}`)
 }
 
-/** How to see a seed again, as one types it. */
+/** The command line that reproduces a seed. */
 const command = (name: string, { file, seconds }: Campaign, seed: number): string =>
   `putnext sim ${name} ${file} ${seed}${seconds === SECONDS ? '' : ` --seconds ${seconds}`}`
 
-/** @param seeds - from the first to the last */
+/** @param seeds - first and last seed, inclusive */
 export async function runLab(
   invocation: Invocation,
   file: string,
@@ -66,7 +66,7 @@ export async function runLab(
     const result = await runCampaign(topology, seed, { seconds })
     runs++
     const hasFailed = result.problems.length > 0
-    // The first that failed, else the last.
+    // Keep the first failing result, or else the last result.
     if (failed === 0) kept = result
     if (hasFailed) failed++
     printResult(out, result)
@@ -74,7 +74,7 @@ export async function runLab(
       out.note(`  again: ${command('replay', campaign, seed)}`)
       out.note(`  the fewest faults that still fail: ${command('shrink', campaign, seed)}`)
     }
-    // Lets a signal through.
+    // Yield, so that signal handlers can run.
     await setImmediate()
   }
   out.progressDone()
@@ -84,7 +84,7 @@ export async function runLab(
   return failed === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-/** The faults of a seed, or those of them that were asked for by their numbers. */
+/** Returns a seed's faults, or only those whose numbers are listed in `only`. */
 function faultsOf(
   { topology, seconds }: Campaign,
   seed: number,

@@ -1,4 +1,4 @@
-/** `putnext sim run`: simulations by their seeds. */
+/** `putnext sim run`: runs simulations by seed. */
 
 import { existsSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
@@ -36,7 +36,7 @@ export const simRun: CommandRun = async invocation => {
       `seed ${seed}: ${verdict}, ${bytes} bytes in ${packets} packets and ${seconds.toFixed(1)} s, trace ${trace}`,
     )
     for (const problem of result.problems) out.line(`  ${problem}`)
-    // Lets a signal through.
+    // Yield, so that signal handlers can run.
     await setImmediate()
   }
   if (failed > 0) out.failed({ code: 'ERR_CHECK_FAILED', message: `${failed} of ${runs} runs failed` })
@@ -54,7 +54,7 @@ function seedsOf(text: string): readonly [number, number] {
   return [from, to]
 }
 
-/** A line for each packet, with sequence numbers counted from each side's first. */
+/** Prints a line per packet, with sequence numbers relative to each side's first. */
 function packetPrinter({ out }: Invocation): PacketListener {
   const firsts = new Map<string, number>()
   return (us, isRead, bytes) => {

@@ -1,4 +1,4 @@
-/** Lines out of chunks of bytes, none longer than a bound: a writer that never ends its line must not fill the memory. */
+/** Splits byte chunks into lines of bounded length, so that an endless line cannot exhaust memory. */
 
 const NEWLINE = 0x0a
 
@@ -7,10 +7,13 @@ export class LineReader {
   private readonly onLine: (text: string | null) => void
   private parts: Uint8Array[] = []
   private size = 0
-  /** The line in hand is too long already: what is left of it is thrown away. */
+  /** The current line is too long, so its remainder is discarded. */
   private skipping = false
 
-  /** @param limit - bytes; @param onLine - takes a line without its end, or null for one that was too long */
+  /**
+   * @param limit - maximum line length in bytes
+   * @param onLine - receives each line without its terminator, or null if it was too long
+   */
   constructor(limit: number, onLine: (text: string | null) => void) {
     this.limit = limit
     this.onLine = onLine
@@ -26,7 +29,7 @@ export class LineReader {
     if (start < chunk.length) this.add(chunk.subarray(start))
   }
 
-  /** There is nothing more: a last line without an end is one all the same. */
+  /** Signals end of input, and emits a final unterminated line. */
   end(): void {
     if (this.size > 0 || this.skipping) this.finish()
   }

@@ -1,4 +1,4 @@
-/** The commands about TCP by hand, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for driving TCP manually; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
 
 const tcpScript: CommandSpec = {

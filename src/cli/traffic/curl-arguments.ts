@@ -1,4 +1,4 @@
-/** The arguments of `putnext curl`, read and checked. */
+/** Parses and validates the arguments of `putnext curl`. */
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -6,18 +6,17 @@ import { unescape as percentDecoded } from 'node:querystring'
 import { buffer } from 'node:stream/consumers'
 import { UsageError } from '../exit-codes.ts'
 
-/** A header field: its name, its value. */
 export type HeaderLine = readonly [name: string, value: string]
 
 /** A link-local address with its zone as the host of a URL, as RFC 6874 and curl write it: `http://[fe80::1%25eth0]/`. */
 const ZONED = /^((?:[a-z][a-z0-9+.-]*:\/\/)?(?:[^/?#@]*@)?\[[0-9a-f:.]+)%(?:25)?([^\]%/]+)(?=\])/i
 
-/** The link that a URL names; null if it names none. `URL` has no room for it, and no server wants to know it. */
+/** Extracts the IPv6 zone from a URL, or null. `URL` cannot represent zones, and servers do not need them. */
 export function zoneOf(text: string): string | null {
   return ZONED.exec(text)?.[2] ?? null
 }
 
-/** `10.77.1.1/x` is one too, by HTTP. A zone is left out: {@link zoneOf}. @throws UsageError */
+/** Parses a URL, defaulting to HTTP as in `10.77.1.1/x`. Strips any zone; see {@link zoneOf}. @throws UsageError */
 export function readUrl(given: string): URL {
   const text = given.replace(ZONED, '$1')
   const withScheme = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`
@@ -36,12 +35,15 @@ export function takeUser(url: URL): string | undefined {
   return user
 }
 
-/** A field of -H. Its value is null if it only takes one of ours away. */
+/** A header given with -H. A null value removes our default header of that name. */
 export type GivenHeader = readonly [name: string, value: string | null]
 
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 
-/** `Name: value`, `Name:` for none, `Name;` for an empty one, `@FILE` for a file of these. @throws UsageError */
+/**
+ * Parses -H values: `Name: value`, `Name:` to remove a header, `Name;` for an empty one, or `@FILE` with such lines.
+ * @throws UsageError
+ */
 export function readHeaders(given: readonly string[]): GivenHeader[] {
   const lines = given.flatMap(each =>
     each.startsWith('@') ? fileOf('-H', each).toString().split(/\r?\n/).filter(Boolean) : each,
@@ -49,7 +51,7 @@ export function readHeaders(given: readonly string[]): GivenHeader[] {
   return lines.map((line): GivenHeader => {
     const [, name = '', value] = /^\s*([^:;\s]+)\s*(?::[ \t]*(.*?)|;)[ \t]*$/.exec(line) ?? []
     if (!TOKEN.test(name)) throw new UsageError(`-H: "${line}" is not a header`, 'write "Name: value"')
-    // Node sends a character as one byte.
+    // Node sends headers as latin1, so pass the UTF-8 bytes as one character each.
     return [name, value === '' ? null : Buffer.from(value ?? '').toString('latin1')]
   })
 }
@@ -61,15 +63,15 @@ export interface RequestParts {
   readonly url: URL
   readonly method: string
   readonly headers: readonly GivenHeader[]
-  /** `NAME:PASSWORD` */
+  /** Credentials as `NAME:PASSWORD`. */
   readonly user: string | undefined
   readonly body: Uint8Array | null
 }
 
-/** RFC 9110 §8.6: other methods are expected to say that nothing follows. */
+/** RFC 9110 §8.6: all other methods should send Content-Length: 0 if they have no body. */
 const WITHOUT_CONTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'DELETE'])
 
-/** All fields of a request: ours, unless -H names them, and those of -H. */
+/** All headers of a request: those from -H, plus our defaults unless -H overrides them. */
 export function fieldsOf({ url, method, headers, user, body }: RequestParts): HeaderLine[] {
   const own: HeaderLine[] = [
     ['host', url.host],
@@ -110,9 +112,10 @@ export function readCertificates(path: string): Buffer {
 }
 
 /**
- * The parts of -d, joined by `&`. `@FILE` is the content of a file, `@-` that of stdin.
- * @param isForm - such a text loses its line ends, as with curl
- * @returns null without -d @throws UsageError
+ * Joins the -d values with `&`. `@FILE` reads a file, `@-` reads stdin.
+ * @param isForm - strip line endings from text read that way, as curl does
+ * @returns null without -d
+ * @throws UsageError
  */
 export async function requestBody(
   parts: readonly string[],
@@ -139,7 +142,11 @@ function fileOf(option: string, word: string): Buffer {
   }
 }
 
-/** `HOST:PORT:ADDRESS` of --resolve; the host `*` stands for all. @returns addresses by `HOST:PORT`. @throws UsageError */
+/**
+ * Parses --resolve values of the form `HOST:PORT:ADDRESS`. The host `*` matches any host.
+ * @returns addresses keyed by `HOST:PORT`
+ * @throws UsageError
+ */
 export function readResolves(texts: readonly string[]): Map<string, string> {
   return new Map(
     texts.map((text): [string, string] => {

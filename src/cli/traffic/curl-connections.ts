@@ -1,4 +1,4 @@
-/** The connections of `putnext curl`: made by a node, secured here. */
+/** The connections of `putnext curl`. A node opens them, and this process adds TLS. */
 import type { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import type { BridgedStream } from '../../node/bridged-stream.ts'
@@ -9,7 +9,7 @@ import { readCertificates, readResolves, readUrl, zoneOf } from './curl-argument
 import type { Connector, ConnectTarget } from './http-client.ts'
 
 const CONNECT_TIMEOUT_MS = 30_000
-/** How long the end of a connection may take to leave this process. */
+/** Timeout in ms for flushing a connection's close. */
 const CLOSE_MS = 1_000
 
 export class NodeConnections {
@@ -65,7 +65,7 @@ export class NodeConnections {
     return used
   }
 
-  /** The host that was asked for is on the link that was named with it. */
+  /** Resolves a host name. The host in the original URL gets that URL's zone. */
   private async addressOf(hostname: string): Promise<string> {
     const address = await addressFrom(this.client, hostname)
     const given = this.invocation.args.required('URL')
@@ -74,7 +74,7 @@ export class NodeConnections {
     return isIt ? `${address}%${zone}` : address
   }
 
-  /** Ends what is open, as a client that has what it wanted: the server gets an end, of TLS first, and no reset. */
+  /** Closes open connections gracefully, TLS first, so that the server sees no reset. */
   async close(): Promise<void> {
     const late = AbortSignal.timeout(CLOSE_MS)
     const ends = [...this.open].map(async ([socket, used]) => {
@@ -106,7 +106,7 @@ export class NodeConnections {
   }
 }
 
-/** Waits until `act` says that it is done, or the time is over. */
+/** Waits until `act` calls `done` or `late` is aborted. */
 function settled(late: AbortSignal, act: (done: () => void) => void): Promise<void> {
   return new Promise(resolve => {
     late.addEventListener('abort', () => resolve(), { once: true })

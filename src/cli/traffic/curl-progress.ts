@@ -14,7 +14,7 @@ export class DownloadProgress {
     this.total = total
   }
 
-  /** @returns the line, or null if it is too early for another */
+  /** @returns the progress line, or null if it is too soon for an update */
   take(bytes: number, now: number): string | null {
     if (this.began === 0) this.began = now
     if (now - this.shownAt < EVERY_MS && bytes !== this.total) return null

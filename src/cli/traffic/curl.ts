@@ -1,4 +1,4 @@
-/** `putnext curl`: fetches a URL by a node's own stack. */
+/** `putnext curl`: fetches a URL through a node's own stack. */
 import { type FileHandle, open } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
 import { basename } from 'node:path'
@@ -31,7 +31,7 @@ import { DownloadProgress } from './curl-progress.ts'
 import { type HttpAnswer, HttpClient } from './http-client.ts'
 
 const REDIRECTS_MAX = 50
-/** With --json and without a file, a body up to this size is in the document. */
+/** Largest body, in bytes, that --json includes in its document when there is no output file. */
 const BODY_SHOWN_BYTES = 64 * 1024
 
 export const curl: CommandRun = async invocation => {
@@ -168,12 +168,12 @@ function isRedirect({ statusCode, headers }: HttpAnswer): boolean {
   return [300, 301, 302, 303, 307, 308].includes(statusCode) && typeof headers['location'] === 'string'
 }
 
-/** RFC 9110 §15.4: where a redirection leads, and with what method. */
+/** Computes the URL and method of the request that follows a redirect (RFC 9110 §15.4). */
 function nextStep(step: RequestParts, { statusCode, headers }: HttpAnswer): RequestParts {
   const url = readUrl(new URL(headers['location'] as string, step.url).href)
   const becomesGet =
     statusCode === 303 ? step.method !== 'HEAD' : [301, 302].includes(statusCode) && step.method === 'POST'
-  // Credentials, and a Host of the user's, are meant for the first server only.
+  // Send credentials and a user-supplied Host header only to the original origin.
   const isSame = url.origin === step.url.origin
   const kept = step.headers.filter(
     ([name]) =>
@@ -189,7 +189,7 @@ async function drained(body: Readable): Promise<void> {
   await new Promise(resolve => body.on('close', resolve))
 }
 
-/** Writes the body of the last answer to its target. @param answers - with those that redirected */
+/** Writes the final response's body to its destination. @param answers - all responses, including redirects */
 async function deliver(
   { args, out, host }: Invocation,
   step: RequestParts,
@@ -239,7 +239,7 @@ async function* prefixed(head: string, body: AsyncIterable<Buffer>): AsyncGenera
   yield* body
 }
 
-/** @throws StackError that names what is wrong with the file, not with the URL */
+/** @throws StackError that blames the file instead of the URL */
 async function openFile(path: string): Promise<ReturnType<FileHandle['createWriteStream']>> {
   try {
     return (await open(path, 'w')).createWriteStream()
@@ -264,13 +264,13 @@ function asFailure(error: unknown, url: URL, { failure }: NodeConnections): Erro
       cause,
       hint: certificateHint(code),
     })
-  // A server of TLS that is spoken to plainly answers with an alert, or hangs up.
+  // A TLS server that receives plain HTTP replies with an alert or closes the connection.
   const isPuzzled = code.startsWith('HPE_') || code === 'ECONNRESET'
   const hint = url.protocol === 'http:' && isPuzzled ? { hint: 'is it https://?' } : {}
   return new StackError('ERR_HOST', message, { cause, ...hint })
 }
 
-/** More trust does not mend a name or a date. */
+/** Picks a hint for a certificate error. Trusting another CA would not fix a wrong name or date. */
 function certificateHint(code: string): string {
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return 'use a name that the certificate has, with --resolve NAME:PORT:ADDRESS where it leads elsewhere; -k goes on all the same'

@@ -7,7 +7,7 @@ import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'no
 import type { Duplex } from 'node:stream'
 import { StackError } from '../../base/errors.ts'
 
-/** Where a connection is wanted to. */
+/** The destination of a connection. */
 export interface ConnectTarget {
   readonly hostname: string
   readonly port: number
@@ -18,7 +18,7 @@ export type Connector = (target: ConnectTarget) => Promise<Duplex>
 
 export interface HttpAnswer {
   readonly statusCode: number
-  /** By name in lower case; a field that came several times is a list. */
+  /** Headers by lower-case name. A repeated header is a list. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly body: IncomingMessage
 }
@@ -26,13 +26,13 @@ export interface HttpAnswer {
 interface HttpRequest {
   readonly url: URL
   readonly method: string
-  /** All of them, with `host` and `content-length`. */
+  /** All request headers, including `host` and `content-length`. */
   readonly headers: readonly (readonly [name: string, value: string])[]
   readonly body: Uint8Array | null
   readonly signal: AbortSignal
 }
 
-/** How long a server may say nothing. */
+/** Idle timeout in ms while waiting for the server. */
 const SILENCE_MS = 300_000
 /** RFC 9110 §9.2.2: methods that may be retried when it is unknown whether the request took effect. */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
@@ -56,7 +56,7 @@ class NodeAgent extends Agent {
     )
   }
 
-  /** Closes what waits for another request. */
+  /** Closes idle keep-alive connections. */
   closeFree(): void {
     for (const sockets of Object.values(this.freeSockets))
       for (const socket of sockets ?? []) socket.destroy()
@@ -116,7 +116,7 @@ export class HttpClient {
   }
 }
 
-/** The server had closed a connection that was kept. */
+/** The server had already closed a keep-alive connection. */
 class StaleConnection extends StackError {
   constructor(cause: Error) {
     super('ERR_CONN_RESET', 'the server closed the connection before it answered', { cause })

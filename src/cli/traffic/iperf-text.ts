@@ -1,11 +1,11 @@
-/** A throughput test as iperf3 shows it. */
+/** Formats a throughput test like iperf3. */
 import type { DatagramFigures } from '../../service/iperf/datagram-header.ts'
 import type { EndLine, IntervalLine, StartLine } from '../../service/iperf/lines.ts'
 import { datagramSum, endSum, intervalSum, rate } from '../../service/iperf/report.ts'
 
 const RULE = '- - - - - - - - - - - - - - - - - - - - - - - - -'
 
-/** Three digits that count, as iperf3 rounds: `9.33`, `67.1`, `480`. */
+/** Rounds to three significant digits, as iperf3 does: `9.33`, `67.1`, `480`. */
 function digits(value: number): string {
   return value < 9.995 ? value.toFixed(2) : value < 99.95 ? value.toFixed(1) : value.toFixed(0)
 }
@@ -17,11 +17,11 @@ function scaled(value: number, unit: number, names: readonly string[]): string {
   return `${digits(size).padStart(4)} ${names[power]}`
 }
 
-/** `1.00 MBytes`. */
+/** Formats a size, such as `1.00 MBytes`. */
 export const bytesText = (bytes: number): string =>
   scaled(bytes, 1_024, ['Bytes', 'KBytes', 'MBytes', 'GBytes', 'TBytes'])
 
-/** `67.1 Gbits/sec`. */
+/** Formats a rate, such as `67.1 Gbits/sec`. */
 export const rateText = (bitsPerSecond: number): string =>
   scaled(bitsPerSecond, 1_000, ['bits/sec', 'Kbits/sec', 'Mbits/sec', 'Gbits/sec', 'Tbits/sec'])
 
@@ -61,7 +61,7 @@ const ofDatagrams = (streams: readonly { readonly datagrams: DatagramFigures | n
 
 const role = (both: boolean, sending: boolean): string => (!both ? '' : sending ? 'TX  ' : 'RX  ')
 
-/** `0.012 ms  0/861 (0%)`. */
+/** Formats jitter and loss, such as `0.012 ms  0/861 (0%)`. */
 function datagramText({ jitterMs, lost, packets }: DatagramFigures): string {
   const percent = packets === 0 ? 0 : (lost / packets) * 100
   return `${jitterMs.toFixed(3)} ms  ${lost}/${packets} (${percent < 0.01 ? '0' : percent.toPrecision(2)}%)`
@@ -90,7 +90,7 @@ export function intervalText(line: IntervalLine): string {
   return lines.join('\n')
 }
 
-/** One line at the end: how the retransmissions or the datagrams came out, in words. */
+/** One summary line. `fared` is the text for retransmissions or datagram statistics. */
 interface EndFigures {
   readonly bytes: number
   readonly seconds: number
@@ -99,7 +99,7 @@ interface EndFigures {
 
 export function endText(line: EndLine): string {
   const { streams } = line
-  // They have no retransmissions: the column is the jitter's.
+  // UDP has no retransmissions, so that column shows jitter.
   const isUdp = ofDatagrams(streams)
   const both = isBoth(streams)
   const more = isUdp ? 'Jitter    Lost/Total Datagrams' : 'Retr'

@@ -115,7 +115,11 @@ function wholeSeconds(option: string, milliseconds: number): number {
 
 const POWERS = ['', 'K', 'M', 'G', 'T']
 
-/** `100M`, `64K`. @param unit - 1024 for bytes, 1000 for bits, as iperf3 has it. @throws UsageError */
+/**
+ * Parses an amount such as `100M` or `64K`.
+ * @param unit - 1024 for bytes, 1000 for bits, as in iperf3
+ * @throws UsageError
+ */
 export function amountOf(option: string, text: string, unit: 1_000 | 1_024): number {
   const match = /^([0-9]+(?:\.[0-9]+)?)([KMGT]?)$/i.exec(text)
   const power = POWERS.indexOf((match?.[2] ?? '').toUpperCase())
@@ -124,7 +128,7 @@ export function amountOf(option: string, text: string, unit: 1_000 | 1_024): num
   throw new UsageError(`${option}: "${text}" is not an amount`, 'write 100, 64K, 10M or 1G')
 }
 
-/** Shows a test as it goes, and keeps it for the documents. */
+/** Prints a test's progress and records it for the JSON output. */
 class ShownTest {
   private readonly invocation: Invocation
   private readonly silent: boolean
@@ -163,7 +167,7 @@ class ShownTest {
     }
   }
 
-  /** As iperf3 does. */
+  /** Warns if datagrams may be fragmented, as iperf3 does. */
   private warnOfFragments({ parameters: { blockBytes }, segmentBytes }: StartLine): void {
     if (segmentBytes === undefined || blockBytes <= segmentBytes) return
     this.invocation.out.warn(
@@ -177,7 +181,7 @@ class ShownTest {
     this.intervals = []
   }
 
-  /** One for each test; the last of them may have been interrupted. */
+  /** Returns one document per test. The last test may have been interrupted. */
   documents(): Record<string, unknown>[] {
     this.finish(null)
     return this.done

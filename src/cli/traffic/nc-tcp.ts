@@ -1,4 +1,4 @@
-/** `putnext nc` for TCP: stdin and stdout joined to a connection of a node's own stack, or a look at which ports are open. */
+/** `putnext nc` for TCP: connects stdin and stdout to a connection on a node's stack, or scans for open ports. */
 import type { Readable } from 'node:stream'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
@@ -83,9 +83,9 @@ interface Counts {
 }
 
 /**
- * Copies stdin to the connection and the connection to stdout until both have ended. When the peer ends and a person
- * sits at stdin, that is the end; a file or a pipe is still sent to its end.
- * @throws StackError what the connection broke with
+ * Copies stdin to the connection and the connection to stdout until both reach EOF. If stdin is a terminal, stops at
+ * the peer's EOF; a file or pipe is still sent in full.
+ * @throws StackError if the connection fails
  */
 function converse(invocation: Invocation, socket: BridgedStream, withInput: boolean): Promise<Counts> {
   const { args, host, out, signal } = invocation
@@ -125,7 +125,7 @@ function converse(invocation: Invocation, socket: BridgedStream, withInput: bool
   })
 }
 
-/** Sends what comes from `input`; its end ends this direction alone. @returns what takes its listeners off */
+/** Sends `input` to the socket and half-closes it at EOF. @returns a function that removes the listeners */
 function feed(input: Readable, socket: BridgedStream, counts: Counts, onData: () => void): () => void {
   const data = (chunk: Buffer): void => {
     counts.sent += chunk.length
@@ -145,7 +145,7 @@ function feed(input: Readable, socket: BridgedStream, counts: Counts, onData: ()
   }
 }
 
-/** A port as `-z` finds it. */
+/** The result of scanning one port with `-z`. */
 interface Found {
   readonly port: number
   readonly state: 'open' | 'refused' | 'silent' | 'unreachable'

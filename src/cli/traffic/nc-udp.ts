@@ -27,7 +27,7 @@ export const ncUdp: CommandRun = async invocation => {
     stopWaiting()
     silence.broken()
   })
-  // The end of stdin may never come; the end of the socket ends it all.
+  // Do not await stdin, which may never end. The command ends when the socket closes.
   void send(invocation, socket, counts).then(() => silence.begin(args.flag('listen')))
   await received
   stopWaiting()
@@ -36,7 +36,7 @@ export const ncUdp: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-/** Ends the command some time after stdin ended and nothing came any more. */
+/** Ends the command once stdin has ended and no datagram has arrived for a while. */
 class Silence {
   private timer: NodeJS.Timeout | null = null
   private readonly milliseconds: number
@@ -47,7 +47,7 @@ class Silence {
     this.onSilence = onSilence
   }
 
-  /** @param listening - a listener waits for ever */
+  /** @param listening - if true, never time out */
   begin(listening: boolean): void {
     if (!listening) this.timer = setTimeout(this.onSilence, this.milliseconds)
   }
@@ -107,6 +107,6 @@ async function receive(
       }
     }
   } catch {
-    // Ended by us: silence, or an interruption.
+    // We closed the socket, on idle timeout or interrupt.
   }
 }

@@ -1,4 +1,4 @@
-/** The commands that speak TCP and UDP through a node's own stack, as data; see {@link CommandSpec}. */
+/** Declarations of the TCP and UDP commands, which use a node's own stack; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
 
 const nc: CommandSpec = {

@@ -1,4 +1,4 @@
-/** The commands about transactions over several stores, as data; see {@link CommandSpec}. */
+/** Declarations of the commands for transactions across stores; see {@link CommandSpec}. */
 import { type CommandSpec, STORE, STORE_OPTIONS } from '../command.ts'
 
 const options = STORE_OPTIONS

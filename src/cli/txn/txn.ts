@@ -1,4 +1,4 @@
-/** `putnext txn`: transactions over several stores that are not over. */
+/** `putnext txn`: unfinished transactions across several stores. */
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { OpenStage, type OpenTxn } from '../../store/protocol/store-types.ts'
 import type { CommandRun } from '../command.ts'
@@ -33,7 +33,7 @@ export const txnList: CommandRun = async invocation => {
   )
 }
 
-/** Stores that decide among themselves have names, and no one address. */
+/** Formats the coordinator. A replicated store has a name but no single address. */
 const placeOf = ({ coordinator: { name, address, port } }: OpenTxn): string =>
   address === '' ? name : `${name} (${address}:${port})`
 

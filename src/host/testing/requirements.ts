@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { findProgram, inspectTunNode, parseCapabilities } from '../privilege.ts'
 import { type Shim, tryShim } from '../shim.ts'
 
-/** The shim, or null; tests that a {@link missing} reason skips may take it for granted. */
+/** The shim, or null. Tests guarded by {@link missing} may assume that it is loaded. */
 export const shim: Shim | null = tryShim()
 
 export type HostRequirement = 'shim' | 'packet' | 'namespaces' | 'tun' | 'ip'
@@ -24,7 +24,7 @@ const CHECKS: Readonly<Record<HostRequirement, () => string>> = {
   ip: () => (findProgram(['ip']) === null ? 'no ip(8)' : ''),
 }
 
-/** @returns what is missing, or '' if all is there */
+/** @returns the unmet requirements, or '' if all are met */
 export function missing(...wanted: readonly HostRequirement[]): string {
   if (process.platform !== 'linux') return 'not Linux'
   return wanted

@@ -1,10 +1,10 @@
-/** The backends of all services, numbered, so that the data path finds what it needs of one in flat arrays. */
+/** The backends of all services, numbered so that the data path can use flat arrays. */
 import type { IpAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { HOPS_MAX } from '../../transport/next-hops.ts'
 import type { Gateways } from '../ip/gateways.ts'
 
-/** Backends of all services of a node together. */
+/** Maximum backends across all services of a node. */
 export const BACKENDS_MAX = HOPS_MAX
 
 /** Placeholder backend, always dead, for the connections of backends that were removed. */
@@ -14,22 +14,22 @@ export const GONE = BACKENDS_MAX
 export const THIS_NODE = -1
 
 export class Backends {
-  /** Four words for each. */
+  /** Each backend's address, as four words. */
   readonly addresses = new Int32Array(4 * BACKENDS_MAX)
   readonly ports = new Int32Array(BACKENDS_MAX)
-  /** As next hops of packets. */
+  /** Each backend's number as a next hop for packets. */
   readonly hops = new Int32Array(BACKENDS_MAX)
-  /** The link that leads there; 0 for none, {@link THIS_NODE}. */
+  /** The link to each backend: 0 for none, or {@link THIS_NODE}. */
   readonly links = new Int32Array(BACKENDS_MAX)
-  /** The gateway on the way, 0 if it is on the link. */
+  /** The gateway to each backend, or 0 if the backend is on the link. */
   readonly routers = new Int32Array(BACKENDS_MAX)
   /** Version of the routes that {@link links} and {@link routers} are from. */
   readonly versions = new Int32Array(BACKENDS_MAX)
-  /** 1 if connections that it has are lost: it is known to be dead. */
+  /** 1 if the backend is known to be dead, so its connections are lost. */
   readonly dead = new Uint8Array(BACKENDS_MAX + 1)
-  /** 1 if it did not answer lately, and others do. */
+  /** 1 if the backend has not answered recently while others have. */
   readonly doubted = new Uint8Array(BACKENDS_MAX)
-  /** Connections that it did not answer, and that another one got. */
+  /** Per backend, the number of connections that went unanswered and were moved to another. */
   readonly unanswered = new Int32Array(BACKENDS_MAX)
   private readonly taken = new Uint8Array(BACKENDS_MAX)
   private readonly gateways: Gateways
@@ -39,7 +39,7 @@ export class Backends {
     this.dead[GONE] = 1
   }
 
-  /** @returns its number @throws StackError `ERR_NO_BUFFERS` */
+  /** @returns the new backend's number @throws StackError `ERR_NO_BUFFERS` */
   add(address: IpAddress, port: number): number {
     const number = this.taken.indexOf(0)
     if (number < 0) throw new StackError('ERR_NO_BUFFERS', `a balancer has at most ${BACKENDS_MAX} backends`)

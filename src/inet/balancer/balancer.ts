@@ -40,17 +40,17 @@ import { Resets } from './resets.ts'
 import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
 import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
 
-/** Flows that are kept, by default; a translated connection has two. */
+/** Default capacity of the flow table. A translated connection uses two flows. */
 export const FLOWS_DEFAULT = 131_072
 export const SERVICES_MAX = 256
-/** Flows that are looked at in one go. */
+/** Flows scanned per expiry pass. */
 const TEND_FLOWS = 8_192
-/** A backend that has not answered a connection for so long does not get it again. */
+/** Time in ms after which an unanswered connection is not retried on the same backend. */
 const ANSWER_MS = 200
-/** Ports towards backends; below are those that services have. */
+/** Lowest source port used towards backends. Lower ports belong to services. */
 const PORT_FIRST = 1_024
 const PORT_COUNT = 65_536 - PORT_FIRST
-/** Ports that are tried for one connection. */
+/** Maximum ports tried per connection. */
 const PORT_TRIES = 64
 
 export class Balancer implements FrontEnd {
@@ -62,14 +62,14 @@ export class Balancer implements FrontEnd {
   private readonly passage: Passage
   private readonly openings: Openings
   private readonly resets: Resets
-  /** Names of a packet that is not the one in hand. */
+  /** Scratch addresses for a packet other than the current one. */
   private readonly other = new PacketAddresses()
-  /** By their last byte: whether there are virtual addresses that this stack answers for. */
+  /** Indexed by an address's last byte: whether this stack answers for any virtual address that ends in it. */
   private readonly held = new Uint8Array(256)
   /** Version of the addresses that {@link held} is from. */
   private heldVersion = 0
 
-  /** @param flows - a power of two */
+  /** @param flows - capacity of the flow table, a power of two */
   constructor(ip: Ip, flows: number = FLOWS_DEFAULT) {
     this.ip = ip
     this.flows = new Flows(flows, BACKENDS_MAX + 1, ip.random.int32())
@@ -90,24 +90,24 @@ export class Balancer implements FrontEnd {
     return this.services
   }
 
-  /** The service of an address of four words. */
+  /** Finds the service for an address (four words), port and protocol. */
   find(address: ArrayLike<number>, port: number, protocol: number): VirtualService | null {
     const [w0, w1, w2, w3] = [address[0]!, address[1]!, address[2]!, address[3]!]
     return this.services.find(each => each.has(w0, w1, w2, w3, port, protocol)) ?? null
   }
 
-  /** Removes some of the connections that are over: to be called now and then. */
+  /** Expires a batch of finished connections. Call it periodically. */
   tend(): void {
     this.flows.expire(this.now, TEND_FLOWS)
   }
 
-  /** Nothing is sent any more by itself. */
+  /** Stops the balancer's own retransmissions and resets. */
   close(): void {
     this.openings.close()
     this.resets.close()
   }
 
-  /** Another balancer has the connections now. */
+  /** Drops all flows, because another balancer has taken over the connections. */
   forgetFlows(): void {
     this.flows.clear()
   }
@@ -126,7 +126,7 @@ export class Balancer implements FrontEnd {
 
   adoptFlows(shared: readonly SharedFlow[]): number {
     const count = adoptFlows(this, shared)
-    // Some of them may be over, and some of their backends may be known to be dead.
+    // Some adopted connections may have ended, or belong to backends known to be dead.
     if (count > 0) this.resets.begin(true)
     return count
   }
@@ -177,7 +177,7 @@ export class Balancer implements FrontEnd {
       if (role === 'virtual') this.held[prefix.address.words[3]! & 0xff] = 1
   }
 
-  /** Milliseconds in 32 bits. */
+  /** Current time in milliseconds, wrapped to 32 bits. */
   get now(): number {
     return (this.ip.runtime.recent[0]! / 1_000) | 0
   }
@@ -241,7 +241,7 @@ export class Balancer implements FrontEnd {
       : this.passage.sendTranslated(flow, mp, family, protocol, headerBytes, size, wasCut)
   }
 
-  /** The flow of the packet in hand, perhaps a new one; -1 if it is for this stack. */
+  /** Finds or creates the current packet's flow. Returns -1 if the packet is for this stack. */
   private flowOf(ports: number, protocol: number, control: number, acked: number, hops: number): number {
     const { flows } = this
     const { packet } = this.ip
@@ -254,7 +254,7 @@ export class Balancer implements FrontEnd {
       const isNew = protocol === IPPROTO_UDP || isFirst(control)
       const state = words[flow + STATE]!
       const isLate = ((now - words[flow + SINCE]!) | 0) >= ANSWER_MS
-      // A backend that does not have the virtual address may pass the packet on: back to here.
+      // A backend that lacks the virtual address may forward the packet back to this balancer.
       const isDoubted = this.backends.doubted[backend] === 1 || this.openings.isSending
       const isUnanswered =
         state === OPENING && (isLate || isDoubted || (isNew && hops < this.openings.hopsOf(flow)))
@@ -320,7 +320,7 @@ export class Balancer implements FrontEnd {
     return this.addTranslated(packet, ports, protocol, state, backend, port, now)
   }
 
-  /** Fills in {@link other}: packets that come back from a backend. @returns their ports */
+  /** Fills {@link other} with the addresses of a backend's reply packets. @returns their ports */
   private wayBack(packet: PacketAddresses, ports: number, backend: number, port: number): number {
     const { other } = this
     const { addresses } = this.backends
@@ -336,8 +336,8 @@ export class Balancer implements FrontEnd {
   }
 
   /**
-   * The port by which a backend is to know a client. Where it is free, it is the same on every balancer.
-   * @returns 0 if all that are tried are taken
+   * Picks the source port that the backend sees for a client. Every balancer picks the same port if it is free.
+   * @returns 0 if all ports tried are in use
    */
   private findPort(packet: PacketAddresses, ports: number, protocol: number, backend: number): number {
     const first = mix(mix(packet.source3 ^ packet.source1) ^ packet.source2 ^ ports) & 0x7fffffff
@@ -349,7 +349,7 @@ export class Balancer implements FrontEnd {
     return 0
   }
 
-  /** Both directions of a connection whose addresses are translated. */
+  /** Adds the flows for both directions of a translated connection. */
   addTranslated(
     packet: PacketAddresses,
     ports: number,

@@ -2,21 +2,21 @@
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 const COUNTERS = [
-  /** New ones that a backend got. */
+  /** New connections assigned to a backend. */
   'connections',
-  /** New ones that no backend could take. */
+  /** New connections that no backend could accept. */
   'refused',
-  /** New ones that a backend did not answer, and another one got. */
+  /** New connections moved to another backend because the first did not answer. */
   'unanswered',
   /** Connections whose backend died. */
   'broken',
-  /** Full table: connections that had to make room. */
+  /** Connections evicted because the table was full. */
   'evicted',
   /** Translation found no port. */
   'ports-exhausted',
-  /** ICMP errors that a backend or a client got. */
+  /** ICMP errors forwarded to a backend or a client. */
   'errors-passed',
-  /** Direct return, and the backend is behind a router. */
+  /** Direct return failed because the backend is behind a router. */
   'backend-not-on-link',
 ] as const
 

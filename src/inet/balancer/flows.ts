@@ -15,27 +15,27 @@ export const FLOW_WORDS = 1 << FLOW_SHIFT
 export const REMOTE = 0
 /** Four words: the virtual address. */
 export const LOCAL = 4
-/** The remote port above the local one. */
+/** Remote port in the high 16 bits, local port in the low 16. */
 export const PORTS = 8
 export const PROTOCOL = 9
 export const STATE = 10
-/** Number of the backend; its complement for packets that come from it. */
+/** Backend number, or its bitwise complement for the flow from the backend. */
 export const BACKEND = 11
-/** When a packet last came. */
+/** Time of the last packet. */
 export const SEEN = 12
 /** Offset of the flow of the other direction; -1 if there is none. */
 export const PARTNER = 13
-/** While it opens: when its first packet went to this backend. */
+/** While opening: the time at which the first packet was sent to this backend. */
 export const SINCE = 14
-/** In the same place from then on: what the sender last acknowledged; 0 if that is not known. */
+/** Once open, reuses the word of `SINCE`: the sender's last acknowledgement number, or 0 if unknown. */
 export const ACKED = SINCE
-/** The ports that a translated packet leaves with, that of its sender above the other one. */
+/** Ports after translation: source in the high 16 bits, destination in the low 16. */
 export const NEW_PORTS = 15
 
-/** The first packet came, and nothing shows that the backend answered. */
+/** The first packet has arrived, but there is no sign yet that the backend answered. */
 export const OPENING = 1
 export const OPEN = 2
-/** At least one end sends no more. */
+/** At least one end has finished sending. */
 export const CLOSING = 3
 export const DATAGRAMS = 4
 
@@ -43,35 +43,35 @@ const SENT_FIN = 1
 const ABORTED = 2
 
 const SECOND = 1_000
-/** How long a flow is kept without a packet, by its state. RFC 5382 §5: an open connection for 2 hours and 4 minutes. */
+/** Idle timeout in ms for each flow state. RFC 5382 §5 requires 2 hours and 4 minutes for an open connection. */
 const IDLE_MS = [0, 60 * SECOND, 7_440 * SECOND, 60 * SECOND, 120 * SECOND] as const
 /** Flows examined when the table is full; the most overdue is evicted. */
 const CANDIDATES = 32
-/** Flows of a page, which is what is shared at once. */
+/** Flows per page. Pages are the unit of sharing between balancers. */
 export const PAGE_FLOWS = 256
 
 export class Flows {
   readonly words: Int32Array
   readonly capacity: number
-  /** Flows that had to make room, though their time was not over. */
+  /** Number of flows evicted before their timeout. */
   evicted = 0
   count = 0
   /** Connections of each backend, without those that are closing. */
   readonly perBackend: Int32Array
-  /** When one of its connections last turned out to be answered. */
+  /** Per backend, the last time that one of its connections was seen to be answered. */
   readonly openedAt: Int32Array
-  /** By backend: least time that its open and half-closed connections are kept without a packet, in ms. */
+  /** Per backend, the minimum idle timeout of open and half-closed connections, in ms. */
   readonly idleMs: Int32Array
-  /** Pages in which flows came, opened, closed or went since this was last cleared. */
+  /** Marks pages in which a flow was added, opened, closed or removed since the mark was last cleared. */
   readonly changedPages: Uint8Array
   private readonly buckets: Int32Array
-  /** Where the next flow of the same bucket begins, or the next free one; apart, since most packets need none. */
+  /** Offset of the next flow in the same bucket or free list. Kept separately because most packets do not need it. */
   private readonly next: Int32Array
   /** By flow: 0 while its sender may send, then `SENT_FIN` or `ABORTED`. With direct return, the backend's FIN is never seen. */
   private readonly finished: Uint8Array
   private readonly seed: number
   private free = 0
-  /** Where the search for room, and that for what is over, go on. */
+  /** Table positions at which the eviction scan and the expiry scan resume. */
   private hand = 0
   private sweep = 0
 
@@ -122,7 +122,7 @@ export class Flows {
     return mix(h ^ ports) & (this.capacity - 1)
   }
 
-  /** Adds the flow of a packet. Another one makes room if the table is full. */
+  /** Adds the flow of a packet. Evicts another flow if the table is full. */
   add(
     packet: PacketAddresses,
     ports: number,
@@ -160,7 +160,7 @@ export class Flows {
     return at
   }
 
-  /** Two flows are the directions of one connection: each leaves with the ports by which the other one's packets come. */
+  /** Pairs two flows as the directions of one connection. Each is translated to the other's ports, reversed. */
   join(at: number, back: number): void {
     const { words } = this
     const [ports, backPorts] = [words[at + PORTS]!, words[back + PORTS]!]
@@ -200,13 +200,17 @@ export class Flows {
     this.changedPages[Math.floor((at >> FLOW_SHIFT) / PAGE_FLOWS)] = 1
   }
 
-  /** Whether its backend is known to answer, and neither end has closed; always so for datagrams. */
+  /** Whether the flow's backend has answered and neither end has closed. Always true for datagram flows. */
   isOpen(at: number): boolean {
     const state = this.words[at + STATE]!
     return state === OPEN || state === DATAGRAMS
   }
 
-  /** A packet of a flow came. @param control - the flags of TCP; 0 for a datagram; @param acked - what it acknowledges */
+  /**
+   * Updates a flow for a received packet.
+   * @param control - TCP flags; 0 for a datagram
+   * @param acked - the packet's acknowledgement number
+   */
   saw(at: number, control: number, acked: number, now: number): void {
     const { words } = this
     words[at + SEEN] = now
@@ -220,7 +224,7 @@ export class Flows {
     if ((control & ACK) !== 0 && words[at + STATE] !== OPENING) words[at + ACKED] = acked
   }
 
-  /** One of its ends is no longer there. */
+  /** Marks both directions as aborted, because one end is gone. */
   close(at: number): void {
     const partner = this.words[at + PARTNER]!
     this.finished[at >> FLOW_SHIFT] = ABORTED
@@ -228,7 +232,7 @@ export class Flows {
     this.setState(at, CLOSING)
   }
 
-  /** One end sends no more. The other one may take long to answer. */
+  /** Records that one end has finished sending. The other may take a long time to reply. */
   halfClose(at: number): void {
     this.setState(at, CLOSING)
   }
@@ -266,7 +270,9 @@ export class Flows {
     return partner < 0 ? own : Math.min(own, (now - words[partner + SEEN]!) | 0)
   }
 
-  /** How long a flow has been idle beyond what its state allows, in ms. From 0 on, it is kept only while the table has room. */
+  /**
+   * Time in ms by which a flow has exceeded its idle timeout. At 0 or more, it is kept only while the table has room.
+   */
   overdue(at: number, now: number): number {
     return this.idleFor(at, now) - IDLE_MS[this.words[at + STATE]!]!
   }
@@ -298,7 +304,7 @@ export class Flows {
       if (this.words[at + STATE] !== 0) this.remove(at)
   }
 
-  /** Gives all connections of a backend to another one, which is there for those whose backend is gone; datagrams are forgotten. */
+  /** Moves a removed backend's connections to the placeholder backend `to`, and drops its datagram flows. */
   move(backend: number, to: number): void {
     const { perBackend, words } = this
     for (let at = 0; at < words.length; at += FLOW_WORDS) {
@@ -311,7 +317,7 @@ export class Flows {
     perBackend[backend] = 0
   }
 
-  /** Removes what is over among the next flows of the table. @param flows - how many it looks at */
+  /** Removes expired flows from the next part of the table. @param flows - number of flows to scan */
   expire(now: number, flows: number): void {
     for (let i = 0; i < flows; i++) {
       const at = this.sweep << FLOW_SHIFT

@@ -8,12 +8,12 @@
  */
 
 /**
- * Slots: prime, and 128 times as many as there can be backends, so that each gets what its weight says. When one joins 100, 1.5 times its share
- * of them moves, which concerns only connections that no balancer knows. Ten times as many slots would make that 1.1, but packets wait while
- * the table is dealt: now for some milliseconds.
+ * Number of slots: a prime, 128 times the maximum number of backends, so that shares match weights. When one backend
+ * joins 100, 1.5 times its share of slots moves, which affects only connections that no balancer tracks. Ten times as
+ * many slots would make that 1.1, but packets wait during a rebuild, which already takes a few milliseconds.
  */
 export const TABLE_SIZE = 65_537
-/** Backends of one service. */
+/** Maximum backends per service. */
 export const MEMBERS_MAX = 512
 /** An unassigned slot. */
 export const NOBODY = 0xffff
@@ -21,15 +21,15 @@ export const NOBODY = 0xffff
 export interface TableMember {
   /** A name that is the same on every balancer. */
   readonly name: string
-  /** Which number stands in the table; below {@link NOBODY}. */
+  /** The number stored in this member's slots. Less than {@link NOBODY}. */
   readonly number: number
-  /** More than 0. */
+  /** Relative weight. Greater than 0. */
   readonly weight: number
-  /** How much of what its weight gives it, from 0 to 1. */
+  /** Fraction of its weighted slots that the member keeps, from 0 to 1. */
   readonly share: number
 }
 
-/** Where a member looks for free slots. */
+/** A member's probe sequence for free slots. */
 interface Hand {
   readonly offset: number
   readonly skip: number
@@ -39,7 +39,7 @@ export class MaglevTable {
   /** The backend of each slot. */
   readonly slots = new Uint16Array(TABLE_SIZE).fill(NOBODY)
   private hands: readonly Hand[] = []
-  /** Index of the member that the first deal gave each slot, and which one of its slots it is. */
+  /** For each slot: the member that got it in the first pass, and its rank among that member's slots. */
   private readonly owners = new Uint16Array(TABLE_SIZE).fill(NOBODY)
   private readonly ranks = new Int32Array(TABLE_SIZE)
   private readonly free = new Uint8Array(TABLE_SIZE)
@@ -85,7 +85,7 @@ export class MaglevTable {
     }
   }
 
-  /** All take turns, the heavier more often, until the free slots are gone. @param left - how many are free */
+  /** Assigns the free slots by weighted round-robin. @param left - number of free slots */
   private deal(into: Uint16Array, weights: readonly number[], left: number): void {
     const most = Math.max(0, ...weights)
     if (most === 0 || left === 0) return
@@ -131,7 +131,7 @@ function hashName(name: string, seed: number): number {
   return mix(hash) >>> 0
 }
 
-/** Spreads the bits of a word over all of it. */
+/** Mixes a word so that each input bit affects all output bits. */
 export function mix(word: number): number {
   word = Math.imul(word ^ (word >>> 16), 0x85ebca6b)
   word = Math.imul(word ^ (word >>> 13), 0xc2b2ae35)

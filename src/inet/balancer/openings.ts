@@ -1,6 +1,7 @@
 /**
- * The first segments of connections that no backend has answered yet. If a backend turns out to be silent, or refuses a connection, the balancer itself
- * sends them to another one: a client would repeat them after a second, or give up. They are kept as bytes, beside the stack's memory, so that they hold no block.
+ * Holds the first segment of each connection that no backend has answered yet. If the backend is unresponsive or
+ * refuses, the balancer resends the segment to another one; the client would retry only after a second, or give up.
+ * Segments are copied outside the stack's memory, so they hold no blocks.
  */
 
 import { u16 } from '../../base/bytes.ts'
@@ -18,11 +19,11 @@ import type { Ip } from '../ip/ip.ts'
 import type { Backends } from './backends.ts'
 import { BACKEND, type Flows, OPENING, PARTNER, PORTS, SINCE, STATE } from './flows.ts'
 
-/** Segments that are kept; of more, the latest. A power of two. */
+/** Maximum segments held; newer ones replace the oldest. A power of two. */
 const HELD_MAX = 1_024
-/** Headers with all options; what is longer has data, and is not kept. */
+/** Slot size in bytes, enough for headers with all options. Longer segments carry data and are not held. */
 const SLOT_BYTES = 128
-/** Then the client repeats it. */
+/** Time in ms to hold a segment. After that the client retransmits it. */
 const HOLD_MS = 1_000
 const LOOK_MS = 25
 /** A backend that has not answered for this long, nor answered any other connection since, should be checked. */
@@ -30,7 +31,7 @@ const SILENT_MS = 50
 /** After this many backends have refused a connection, the client gets the refusal. */
 const REFUSALS_MAX = 3
 
-/** Where headers of IPv4 and IPv6 have the hops that are left. */
+/** Offsets of the TTL in the IPv4 header and of the hop limit in the IPv6 header. */
 export const TTL = 8
 export const HOP_LIMIT = 7
 
@@ -55,11 +56,11 @@ export class Openings {
   private readonly onUnanswered: (backend: number) => void
   private readonly words = new Int32Array(HELD_MAX * SLOT_WORDS)
   private readonly bytes = new Uint8Array(HELD_MAX * SLOT_BYTES)
-  /** How many backends have refused each. */
+  /** For each held segment, the number of backends that refused it. */
   private readonly refusals = new Uint8Array(HELD_MAX)
   /** The slot that is being resent; -1 if none. */
   private sending = -1
-  /** The oldest, and one past the latest; both only rise. */
+  /** Index of the oldest segment, and one past the newest. Both only increase. */
   private first = 0
   private end = 0
   private readonly timer = new Timer(() => this.look())
@@ -76,7 +77,7 @@ export class Openings {
     return (this.ip.runtime.recent[0]! / 1_000) | 0
   }
 
-  /** @param mp - borrowed: a segment that begins a connection; @param flow - where its flow begins */
+  /** @param mp - borrowed: the first segment of a connection @param flow - offset of its flow in the table */
   hold(from: IpInterface, mp: Mblk, size: number, flow: number): void {
     if (size > SLOT_BYTES || mp.wptr - mp.rptr < size) return
     if (this.end - this.first === HELD_MAX) this.first++
@@ -101,7 +102,7 @@ export class Openings {
     timers.arm(this.timer, after(clock.now(), milliseconds(ms)))
   }
 
-  /** It is known of a backend that it is silent. */
+  /** Rechecks the held segments now, because a backend was found to be unresponsive. */
   lookNow(): void {
     if (this.first < this.end) this.arm(0)
   }
@@ -142,8 +143,9 @@ export class Openings {
   }
 
   /**
-   * A reset came. With direct return, those of backends do not pass here.
-   * @returns whether a backend refuses a connection by it that another one gets now: its client is not to see it
+   * Handles a reset. With direct return, resets from backends bypass the balancer.
+   * @returns true if a backend refused a connection that now goes to another backend, so the client must not see the
+   * reset
    */
   isRefusal(ports: number): boolean {
     const { words } = this.flows
@@ -157,7 +159,7 @@ export class Openings {
     return true
   }
 
-  /** How many hops the first segment of a flow still had when it came; 0 if it is not kept. */
+  /** The TTL with which a flow's first segment arrived, or 0 if the segment is not held. */
   hopsOf(flow: number): number {
     const { bytes } = this
     const slot = this.slotOf(flow)
@@ -175,7 +177,7 @@ export class Openings {
     return -1
   }
 
-  /** The place in the table may have another connection by now. */
+  /** Whether the flow still belongs to the held segment. Its table entry may have been reused. */
   private isSame(slot: number, flow: number): boolean {
     const { bytes, flows, words } = this
     const from = slot * SLOT_BYTES
@@ -185,7 +187,7 @@ export class Openings {
     return !isLater && flows.words[flow + PORTS]! >>> 16 === port
   }
 
-  /** As if the client had repeated it. */
+  /** Resends a held segment as if the client had retransmitted it. */
   private sendAgain(slot: number): void {
     const { ip, words } = this
     const at = slot * SLOT_WORDS

@@ -1,4 +1,4 @@
-/** How packets of known connections go on: as they are, with other names, or as ICMP errors about packets with other names. */
+/** Forwards packets of known connections: unchanged, translated, or as ICMP errors that quote translated packets. */
 
 import { putI32 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
@@ -49,7 +49,7 @@ export class Passage {
   ): Mblk | null {
     const { backends, ip } = this
     this.lookUp(backend)
-    // This node serves, too.
+    // This node is the backend.
     if (backends.links[backend] === THIS_NODE) return mp
     if (backends.routers[backend] !== 0) {
       this.own['backend-not-on-link']++
@@ -64,7 +64,7 @@ export class Passage {
     return null
   }
 
-  /** The way to a backend is kept until routes change: the cache of destinations would have no room for it beside all clients. */
+  /** Caches the route to a backend until routes change. In the shared route cache, clients would evict it. */
   private lookUp(backend: number): void {
     const { backends, ip } = this
     const { destinations } = ip
@@ -126,7 +126,7 @@ export class Passage {
     return null
   }
 
-  /** @param partner - the flow of the packets that the error is about, as their sender knows them */
+  /** @param partner - the flow of the quoted packet, as its sender sees it */
   passError(
     partner: number,
     mp: Mblk,

@@ -47,10 +47,10 @@ import {
   STATE,
 } from './flows.ts'
 
-/** Packets get lost. */
+/** Number of times each reset is sent, in case of packet loss. */
 const ROUNDS = 3
 const ROUND_MS = 500
-/** In one go, and until the next: so that neither the link nor the stack's memory is full of resets. */
+/** Batch size and pause between batches, chosen so that resets fill neither the link nor the stack's memory. */
 const FLOWS_AT_ONCE = 16_384
 const RESETS_AT_ONCE = 64
 const PAUSE_MS = 1
@@ -63,7 +63,7 @@ export class Resets {
   private round = ROUNDS
   /** Also probe clients from which this balancer has received nothing. */
   private asksAll = false
-  /** The next flow to look at. */
+  /** The next flow to scan. */
   private next = 0
   private readonly timer = new Timer(() => this.go())
 
@@ -74,7 +74,9 @@ export class Resets {
     this.own = counters
   }
 
-  /** Some connections may have lost their backend. @param asksAll - and some may be over */
+  /**
+   * Starts a scan for connections that lost their backend. @param asksAll - also probe for connections that have ended
+   */
   begin(asksAll: boolean): void {
     if (asksAll) this.asksAll = true
     this.round = 0
@@ -114,7 +116,7 @@ export class Resets {
     else this.asksAll = false
   }
 
-  /** Sends the client of a flow a segment without data, as if from its backend. */
+  /** Sends an empty segment to a flow's client, as if from its backend. */
   private sendReset(flow: number, control: number): void {
     const { ip } = this
     const { words } = this.flows

@@ -43,22 +43,22 @@ interface Sharer {
 
 /** A connection, as one balancer sends it to another. */
 export interface SharedFlow {
-  /** 6 or 17. */
+  /** IP protocol number: 6 (TCP) or 17 (UDP). */
   readonly protocol: number
-  /** Four words: the client. */
+  /** The client's address, as four words. */
   readonly client: readonly number[]
   /** Four words: the virtual address. */
   readonly address: readonly number[]
-  /** The client's port above the other one. */
+  /** Client port in the high 16 bits, service port in the low 16. */
   readonly ports: number
   readonly backend: string
-  /** One of its ends has said that it sends no more. */
+  /** Whether either end has finished sending. */
   readonly isClosing: boolean
-  /** The port by which the backend knows the client; 0 for direct return. */
+  /** The source port that the backend sees for the client. 0 for direct return. */
   readonly via: number
 }
 
-/** @returns the pages that changed since this was last asked */
+/** @returns the pages that changed since the previous call */
 export function takeChangedPages({ flows }: Sharer): number[] {
   const { changedPages } = flows
   const changed: number[] = []
@@ -107,7 +107,7 @@ export function sharedFlows(balancer: Sharer, page: number, isPlaced: boolean): 
   return shared
 }
 
-/** Goes on with connections of another balancer, as far as their backends are there. @returns how many */
+/** Adopts another balancer's connections, if their backends exist here. @returns the number adopted */
 export function adoptFlows(balancer: Sharer, shared: readonly SharedFlow[]): number {
   const { flows, now } = balancer
   const packet = new PacketAddresses()

@@ -15,7 +15,7 @@ import {
 } from '../../base/wire.ts'
 import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 
-/** Writes one word. @returns what it adds to a sum that had the old one */
+/** Overwrites one word. @returns the resulting change to the checksum sum */
 function exchange(bytes: Uint8Array, at: number, word: number): number {
   const old = ~i32(bytes, at)
   putI32(bytes, at, word)
@@ -23,8 +23,9 @@ function exchange(bytes: Uint8Array, at: number, word: number): number {
 }
 
 /**
- * Writes the addresses of a packet's two ends, which stand in tables of words, each as four; those of IPv4 in the last one.
- * @returns what they add to a sum that had the old ones
+ * Overwrites a packet's source and destination addresses. Each comes from a table as four words, with IPv4 in the last
+ * word.
+ * @returns the resulting change to the checksum sum
  */
 export function exchangeAddresses(
   bytes: Uint8Array,
@@ -54,10 +55,10 @@ const exchangeFour = (bytes: Uint8Array, at: number, words: Int32Array, word: nu
   exchange(bytes, at + 12, words[word + 3]!)
 
 /**
- * Writes the ports, the sender's above the other one, and corrects the checksum behind them.
- * @param at - of the header of TCP or UDP, contiguous with its checksum
- * @param offload - of the message
- * @param addresses - what {@link exchangeAddresses} returned
+ * Overwrites the ports (source in the high 16 bits) and updates the transport checksum.
+ * @param at - offset of the TCP or UDP header, contiguous through its checksum
+ * @param offload - the message's offload flags
+ * @param addresses - the result of {@link exchangeAddresses}
  */
 export function exchangePorts(
   bytes: Uint8Array,
@@ -71,7 +72,7 @@ export function exchangePorts(
   const field = at + (protocol === IPPROTO_UDP ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)
   const checksum = u16(bytes, field)
   if ((offload & OFFLOAD_CSUM_NEEDED) !== 0) return putU16(bytes, field, fold(checksum + addresses))
-  // RFC 768: no checksum.
+  // RFC 768: 0 means that the datagram has no checksum.
   if (protocol === IPPROTO_UDP && checksum === 0) return
   const changed = ~fold((~checksum & 0xffff) + addresses + change) & 0xffff
   putU16(bytes, field, protocol === IPPROTO_UDP && changed === 0 ? 0xffff : changed)

@@ -5,7 +5,7 @@ import { type Backends, GONE } from './backends.ts'
 import type { Flows } from './flows.ts'
 import { MaglevTable, MEMBERS_MAX, slotOf, TABLE_SIZE, type TableMember } from './maglev.ts'
 
-/** Ports of one service. */
+/** Maximum ports per service. */
 export const PORTS_MAX = 64
 
 export interface VirtualServiceOptions {
@@ -15,22 +15,22 @@ export interface VirtualServiceOptions {
   readonly protocol: 'tcp' | 'udp'
   /** Whether addresses are translated; otherwise packets go on unchanged, to the backend's hardware address. */
   readonly translates: boolean
-  /** Connections that are not closed are kept at least so long without a packet. */
+  /** Minimum idle timeout in ms for connections that are not closed. */
   readonly idleMs?: number
 }
 
-/** A backend, as the packets' side has to know it. */
+/** A backend, as the data path sees it. */
 export interface ServiceBackend {
   readonly address: string
-  /** 0 for the port that the client asked for. */
+  /** Backend port. 0 keeps the port that the client connected to. */
   readonly port: number
-  /** More than 0. */
+  /** Relative weight. Greater than 0. */
   readonly weight: number
-  /** How much of what its weight gives it: 0 for no new connection, up to 1. */
+  /** Fraction of its weighted share of new connections, from 0 (none) to 1. */
   readonly share: number
-  /** Whether the connections that it has are lost. */
+  /** Whether the backend's existing connections are lost. */
   readonly isDead: boolean
-  /** Whether connections that it has not answered may go elsewhere. */
+  /** Whether the backend's unanswered connections may be moved to another backend. */
   readonly isDoubted: boolean
 }
 
@@ -40,9 +40,9 @@ export interface MemberView {
   /** Its fraction of all new connections. */
   readonly share: number
   readonly connections: number
-  /** Connections that it did not answer. */
+  /** Number of connections that the backend did not answer. */
   readonly unanswered: number
-  /** It has not answered any. */
+  /** Whether the backend has answered no connection at all. */
   readonly isMute: boolean
 }
 
@@ -53,7 +53,7 @@ export class VirtualService {
   readonly address: IpAddress
   readonly words: AddressWords
   readonly ports: readonly number[]
-  /** 6 or 17. */
+  /** IP protocol number: 6 (TCP) or 17 (UDP). */
   readonly protocol: number
   readonly translates: boolean
   private readonly idleMs: number
@@ -61,11 +61,11 @@ export class VirtualService {
   private readonly backends: Backends
   private readonly flows: Flows
   private readonly numbers = new Map<string, number>()
-  /** The other way round. */
+  /** Backend names by number. */
   private readonly names: string[] = []
   private members: readonly ServiceBackend[] = []
   private readonly onChange: (isLoss: boolean) => void
-  /** Told of a backend that does not answer new connections. */
+  /** Called when a backend does not answer new connections. */
   onSilent: (address: string, port: number) => void = () => {}
 
   /**
@@ -139,7 +139,7 @@ export class VirtualService {
     this.onChange(isLoss)
   }
 
-  /** A backend, perhaps of this service, does not answer. */
+  /** Calls `onSilent` if the unresponsive backend belongs to this service. */
   reportSilent(backend: number): void {
     const member = this.members.find(each => this.numbers.get(nameOf(each)) === backend)
     if (member !== undefined) this.onSilent(member.address, member.port)
@@ -157,7 +157,7 @@ export class VirtualService {
     return this.table.slots[slotOf(r0, r1, r2, r3, ports)]!
   }
 
-  /** Another one than `failed`, if there is one. */
+  /** Picks a backend other than `failed`, if there is one. */
   chooseOther(r0: number, r1: number, r2: number, r3: number, ports: number, failed: number): number {
     const { slots } = this.table
     const first = slotOf(r0, r1, r2, r3, ports)
@@ -194,7 +194,7 @@ export class VirtualService {
     })
   }
 
-  /** All its connections end. */
+  /** Ends all connections of the service. */
   close(): void {
     this.set([])
   }

@@ -1,4 +1,4 @@
-/** A message of ARP from the link: RFC 826, RFC 5227. */
+/** Handles ARP messages received from the link: RFC 826, RFC 5227. */
 import { isMulticastV4, LIMITED_BROADCAST, MAPPED_WORD } from '../../base/address.ts'
 import { isGroupMac } from '../../base/mac.ts'
 import { ARP_REPLY, ARP_REQUEST } from '../../base/wire.ts'
@@ -18,7 +18,7 @@ import {
 import { sendArpReply } from './arp-send.ts'
 import type { Ether } from './ether.ts'
 
-/** @param mp - consumed: the message behind the frame's header; @param toUs - the frame was for us alone */
+/** @param mp - consumed: the message after the Ethernet header @param toUs - the frame was unicast to us */
 export function arpInput(ether: Ether, mp: Mblk, toUs: boolean): void {
   if (messageBytes(mp) < ARP_SIZE) return ether.drop(mp, 'arp-malformed')
   const whole = pullupmsg(mp, ARP_SIZE)
@@ -44,7 +44,7 @@ function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {
   const mine = claims.find(0, 0, MAPPED_WORD, sender)
   if (mine !== null) return claims.contested(mine, high, low, ether.now)
   const asked = claims.find(0, 0, MAPPED_WORD, target)
-  // RFC 5227 §2.1.1: two that look for the same address both do without it.
+  // RFC 5227 §2.1.1: if two hosts probe for the same address, both give it up.
   if (sender === 0 && asked?.phase === 'probing') return claims.contested(asked, high, low, ether.now)
   if (sender !== 0 && sender !== LIMITED_BROADCAST && !isMulticastV4(sender))
     learn(ether, sender, high, low, operation === ARP_REPLY && toUs, asked !== null)

@@ -1,4 +1,4 @@
-/** Messages of ARP that we send: RFC 826, RFC 5227. */
+/** Builds and sends ARP messages: RFC 826, RFC 5227. */
 import type { MacAddress } from '../../base/mac.ts'
 import { ARP_REPLY, ARP_REQUEST, ETHERTYPE_ARP } from '../../base/wire.ts'
 import { ARP_SIZE, emitArp } from '../wire/arp.ts'

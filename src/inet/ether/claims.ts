@@ -13,7 +13,7 @@ export interface AddressClaim {
   phase: ClaimPhase
   /** Probes or announcements sent in this phase. */
   sent: number
-  /** When the next one is due; -1 for never. */
+  /** When the next probe or announcement is due; -1 for never. */
   due: number
   /** When it was last defended. */
   defended: number
@@ -38,7 +38,7 @@ export interface ClaimHost {
   lost(address: IpAddress, macHigh: number, macLow: number): void
   /** Another host uses an address of ours, or wants to, and we have defended it. */
   defended(address: IpAddress, macHigh: number, macLow: number): void
-  /** {@link Claims.expire} is to be called at this time, if not earlier. */
+  /** Requests a call to {@link Claims.expire} no later than `at`. */
   schedule(at: number): void
 }
 
@@ -51,7 +51,7 @@ const PROBES4 = 3
 const PROBE_MIN = SECOND
 const PROBE_MAX = 2 * SECOND
 const ANNOUNCE_WAIT = 2 * SECOND
-// As many for IPv6, of which RFC 4861 §7.2.6 allows three: one may be lost.
+// Also used for IPv6, where RFC 4861 §7.2.6 allows three. Two, because one may be lost.
 const ANNOUNCEMENTS = 2
 const ANNOUNCE_INTERVAL = 2 * SECOND
 const DEFEND_INTERVAL = 10 * SECOND
@@ -105,7 +105,7 @@ export class Claims {
    */
   contested(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
     if (claim.phase === 'probing') return this.host.lost(claim.address, macHigh, macLow)
-    // RFC 5227 §2.4 c: an address that was configured is kept, and two hosts that want it must not flood the link.
+    // RFC 5227 §2.4 c: keep a configured address, but limit defences so that two claimants do not flood the link.
     if (!isDefenceDue(claim, now)) return
     this.host.announce(claim.address)
     this.host.defended(claim.address, macHigh, macLow)
@@ -157,14 +157,14 @@ export class Claims {
     else this.host.announce(claim.address)
   }
 
-  /** How long an answer may take, or the next probe. */
+  /** Time to wait for an answer before the next probe or the announcement. */
   private probeInterval(isV4: boolean, sent: number): number {
     if (!isV4) return RETRANS_TIMER
     return sent === PROBES4 ? ANNOUNCE_WAIT : PROBE_MIN + this.random.below(PROBE_MAX - PROBE_MIN)
   }
 }
 
-/** Notes the time if so. */
+/** Whether the address may be defended again. If so, records the time. */
 function isDefenceDue(claim: AddressClaim, now: number): boolean {
   if (claim.defended >= 0 && now - claim.defended < DEFEND_INTERVAL) return false
   claim.defended = now

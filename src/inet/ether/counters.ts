@@ -1,4 +1,4 @@
-/** Every counter of the module "ether": what passed, and why something did not. */
+/** All counters of the "ether" module: traffic and drop reasons. */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 export const ETHER_COUNTERS = [

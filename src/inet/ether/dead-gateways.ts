@@ -1,6 +1,6 @@
 /**
- * Gateways of one link that stopped answering. Routes pass them over while there is another way (RFC 1122 §3.3.1.4,
- * RFC 4861 §6.3.6), and they are probed until they answer again (RFC 4191 §3.5).
+ * Tracks the gateways of one link that stopped answering. Routing avoids them while an alternative exists (RFC 1122
+ * §3.3.1.4, RFC 4861 §6.3.6), and they are probed until they answer again (RFC 4191 §3.5).
  */
 import { type AddressWords, formatAddress, fromWords, isMapped } from '../../base/address.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
@@ -24,14 +24,14 @@ interface DeadGateway {
 
 export class DeadGateways {
   private readonly ether: GatewayLink
-  /** Each had a route at its last probe, so the routes bound their number. */
+  /** Dead gateways. Each had a route at its last probe, so the number of routes bounds this list. */
   private dead: DeadGateway[] = []
 
   constructor(ether: GatewayLink) {
     this.ether = ether
   }
 
-  /** A neighbour has not answered. @returns whether it is a gateway that routes now avoid */
+  /** Handles a neighbour that did not answer. @returns whether it is a gateway that routes now avoid */
   failed(address: AddressWords, now: number): boolean {
     const { ip, link } = this.ether
     if (link === null) return false

@@ -1,4 +1,4 @@
-/** A client of DHCP: RFC 2131 §4.4. A core without I/O, as `neighbours.ts` is. */
+/** A DHCP client (RFC 2131 §4.4). A core without I/O, like `neighbours.ts`. */
 import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
 import {
@@ -18,24 +18,24 @@ export type DhcpState = 'idle' | 'selecting' | 'requesting' | 'bound' | 'renewin
 export interface DhcpHost {
   /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void
-  /** The link has an address, for as long as nothing else is said. */
+  /** Called when the link gets a lease, which is valid until `unbound` is called. */
   bound(lease: DhcpReply): void
-  /** The address has to go. */
+  /** Called when the leased address must be removed. */
   unbound(why: string): void
-  /** {@link DhcpClient.expire} is to be called at this time, if not earlier. */
+  /** Requests a call to {@link DhcpClient.expire} no later than `at`. */
   schedule(at: number): void
 }
 
 const SECOND = 1_000_000
-/** RFC 2131 §4.1 */
+/** First retransmission delay (RFC 2131 §4.1). */
 const RETRY_FIRST = 4 * SECOND
 const RETRY_MAX = 64 * SECOND
 const REQUESTS_MAX = 4
-/** RFC 2131 §4.4.5 */
+/** Minimum delay between renewal attempts (RFC 2131 §4.4.5). */
 const RENEW_RETRY_MIN = 60 * SECOND
 /** RFC 2131 §3.1.5: wait after declining an address that another host had. */
 const DECLINED_WAIT = 10 * SECOND
-/** RFC 2131 §3.3 */
+/** The lease time that means infinity (RFC 2131 §3.3). */
 const FOR_EVER = 0xffffffff
 
 export class DhcpClient {
@@ -47,7 +47,7 @@ export class DhcpClient {
   private xid = 0
   private begunAt = 0
   private tries = 0
-  /** When something is due; -1 for never. */
+  /** Time of the next action; -1 for never. */
   private due = -1
   private rebindAt = 0
   /** When the lease ends. */
@@ -63,7 +63,7 @@ export class DhcpClient {
     this.discover(now)
   }
 
-  /** Everything is forgotten, without a word to the host. */
+  /** Resets the client without notifying the host. */
   clear(): void {
     this.state = 'idle'
     this.lease = null
@@ -88,7 +88,7 @@ export class DhcpClient {
     return { type, xid: this.xid, seconds, client: 0, requested: 0, server: 0, ...more }
   }
 
-  /** Doubled each time, and a second earlier or later, so that hosts do not ask in step. */
+  /** Exponential backoff with ±1 s of jitter, so that hosts do not synchronize. */
   private retryDelay(): number {
     const delay = Math.min(RETRY_MAX, RETRY_FIRST * 2 ** this.tries++)
     return delay - SECOND + this.random.below(2 * SECOND)
@@ -143,7 +143,7 @@ export class DhcpClient {
     this.wait(now, DECLINED_WAIT)
   }
 
-  /** Sends the request of the state, and says when it is sent again. */
+  /** Sends the request for the current state and schedules its retransmission. */
   private ask(now: number): void {
     const { address, server } = this.lease!
     if (this.state === 'requesting') {
@@ -156,7 +156,7 @@ export class DhcpClient {
     this.wait(now, Math.min(end - now, Math.max(RENEW_RETRY_MIN, (end - now) / 2)))
   }
 
-  /** Does what is due. @returns when to call again, or -1 */
+  /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
     if (this.due >= 0 && this.due <= now) this.act(now)
     return this.due
@@ -176,7 +176,7 @@ export class DhcpClient {
     }
   }
 
-  /** RFC 2131 §4.4.5: first the server that gave the lease, then any, and at the end the address goes. */
+  /** RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server, and finally drop the address. */
   private extend(now: number): void {
     if (now >= this.endsAt) {
       this.host.unbound('the lease has ended, and no server answers')

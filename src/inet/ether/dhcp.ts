@@ -53,7 +53,7 @@ const HOP_LIMIT = 64
 const MESSAGE_BYTES = 576
 /** The same metric as for advertised routes, so that manually added routes win. */
 const METRIC = 1_024
-/** Routes of one lease: a server must not fill the whole table. */
+/** Maximum routes per lease, so that a server cannot fill the routing table. */
 const LEASE_ROUTES_MAX = ROUTES_MAX / 2
 
 export class Dhcp implements DhcpHost, AddressGiver {
@@ -61,7 +61,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
   private readonly client: DhcpClient
   private readonly hostName: string
   private link: IpInterface | null = null
-  /** The address that the link has from here, as text; null if there is none. */
+  /** The leased address as text, or null. */
   private address: string | null = null
 
   constructor(ether: Ether, hostName: string) {
@@ -107,7 +107,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     return { servers: lease.dns.map(formatV4Word), search: lease.search }
   }
 
-  /** For people. */
+  /** Describes the DHCP state for display. */
   describe(): Record<string, unknown> {
     const { endsAt, lease, state } = this.client
     if (lease === null || this.address === null) return { state }
@@ -122,7 +122,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
 
   // ---- packets
 
-  /** @param mp - consumed: what {@link isDhcpReply} says yes to */
+  /** @param mp - consumed: a packet for which {@link isDhcpReply} is true */
   input(mp: Mblk): void {
     const { ether } = this
     const whole = pullupmsg(mp, -1)
@@ -161,12 +161,12 @@ export class Dhcp implements DhcpHost, AddressGiver {
     if (mp === null) return
     const { bytes } = mp.dblk
     bytes.fill(0, mp.rptr, mp.rptr + MESSAGE_BYTES)
-    // An answer in fragments would not be read.
+    // Limit the reply to one MTU, because fragmented replies are not processed.
     const answerBytes = (this.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
     const size = UDP_HEADER_SIZE + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
     const destination = to === 0 ? LIMITED_BROADCAST : to
     mp.wptr = mp.rptr + size - UDP_HEADER_SIZE
-    // A block of this link has the room.
+    // The link's blocks always have enough headroom.
     mp.rptr -= UDP_HEADER_SIZE
     emitUdp(bytes, mp.rptr, DHCP_CLIENT_PORT, DHCP_SERVER_PORT, size, 0)
     const pseudo = fold(addressSum4(request.client, destination) + IPPROTO_UDP + size)
@@ -202,7 +202,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     ip.destinations.invalidate()
   }
 
-  /** Shorter prefixes first: if not all fit, the default route is among those that do. */
+  /** Adds shorter prefixes first, so that the default route is included if not all routes fit. */
   private addRoutes(link: IpInterface, routes: readonly DhcpRoute[]): void {
     const { ip } = this.ether
     const room = Math.min(LEASE_ROUTES_MAX, ROUTES_MAX - ip.routes.all.length)

@@ -1,6 +1,6 @@
 /**
- * One Ethernet link of a stack: its neighbours, its own addresses, and the packets that wait. Frames come by `input.ts`, packets by
- * `output.ts`; `module.ts` is the module around them.
+ * State of one Ethernet link: its neighbours, own addresses and queued packets. `input.ts` handles incoming frames,
+ * `output.ts` outgoing packets, and `module.ts` wraps them as a module.
  */
 import {
   type AddressWords,
@@ -38,7 +38,7 @@ import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
 import { NEIGHBOURS_MAX, type NeighbourHost, Neighbours } from './neighbours.ts'
 import { WaitingPackets } from './waiting-packets.ts'
 
-/** `reroute` of `output.ts`, which imports this file. */
+/** Type of `reroute` in `output.ts`, declared here to avoid an import cycle. */
 type Reroute = (ether: Ether, mp: Mblk) => boolean
 
 export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressKeeper {
@@ -49,13 +49,13 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   readonly groups: LinkGroups
   private readonly deadGateways = new DeadGateways(this)
   private readonly reroute: Reroute
-  /** Null until the stream is below IP. */
+  /** The IP interface. Null until the stream is linked below IP. */
   link: IpInterface | null = null
-  /** The link-local address that was made here; null if the configuration has one. */
+  /** The generated link-local address. Null if the configuration supplies one. */
   private linkLocal: string | null = null
   /** Null unless the link accepts router advertisements. */
   slaac: RouterListener | null = null
-  /** Null unless a server is to give the link an address. */
+  /** The DHCP client. Null unless DHCP is enabled. */
   dhcp: AddressGiver | null = null
   private closed = false
   private readonly isEager: boolean
@@ -87,12 +87,12 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     })
   }
 
-  /** The time on the data path. */
+  /** The data path's cached current time. */
   get now(): number {
     return this.ip.runtime.recent[0]!
   }
 
-  /** The stream is below IP, as this interface. */
+  /** Called when the stream has been linked below IP as interface `link`. */
   attach(link: IpInterface): void {
     if (this.link === link) return
     this.link = link
@@ -107,7 +107,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.dhcp?.start(link)
   }
 
-  /** RFC 4291 §2.1: every IPv6 link has such an address, and neighbour discovery needs it. */
+  /** RFC 4291 §2.1: every IPv6 link needs a link-local address, and neighbour discovery relies on it. */
   private addLinkLocal(link: IpInterface): void {
     const text = linkLocalOf(this.mac)
     try {
@@ -181,11 +181,11 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     const isV4 = isV4Neighbour(neighbours, entry)
     const source = this.sourceFor(isV4 ? 4 : 6, target)
     if (isV4) sendArpRequest(this, source?.[3] ?? 0, target[3], mac ?? MAC_BROADCAST)
-    // Without an address of ours it would ask whether the neighbour's is free.
+    // Without a source address, the solicitation would be a duplicate address probe.
     else if (source !== null) sendSolicitation(this, source, target, mac)
   }
 
-  /** Our address on this link by which a neighbour is to know us. */
+  /** Picks our source address on this link for messages to a neighbour. */
   sourceFor(family: Family, target: AddressWords): AddressWords | null {
     const { ip, link } = this
     if (link === null) return null
@@ -193,7 +193,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     return selectSource(own, family, target, link)?.prefix.address.words ?? null
   }
 
-  /** By which address routers know us; null if there is none. */
+  /** Our link-local address, used towards routers. Null if there is none. */
   get linkLocalAddress(): AddressWords | null {
     const own = this.claims.all.find(({ address }) => address.words[0] === LINK_LOCAL_WORD)
     return own?.address.words ?? null

@@ -1,4 +1,4 @@
-/** One end of an Ethernet: its hardware address, and the way out for frames. */
+/** One end of an Ethernet link: its MAC address and its output path for frames. */
 import type { MacAddress } from '../../base/mac.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
@@ -21,14 +21,18 @@ export class FrameLink {
     this.mac = mac
   }
 
-  /** An empty block for a message of ours. @returns null when none is left, which is counted */
+  /** Allocates a block for an outgoing message. @returns null, and counts the failure, if no block is free */
   block(size: number): UniqueMblk | null {
     const mp = allocb(this.out.stream.runtime.arena, size, HEADROOM_BYTES)
     if (mp === null) this.counters['no-buffers']++
     return mp
   }
 
-  /** Puts the header in front and sends. @param mp - consumed; @param high - the receiver's hardware address */
+  /**
+   * Prepends the Ethernet header and sends.
+   * @param mp - consumed
+   * @param high - with `low`, the destination MAC address
+   */
   send(mp: Mblk, high: number, low: number, type: number): void {
     const frame = prepend(mp, ETHERNET_HEADER_SIZE)
     if (frame === null) {
@@ -40,7 +44,7 @@ export class FrameLink {
     putnext(this.out, frame)
   }
 
-  /** Counts why something goes no further, and frees it. @param mp - consumed */
+  /** Counts the drop reason and frees the message. @param mp - consumed */
   drop(mp: Mblk, reason: EtherCounter): void {
     this.counters[reason]++
     freemsg(mp)

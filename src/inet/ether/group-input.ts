@@ -23,7 +23,7 @@ import type { Ether } from './ether.ts'
 /** Whether an IPv4 packet is IGMP. @param mp - borrowed; the header contiguous */
 export const isIgmp = ({ bytes, rptr }: Mblk): boolean => ipv4Protocol(bytes, rptr) === IPPROTO_IGMP
 
-/** @param mp - consumed: what {@link isIgmp} says yes to; it goes on if a program takes IGMP itself */
+/** @param mp - consumed: a packet for which {@link isIgmp} is true; also passed up if a program handles IGMP itself */
 export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
   const whole = pullupmsg(mp, -1)
   if (whole === null) {
@@ -55,7 +55,7 @@ export function isMld({ bytes, rptr, wptr }: Mblk): boolean {
   return (type >= ICMP6_MLD_QUERY && type <= ICMP6_MLD_DONE) || type === ICMP6_MLD2_REPORT
 }
 
-/** @param mp - consumed: what {@link isMld} says yes to */
+/** @param mp - consumed: a packet for which {@link isMld} is true */
 export function mldInput(ether: Ether, mp: Mblk): void {
   const whole = pullupmsg(mp, -1)
   if (whole === null) {
@@ -65,7 +65,7 @@ export function mldInput(ether: Ether, mp: Mblk): void {
   const { bytes, rptr } = whole
   const headerBytes = IPV6_HEADER_SIZE + ROUTER_ALERT_HEADER_SIZE
   const length = ipv6PayloadLength(bytes, rptr) - ROUTER_ALERT_HEADER_SIZE
-  // RFC 3810 §6.2: from a neighbour, and from no further.
+  // RFC 3810 §6.2: accept queries only from on-link senders.
   const isGood =
     length >= MLD_SIZE &&
     headerBytes + length <= messageBytes(whole) &&

@@ -7,9 +7,9 @@ import type { FrameLink } from './frame-link.ts'
 export interface GroupLink extends FrameLink {
   readonly ip: Ip
   readonly claims: Claims
-  /** By which address routers know us; null if there is none. */
+  /** Our link-local address, used towards routers. Null if there is none. */
   readonly linkLocalAddress: AddressWords | null
-  /** Our address on this link for what goes to `target`; null if there is none. */
+  /** Our source address on this link for messages to `target`. Null if there is none. */
   sourceFor(family: Family, target: AddressWords): AddressWords | null
   schedule(at: number): void
 }

@@ -14,14 +14,14 @@ export interface GroupReportHost {
    * @param isChange - the records have just changed; otherwise this answers a query
    */
   report(version: number, records: readonly GroupRecord[], isChange: boolean): void
-  /** {@link GroupReports.expire} is to be called at this time, if not earlier. */
+  /** Requests a call to {@link GroupReports.expire} no later than `at`. */
   schedule(at: number): void
 }
 
 const SECOND = 1_000_000
 /** RFC 3376 §8.1: how often each change is reported, since a report may be lost. */
 const ROBUSTNESS = 2
-/** RFC 3376 §8.11, RFC 2236 §8.10 */
+/** Interval between repeated change reports (RFC 3376 §8.11, RFC 2236 §8.10). */
 const CHANGE_INTERVAL = SECOND
 const CHANGE_INTERVAL_OLD = 10 * SECOND
 /** RFC 3376 §8.12: how long a querier of an old version is assumed to be present. */
@@ -32,7 +32,7 @@ interface Entry extends GroupRecord {
   /** How many more times its last change is to be reported, and when next; -1 for never. */
   changes: number
   changeAt: number
-  /** When to answer a question; -1 for never. */
+  /** When to answer a query for this group; -1 for never. */
   answerAt: number
 }
 
@@ -40,7 +40,7 @@ export class GroupReports {
   private readonly host: GroupReportHost
   private readonly random: Random
   private entries: Entry[] = []
-  /** When to answer a question for all groups; -1 for never. */
+  /** When to answer a general query; -1 for never. */
   private answerAt = -1
   /** Until when a querier of version 1 or 2 counts as present. */
   private readonly oldUntil: [number, number] = [-1, -1]
@@ -82,7 +82,7 @@ export class GroupReports {
   private sendReport(entry: Entry, now: number): void {
     const version = this.versionAt(now)
     const hasLeft = entry.sources?.length === 0
-    // RFC 2236 §3: a group is left once.
+    // RFC 2236 §3: a leave message is sent only once.
     entry.changes = hasLeft && version < 3 ? 0 : entry.changes - 1
     const interval = version < 3 ? CHANGE_INTERVAL_OLD : CHANGE_INTERVAL
     entry.changeAt = entry.changes > 0 ? now + this.random.below(interval) : -1

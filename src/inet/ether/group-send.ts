@@ -37,9 +37,9 @@ import {
 } from '../wire/mld.ts'
 import type { GroupLink } from './group-link.ts'
 
-/** Bytes of records in one report: every link of IPv6 carries it. */
+/** Maximum bytes of records per report, so that it fits on every IPv6 link. */
 const RECORDS_BYTES_MAX = 1_200
-/** No router passes it on. */
+/** Keeps routers from forwarding the message. */
 const HOP_LIMIT = 1
 /** RFC 3376 §4: precedence of internetwork control. */
 const TYPE_OF_SERVICE = 0xc0
@@ -49,7 +49,7 @@ const IGMP3_ROUTERS = 0xe0000016 | 0
 const MLD_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 2]
 const MLD2_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 0x16]
 
-/** Sends records, as many to a message as fit. */
+/** Sends records, packing as many into each message as fit. */
 function inParts(
   records: readonly GroupRecord[],
   bytesOf: (record: GroupRecord) => number,
@@ -69,7 +69,7 @@ function inParts(
   send(part, bytes)
 }
 
-/** @param version - of IGMP; @param isChange - as `GroupReportHost.report` */
+/** @param version - IGMP version @param isChange - as in `GroupReportHost.report` */
 export function sendIgmp(
   ether: GroupLink,
   version: number,
@@ -85,7 +85,7 @@ export function sendIgmp(
     })
   for (const { group, sources } of records) {
     const hasLeft = sources?.length === 0
-    // Version 1 has no word for it.
+    // IGMPv1 has no leave message.
     const mp = hasLeft && version === 1 ? null : ether.block(IGMP_SIZE)
     if (mp === null) continue
     const type = hasLeft ? IGMP2_LEAVE : version === 1 ? IGMP1_REPORT : IGMP2_REPORT
@@ -101,7 +101,7 @@ function sendOver4(ether: GroupLink, mp: UniqueMblk, to: number): void {
   const size = mp.wptr - mp.rptr
   setIgmpChecksum(bytes, mp.rptr, ~fold(sumMessage(mp, 0, size, 0)))
   const from = ether.sourceFor(4, [0, 0, 0xffff, to])?.[3] ?? 0
-  // A block of this link has the room.
+  // The link's blocks always have enough headroom.
   mp.rptr -= IPV4_ALERT_HEADER_SIZE
   const total = IPV4_ALERT_HEADER_SIZE + size
   emitIpv4(bytes, mp.rptr, TYPE_OF_SERVICE, total, 0, IPV4_DF, HOP_LIMIT, IPPROTO_IGMP, from, to)
@@ -110,7 +110,10 @@ function sendOver4(ether: GroupLink, mp: UniqueMblk, to: number): void {
   ether.send(mp, GROUP4_HIGH, group4Low(to), ETHERTYPE_IPV4)
 }
 
-/** @param version - 2 for version 1 of MLD, 3 for version 2; @param isChange - as `GroupReportHost.report` */
+/**
+ * @param version - the matching IGMP version: 2 for MLDv1, 3 for MLDv2
+ * @param isChange - as in `GroupReportHost.report`
+ */
 export function sendMld(
   ether: GroupLink,
   version: number,

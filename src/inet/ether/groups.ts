@@ -44,10 +44,13 @@ export class LinkGroups {
     } else if (isReported(group)) this.mld.change(group, sources, now)
   }
 
-  /** Neighbours ask for an address in its solicited-node group (RFC 4861 §7.2.1). @param isThere - it has come, or else gone */
+  /**
+   * Joins or leaves an address's solicited-node group (RFC 4861 §7.2.1). @param isThere - true if added, false if
+   * removed
+   */
   addressChanged({ family, words }: IpAddress, isThere: boolean): void {
     if (family === 4) return
-    // Addresses of the same end share the group.
+    // Addresses with the same low 24 bits share the group.
     const others = this.ether.claims.all.filter(
       ({ address }) => address.family === 6 && ((address.words[3] ^ words[3]) & 0xffffff) === 0,
     )
@@ -55,7 +58,7 @@ export class LinkGroups {
   }
 }
 
-/** RFC 3810 §6: all but the group of all nodes, and those that never leave the host. */
+/** RFC 3810 §6: report every group except all-nodes and those that never leave the host. */
 function isReported([w0, w1, w2, w3]: AddressWords): boolean {
   const scope = (w0 >>> 16) & 0x0f
   return scope > 1 && !(scope === 2 && (w1 | w2) === 0 && w3 === 1)

@@ -1,4 +1,7 @@
-/** From a frame to what it carries: IP packets go up, ARP and neighbour discovery end here. RFC 894, RFC 1122 §2.3 and §3.3.6, RFC 2464. */
+/**
+ * Dispatches received frames: IP packets go up, ARP and neighbour discovery are handled here. RFC 894, RFC 1122 §2.3
+ * and §3.3.6, RFC 2464.
+ */
 import { isGroupMac } from '../../base/mac.ts'
 import { isTagType, TAG_AT, TAG_BYTES, tagBytes, vlanOf } from '../../base/vlan.ts'
 import {
@@ -33,7 +36,7 @@ import type { Ether } from './ether.ts'
 import { igmpInput, isIgmp, isMld, mldInput } from './group-input.ts'
 import { isNdp, ndpInput } from './ndp-input.ts'
 
-/** The header of a frame, and of the packet in it. */
+/** Size of the Ethernet header plus the IP header. */
 const HEADERS_BYTES = ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE
 
 /** @param up - read queue of the module; @param mp - consumed: a frame */
@@ -76,7 +79,7 @@ function taggedInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
   frameInput(ether, up, frame)
 }
 
-/** Makes the headers contiguous, or all there is. @returns null if the frame was dropped */
+/** Makes the headers contiguous, or the whole frame if it is shorter. @returns null if the frame was dropped */
 function contiguous(ether: Ether, mp: Mblk): Mblk | null {
   const size = messageBytes(mp)
   if (size < ETHERNET_HEADER_SIZE) {
@@ -98,7 +101,7 @@ function packet4(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean): void
   if (ether.dhcp !== null && isDhcpReply(mp)) return ether.dhcp.input(mp)
   if (isToGroup && isIgmp(mp)) return igmpInput(ether, up, mp)
   if (isToGroup) {
-    // RFC 1122 §3.3.6: else each host that forwards would send it on.
+    // RFC 1122 §3.3.6: drop unicast packets in group frames, or every forwarding host would resend them.
     const { destinations } = ether.ip
     const kind = destinations.table[destinations.find4(ipv4Destination(bytes, rptr)) + DEST_KIND]
     if (kind !== KIND_BROADCAST && kind !== KIND_MEMBER && kind !== KIND_MULTICAST)

@@ -12,22 +12,22 @@ export interface NameServers {
 
 /** Configures a link with addresses and routes learned from other nodes on it. */
 export interface LinkConfigurer {
-  /** The link is below IP. */
+  /** Called when the link has been linked below IP. */
   start(link: IpInterface): void
-  /** Takes back what the link was given. */
+  /** Removes the configuration applied to the link. */
   stop(): void
-  /** IP has forgotten the link already. */
+  /** Discards state without cleanup, because IP has already removed the link. */
   forget(): void
-  /** Does what is due. @returns when to call again, or -1 */
+  /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number
   nameServers(): NameServers
 }
 
 /** A configurer that asks a server for an address. */
 export interface AddressGiver extends LinkConfigurer {
-  /** Another host has an address of the link's. */
+  /** Called when another host turns out to use one of the link's addresses. */
   lost(address: string): void
-  /** @param mp - consumed: a packet for a client of such servers */
+  /** @param mp - consumed: a packet from the address server */
   input(mp: Mblk): void
   describe(): Record<string, unknown>
 }
@@ -39,6 +39,6 @@ export interface RouterListener extends LinkConfigurer {
    * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
    */
   isAdvertisedBy(address: AddressWords, nextHop: number): boolean
-  /** A router says that it no longer forwards. */
+  /** Called when a router announces that it no longer forwards. */
   resigned(router: AddressWords): void
 }

@@ -1,6 +1,6 @@
 /**
- * The module "ether": below it a link that carries Ethernet frames, above it one that carries IP packets. It finds the neighbours'
- * hardware addresses, answers for the link's own, and is pushed right above the driver.
+ * The "ether" module converts between Ethernet frames below and IP packets above. It resolves neighbours' MAC addresses
+ * and answers for the link's own. Push it right above the driver.
  */
 import { formatAddress, fromWords, isMapped } from '../../base/address.ts'
 import { formatMac, localMac } from '../../base/mac.ts'
@@ -27,7 +27,7 @@ import { checkEtherOptions } from './options.ts'
 import { packetOutput, reroute } from './output.ts'
 import { Slaac } from './slaac.ts'
 
-/** The module of one stack's links. Register it with the stack's runtime. */
+/** Creates the module for one stack's links. Register it with the stack's runtime. */
 export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
   return {
     name: 'ether',
@@ -53,7 +53,7 @@ function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {
 
 function writePut(q: Queue<Ether>, mp: Mblk): void {
   if (mp.type === M_DATA) return packetOutput(q.state, mp)
-  // IP asks as soon as the stream is below it, and again when something on it has changed.
+  // IP sends this query once the stream is linked, and again after any change to it.
   if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_QUERY) attach(q)
   putnext(q, mp)
 }

@@ -42,7 +42,7 @@ export function isNdp(mp: Mblk): boolean {
   return type >= ROUTER_ADVERTISEMENT && type <= NDP_ADVERTISEMENT
 }
 
-/** @param mp - consumed: what {@link isNdp} says yes to; @param high - the hardware address that it came from */
+/** @param mp - consumed: a packet for which {@link isNdp} is true @param high - with `low`, the source MAC address */
 export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): void {
   const whole = pullupmsg(mp, -1)
   if (whole === null) {
@@ -60,7 +60,7 @@ export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): voi
   freemsg(whole)
 }
 
-/** RFC 4861 §6.1.2 and §6.3.4. */
+/** Handles a router advertisement (RFC 4861 §6.1.2 and §6.3.4). */
 function routerAdvertised(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const router = sourceOf(mp)
@@ -75,7 +75,11 @@ function routerAdvertised(ether: Ether, mp: Mblk, end: number, high: number, low
   ether.slaac.advertised(router, advertisement)
 }
 
-/** RFC 4861 §6.1, §7.1. @param least - bytes of the message @returns where it ends, -1 if it is not to be believed */
+/**
+ * Validates a message (RFC 4861 §6.1, §7.1).
+ * @param least - minimum message size in bytes
+ * @returns its end offset, or -1 if it is invalid
+ */
 function checkNdp(mp: Mblk, least: number): number {
   const { bytes, rptr } = mp
   const length = ipv6PayloadLength(bytes, rptr)
@@ -158,11 +162,11 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
   )
   if (entry < 0) return
   neighbours.setRouter(entry, (flags & NDP_ROUTER) !== 0)
-  // RFC 4861 §7.2.5: a router that has become a host is no default router any more.
+  // RFC 4861 §7.2.5: a router that has become a host is no longer a default router.
   if (!neighbours.isRouter(entry)) ether.slaac?.resigned(neighbours.address(entry))
   const macHigh = macAt === 0 ? neighbours.macHigh(entry) : u16(bytes, macAt)
   const macLow = macAt === 0 ? neighbours.macLow(entry) : i32(bytes, macAt + 2)
-  // RFC 4861 §7.2.5: what is asked for is the hardware address, so an answer without it is none.
+  // RFC 4861 §7.2.5: an advertisement without a MAC address cannot complete an incomplete entry.
   if (macAt === 0 && neighbours.isIncomplete(entry)) return
   const isSolicited = (flags & NDP_SOLICITED) !== 0
   neighbours.advertised(entry, macHigh, macLow, isSolicited, (flags & NDP_OVERRIDE) !== 0, ether.now)

@@ -1,4 +1,4 @@
-/** Messages of IPv6 neighbour discovery that we send: RFC 4861 §7.2. */
+/** Builds and sends IPv6 neighbour discovery messages: RFC 4861 §7.2. */
 import type { AddressWords } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
 import type { MacAddress } from '../../base/mac.ts'
@@ -104,7 +104,7 @@ export function sendRouterSolicitation(link: FrameLink, source: AddressWords | n
   link.counters['ndp-router-solicitations-out']++
 }
 
-/** Puts the IPv6 header in front, and the checksum in its place. @param mp - consumed: the ICMPv6 message, checksum 0 */
+/** Prepends the IPv6 header, fills in the checksum and sends. @param mp - consumed: the ICMPv6 message, checksum 0 */
 function sendIcmp6(
   link: FrameLink,
   mp: UniqueMblk,
@@ -114,7 +114,7 @@ function sendIcmp6(
 ): void {
   const { bytes } = mp.dblk
   const length = mp.wptr - mp.rptr
-  // A block of this link has the room.
+  // The link's blocks always have enough headroom.
   mp.rptr -= IPV6_HEADER_SIZE
   const at = mp.rptr
   emitIpv6(bytes, at, 0, length, IPPROTO_ICMPV6, NDP_HOP_LIMIT)

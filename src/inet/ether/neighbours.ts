@@ -1,23 +1,23 @@
 /**
- * The neighbours of one link: whose hardware address is known, and whether they still answer. RFC 4861 §7.3 names the
- * states; ARP and neighbour discovery share them. A core without I/O: time comes in, {@link NeighbourHost} does the rest.
+ * The neighbour cache of one link: MAC addresses and reachability. ARP and neighbour discovery share the states of RFC
+ * 4861 §7.3. A core without I/O: callers pass in the time, and {@link NeighbourHost} performs all actions.
  */
 import type { AddressWords } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
 
-/** Neighbours of one link that are remembered. */
+/** Maximum cached neighbours per link. */
 export const NEIGHBOURS_MAX = 1_024
 
 export const STATE_NONE = 0
-/** Asked for, not answered yet: packets wait. */
+/** Solicited but not answered yet. Packets are queued. */
 export const STATE_INCOMPLETE = 1
-/** Confirmed lately. */
+/** Recently confirmed reachable. */
 export const STATE_REACHABLE = 2
-/** Known, not confirmed lately; nothing is sent there. */
+/** Address known but not recently confirmed, and no traffic is being sent. */
 export const STATE_STALE = 3
-/** Something was sent; a sign of life may still come by itself. */
+/** A packet was sent. Waiting for a confirmation before probing. */
 export const STATE_DELAY = 4
-/** Being asked. */
+/** Being probed. */
 export const STATE_PROBE = 5
 export const STATE_NAMES = ['none', 'incomplete', 'reachable', 'stale', 'delay', 'probe'] as const
 
@@ -26,7 +26,7 @@ const REACHABLE_US = 30_000_000
 const RETRANS_US = 1_000_000
 const DELAY_FIRST_PROBE_US = 5_000_000
 const SOLICITS_MAX = 3
-/** How long an answer counts for a gateway that another one could replace, in µs. With the probes, failover takes 5 s at most. */
+/** Reachable time in µs for a gateway that has a fallback. Including the probes, failover takes at most 5 s. */
 const GATEWAY_REACHABLE_US = 2_000_000
 /** A neighbour is forgotten after this long without traffic from or to it. */
 const FORGET_US = 600_000_000
@@ -44,24 +44,24 @@ const BUCKETS = NEIGHBOURS_MAX
 export interface NeighbourHost {
   /** Asks for the hardware address of an entry: by unicast if it was known, else by broadcast or multicast. */
   solicit(entry: number, wasKnown: boolean): void
-  /** The hardware address has come: what waits for it may go. */
+  /** The MAC address is resolved, so queued packets can be sent. */
   resolved(entry: number): void
   /** The neighbour has answered, so it is reachable. */
   answered(entry: number): void
-  /** A neighbour has sent its hardware address unasked. */
+  /** A neighbour announced its MAC address unsolicited. */
   noteReachable(address: AddressWords): void
   /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
-  /** The entry had to go for another one, and what waits for it too. */
+  /** The entry was evicted. Its queued packets must be dropped. */
   evicted(entry: number): void
-  /** {@link Neighbours.expire} is to be called at this time, if not earlier. */
+  /** Requests a call to {@link Neighbours.expire} no later than `at`. */
   schedule(at: number): void
 }
 
 export class Neighbours {
   private readonly host: NeighbourHost
   private readonly words = new Int32Array(NEIGHBOURS_MAX << SHIFT)
-  /** When something is to be done about an entry. */
+  /** Each entry's next deadline. */
   private readonly due = new Float64Array(NEIGHBOURS_MAX)
   private readonly used = new Float64Array(NEIGHBOURS_MAX)
   /** Until when a neighbour counts as reachable. */
@@ -76,7 +76,7 @@ export class Neighbours {
   private free = 0
   size = 0
 
-  /** @param recent - its first number is the time: for each packet, a number that is passed on would be allocated */
+  /** @param recent - holds the current time at index 0; passing the time as an argument would allocate per packet */
   constructor(host: NeighbourHost, random: Random, recent: Float64Array) {
     this.host = host
     this.recent = recent
@@ -134,9 +134,9 @@ export class Neighbours {
   }
 
   /**
-   * Whether a packet can leave for an address now; if not, it has to wait for {@link NeighbourHost.resolved}.
-   * @param entry - as {@link find} returned it
-   * @param hasFallback - it is a gateway that another one could replace, so its failure should be noticed soon
+   * Whether a packet can be sent to a neighbour now. If not, it must be queued until {@link NeighbourHost.resolved}.
+   * @param entry - the result of {@link find}
+   * @param hasFallback - the neighbour is a gateway with an alternative, so its failure should be detected quickly
    */
   use(entry: number, hasFallback = false): boolean {
     const now = this.recent[0]!
@@ -151,7 +151,7 @@ export class Neighbours {
     return true
   }
 
-  /** Finds out whether a neighbour is reachable, unless that is under way. */
+  /** Starts probing a neighbour's reachability, unless a probe is in progress. */
   probe(address: AddressWords, now: number): void {
     const entry = this.find(...address)
     if (entry < 0) this.ask(this.add(...address, now))
@@ -159,7 +159,7 @@ export class Neighbours {
       this.enter(entry, STATE_DELAY, now)
   }
 
-  /** Adds an address that {@link find} does not know. @returns its entry; {@link ask} comes next */
+  /** Adds an address that {@link find} did not find. Call {@link ask} next. @returns its entry */
   add(w0: number, w1: number, w2: number, w3: number, now: number): number {
     const entry = this.make(w0, w1, w2, w3, now)
     this.words[(entry << SHIFT) + SOLICITS] = 1
@@ -224,9 +224,9 @@ export class Neighbours {
     if (state === STATE_INCOMPLETE) this.host.resolved(entry)
   }
 
-  /** It has answered us. */
+  /** Marks a neighbour as reachable after it answered. */
   confirm(entry: number, now: number): void {
-    // RFC 4861 §6.3.2: spread, so that hosts do not ask in step.
+    // RFC 4861 §6.3.2: randomize, so that hosts do not synchronize.
     this.confirmed[entry] = now + REACHABLE_US / 2 + this.random.below(REACHABLE_US)
     this.answeredAt[entry] = now
     this.enter(entry, STATE_REACHABLE, now + FORGET_US)
@@ -237,7 +237,7 @@ export class Neighbours {
     this.words[(entry << SHIFT) + IS_ROUTER] = on ? 1 : 0
   }
 
-  /** Does what is due. @returns when to call again, or -1 */
+  /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
     for (let entry = 0; entry < NEIGHBOURS_MAX; entry++)
       if (this.state(entry) !== STATE_NONE && this.due[entry]! <= now) this.act(entry, now)
@@ -338,7 +338,7 @@ export class Neighbours {
     this.size--
   }
 
-  /** For people. */
+  /** Lists the entries for display. */
   *entries(now: number): Generator<NeighbourView> {
     for (let entry = 0; entry < NEIGHBOURS_MAX; entry++) {
       const state = this.state(entry)

@@ -1,11 +1,11 @@
-/** Options of the module "ether", checked. */
+/** Validation of the "ether" module's options. */
 import { StackError } from '../../base/errors.ts'
 import { isHostMac, type MacAddress, parseMac } from '../../base/mac.ts'
 
 export interface EtherOptions {
   /** The hardware address, as `02:00:5e:10:00:01`; a locally administered one by default. */
   readonly mac?: string
-  /** Take IPv6 addresses and routes from routers (RFC 4861, RFC 4862); off by default. */
+  /** Accept IPv6 addresses and routes from routers (RFC 4861, RFC 4862). Off by default. */
   readonly slaac?: boolean
   /** Ask a DHCP server for an IPv4 address and routes (RFC 2131); off by default. */
   readonly dhcp?: boolean

@@ -25,7 +25,7 @@ export function packetOutput(ether: Ether, mp: Mblk): void {
 }
 
 /**
- * Sends a packet that waited for a dead gateway by the route that has replaced it.
+ * Reroutes a packet that was queued for a gateway that is now dead.
  * @param mp - consumed if the result is true
  * @returns false if the packet was for the gateway itself, or the other gateways are dead too
  */
@@ -37,13 +37,14 @@ export function reroute(ether: Ether, mp: Mblk): boolean {
   if (mp.nextHop <= 0 || out === null || routes.isDead(out, nextHop)) return false
   if (out === ether.link && nextHop === mp.nextHop) return false
   mp.nextHop = nextHop
-  // It was made for this link's MTU and offloads. An error would end connections that another link now carries.
+  // The packet fits only this link's MTU and offloads. Drop it silently: an error would abort connections that moved to
+  // another link.
   if (out === ether.link) packetOutput(ether, mp)
   else ether.drop(mp, 'waiting-dropped')
   return true
 }
 
-/** A packet whose header a module has cut into pieces. */
+/** Handles a packet whose IP header spans several blocks. */
 function outputChain(ether: Ether, mp: Mblk): void {
   if (messageBytes(mp) < IPV4_HEADER_SIZE) return ether.drop(mp, 'packet-malformed')
   const whole = pullupmsg(mp, Math.min(messageBytes(mp), IPV6_HEADER_SIZE))
@@ -80,7 +81,7 @@ function output6(ether: Ether, mp: Mblk): void {
   sendTo(ether, mp, w0, w1, ipv6DestinationWord(bytes, rptr, 2), w3, ETHERTYPE_IPV6)
 }
 
-/** Sends to a neighbour, as soon as it is known where he is. */
+/** Sends a packet to a neighbour, or queues it until the neighbour's MAC address is resolved. */
 function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: number, type: number): void {
   const { neighbours } = ether
   let entry = neighbours.find(w0, w1, w2, w3)
@@ -89,6 +90,6 @@ function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: 
   const isNew = entry < 0
   if (isNew) entry = neighbours.add(w0, w1, w2, w3, ether.now)
   ether.counters['waiting-dropped'] += ether.waiting.add(entry, mp)
-  // Last, since this module may be gone when the question has left.
+  // Solicit last, because this module may be removed while the solicitation is sent.
   if (isNew) neighbours.ask(entry)
 }

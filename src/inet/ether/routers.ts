@@ -6,11 +6,11 @@ import { type AddressWords, isLinkLocalV6, isMulticastV6 } from '../../base/addr
 import type { Random } from '../../base/prng.ts'
 import type { AdvertisedPrefix, AdvertisedRoute, Advertisement, Preference } from '../wire/router.ts'
 
-/** Default routers of one link; a further one is ignored. */
+/** Maximum default routers per link. Further ones are ignored. */
 export const ROUTERS_MAX = 8
-/** Other routes that the routers of one link advertise (RFC 4191); a further one is ignored. */
+/** Maximum advertised non-default routes per link (RFC 4191). Further ones are ignored. */
 export const ADVERTISED_ROUTES_MAX = 64
-/** Prefixes of one link; a further one is ignored. */
+/** Maximum prefixes per link. Further ones are ignored. */
 export const PREFIXES_MAX = 16
 
 const SECOND = 1_000_000
@@ -25,13 +25,13 @@ const PREFIX_LENGTH = 64
 /** Services that the core needs from its link. */
 export interface RouterHost {
   solicitRouters(): void
-  /** There is one more route through a router. @param slot - its own number, from 0 on, as long as it is there */
+  /** Called when a route through a router is added. @param slot - the route's index, stable while it exists */
   routeUp(router: AddressWords, route: AdvertisedRoute, slot: number): void
   routeDown(slot: number): void
-  /** @param slot - as of a router */
+  /** @param slot - the prefix's index, stable while it exists */
   prefixUp(prefix: AdvertisedPrefix, slot: number): void
   prefixDown(slot: number): void
-  /** {@link Routers.expire} is to be called at this time, if not earlier. */
+  /** Requests a call to {@link Routers.expire} no later than `at`. */
   schedule(at: number): void
 }
 
@@ -53,7 +53,7 @@ export class Routers {
   private readonly routes = new Array<KnownRoute | null>(ROUTERS_MAX + ADVERTISED_ROUTES_MAX).fill(null)
   private readonly prefixes: (Known | null)[] = new Array<Known | null>(PREFIXES_MAX).fill(null)
   private solicited = 0
-  /** When to ask next; -1 for never. */
+  /** Time of the next router solicitation; -1 for never. */
   private askAt = -1
 
   constructor(host: RouterHost, random: Random) {
@@ -61,14 +61,14 @@ export class Routers {
     this.random = random
   }
 
-  /** The link is there: routers are asked. */
+  /** Starts soliciting routers once the link is up. */
   start(now: number): void {
     this.solicited = 0
     this.askAt = now + this.random.below(SOLICITATION_DELAY)
     this.host.schedule(this.askAt)
   }
 
-  /** Everything is forgotten, without a word to the host. */
+  /** Discards all state without notifying the host. */
   clear(): void {
     this.routes.fill(null)
     this.prefixes.fill(null)
@@ -86,7 +86,7 @@ export class Routers {
     for (const prefix of prefixes) this.prefix(prefix, now)
   }
 
-  /** A router no longer forwards: its routes go. */
+  /** Removes the routes of a router that no longer forwards. */
   resigned(router: AddressWords): void {
     for (const [i, route] of this.routes.entries())
       if (route !== null && isSameAddress(route.router, router)) this.removeRoute(i)
@@ -121,7 +121,7 @@ export class Routers {
       this.prefixes[index] = { words, length, until }
       this.host.prefixUp({ ...prefix, autonomous: makesAddress }, index)
     } else if (makesAddress && until < known.until && until < now + TWO_HOURS) {
-      // RFC 4862 §5.5.3 e: a forged advertisement must not end an address at once.
+      // RFC 4862 §5.5.3 e: a forged advertisement must not expire an address immediately.
       known.until = Math.min(known.until, now + TWO_HOURS)
     } else if (validSeconds === 0) return this.removePrefix(index)
     else known.until = until
@@ -132,7 +132,7 @@ export class Routers {
     if (at !== Number.POSITIVE_INFINITY) this.host.schedule(at)
   }
 
-  /** Does what is due. @returns when to call again, or -1 */
+  /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
     if (this.askAt >= 0 && this.askAt <= now) {
       this.askAt = ++this.solicited < SOLICITATIONS_MAX ? now + SOLICITATION_INTERVAL : -1
@@ -168,7 +168,7 @@ export class Routers {
 
 const isSameAddress = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
-/** Where something is known, or else could be; -1 if all places are taken. */
+/** Returns the slot of a known entry, or else a free slot. -1 if the list is full. */
 function slotOf(
   list: readonly (Known | null)[],
   words: AddressWords,

@@ -14,13 +14,13 @@ import type { NameServers, RouterListener } from './link-configurer.ts'
 import { sendRouterSolicitation } from './ndp-send.ts'
 import { PREFIXES_MAX, ROUTERS_MAX, type RouterHost, Routers } from './routers.ts'
 
-/** Above those of routes that people add, so that theirs win; each route has one of its own. */
+/** Base metric of advertised routes, high enough that user-added routes win. Each route gets a distinct metric. */
 const METRIC = 1_024
-/** Between the metrics of low, medium and high preference; more than there are slots. */
+/** Metric step between low, medium and high preference. Larger than the number of slots. */
 const PREFERENCE_STEP = 256
-/** A prefix on the link wins against a router for the same prefix (RFC 4861 §5.2). */
+/** Metric of on-link prefixes, which win over a router for the same prefix (RFC 4861 §5.2). */
 const ON_LINK_METRIC = 256
-/** Prefixes come after the routers. */
+/** Offset of the prefix slots, which follow the router slots. */
 const PREFIX_SLOTS = 1_000
 
 export class Slaac implements RouterHost, RouterListener {
@@ -29,11 +29,11 @@ export class Slaac implements RouterHost, RouterListener {
   private link: IpInterface | null = null
   private readonly servers = new AdvertisedNames()
   private readonly search = new AdvertisedNames()
-  /** The routers that advertise the prefix of each of these addresses. */
+  /** For each address, the routers that advertise its prefix. */
   private readonly advertisers = Array.from({ length: PREFIXES_MAX }, (): AddressWords[] => [])
-  /** The metric of each slot's route, by which it is found again. */
+  /** The metric of each slot's route, used to identify the route later. */
   private readonly metrics = new Map<number, number>()
-  /** The address that was made of each prefix. */
+  /** The address derived from each prefix. */
   private readonly addresses: (AddressWords | null)[] = new Array<AddressWords | null>(PREFIXES_MAX).fill(
     null,
   )
@@ -63,7 +63,7 @@ export class Slaac implements RouterHost, RouterListener {
     this.forget()
   }
 
-  /** IP has forgotten the link already. */
+  /** Discards state without cleanup, because IP has already removed the link. */
   forget(): void {
     this.link = null
     this.addresses.fill(null)
@@ -76,7 +76,7 @@ export class Slaac implements RouterHost, RouterListener {
   nameServers(): NameServers {
     const now = this.ether.ip.now()
     const servers = this.servers.at(now)
-    // An address of this link alone says which link that is.
+    // A link-local address needs its zone.
     const zoned = servers.map(server =>
       server.startsWith('fe80:') ? `${server}%${this.link?.name}` : server,
     )
@@ -87,7 +87,7 @@ export class Slaac implements RouterHost, RouterListener {
     const { link } = this
     if (link === null) return
     const { ip, now } = this.ether
-    // RFC 4861 §6.3.4: what the link itself cannot carry is ignored.
+    // RFC 4861 §6.3.4: ignore an advertised MTU that the link cannot carry.
     if (
       advertisement.mtu >= IPV6_MTU_MIN &&
       advertisement.mtu < link.mtu &&
@@ -174,7 +174,7 @@ export class Slaac implements RouterHost, RouterListener {
     const address: AddressWords = [words[0], words[1], ...interfaceIdentifier(mac)]
     const text = formatV6Words(...address)
     try {
-      // With the length of the prefix its neighbours are on the link, too.
+      // Using the prefix's length also makes the rest of the prefix on-link.
       addAddress(ip, link.name, `${text}/${onLink ? length : 128}`)
       this.addresses[slot] = address
       this.advertisers[slot] = []
@@ -196,7 +196,7 @@ export class Slaac implements RouterHost, RouterListener {
     if (words === null || link === null) return
     const { ip } = this.ether
     const address = { family: 6 as const, words }
-    // It may have gone already, because another host has it.
+    // The address may already have been removed as a duplicate.
     const isThere = ip.addresses.all.some(
       own => own.interface === link && sameAddress(own.prefix.address, address),
     )

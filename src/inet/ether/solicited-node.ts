@@ -1,6 +1,6 @@
 import type { AddressWords } from '../../base/address.ts'
 
-/** RFC 4291 §2.7.1: the group that only hosts with an address of that end are in. */
+/** RFC 4291 §2.7.1: the multicast group of all hosts whose address has the same low 24 bits. */
 export const solicitedNode = (words: AddressWords): AddressWords => [
   0xff020000 | 0,
   0,

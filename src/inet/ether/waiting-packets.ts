@@ -1,11 +1,11 @@
-/** Packets that wait for a neighbour's hardware address (RFC 4861 §7.2.2), by the neighbour's entry. */
+/** Packets queued until a neighbour's MAC address is resolved (RFC 4861 §7.2.2), indexed by neighbour entry. */
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 
-/** For one neighbour; the oldest goes for a new one. */
+/** Maximum queued packets per neighbour. A new packet replaces the oldest. */
 export const WAITING_PACKETS_MAX = 64
-/** For all neighbours of a link. */
+/** Maximum queued bytes per link. */
 export const WAITING_BYTES_MAX = 1024 * 1024
 
 export class WaitingPackets implements Holder {
@@ -15,7 +15,7 @@ export class WaitingPackets implements Holder {
   private readonly counts: Int32Array
   bytes = 0
 
-  /** @param entries - how many neighbours there can be */
+  /** @param entries - maximum number of neighbours */
   constructor(holderName: string, entries: number) {
     this.holderName = holderName
     this.first = new Array<Mblk | null>(entries).fill(null)
@@ -23,7 +23,7 @@ export class WaitingPackets implements Holder {
     this.counts = new Int32Array(entries)
   }
 
-  /** Keeps a packet. @param mp - consumed @returns how many packets were dropped, this one or the oldest */
+  /** Queues a packet. @param mp - consumed @returns the number of packets dropped, either this one or the oldest */
   add(entry: number, mp: Mblk): number {
     const bytes = messageBytes(mp)
     if (this.bytes + bytes > WAITING_BYTES_MAX) {
@@ -43,12 +43,12 @@ export class WaitingPackets implements Holder {
     return dropped === null ? 0 : 1
   }
 
-  /** The packet that waits for an entry longest, borrowed; null if none does. */
+  /** Returns an entry's oldest packet, borrowed, or null. */
   peek(entry: number): Mblk | null {
     return this.first[entry] ?? null
   }
 
-  /** Takes the packet that has waited for an entry longest. @returns an owned packet, or null */
+  /** Dequeues an entry's oldest packet. @returns an owned packet, or null */
   shift(entry: number): Mblk | null {
     const mp = this.first[entry] ?? null
     if (mp === null) return null
@@ -61,7 +61,7 @@ export class WaitingPackets implements Holder {
     return mp
   }
 
-  /** Takes all that waits for an entry: owned packets, linked by `next`. */
+  /** Dequeues all of an entry's packets, owned and linked by `next`. */
   takeAll(entry: number): Mblk | null {
     const first = this.first[entry] ?? null
     for (let mp = first; mp !== null; mp = mp.next) {
@@ -73,7 +73,7 @@ export class WaitingPackets implements Holder {
     return first
   }
 
-  /** Frees what waits for an entry. @returns how many packets */
+  /** Frees an entry's packets. @returns the number freed */
   drop(entry: number): number {
     let count = 0
     for (let mp = this.shift(entry); mp !== null; mp = this.shift(entry)) {

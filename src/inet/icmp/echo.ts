@@ -1,4 +1,4 @@
-/** Answering an echo request with the message that asked: RFC 792, RFC 1122 §3.2.2.6, RFC 4443 §4.2. Nothing is copied. */
+/** Answers an echo request by reusing its message, without copying: RFC 792, RFC 1122 §3.2.2.6, RFC 4443 §4.2. */
 
 import { MAPPED_WORD } from '../../base/address.ts'
 import { u16 } from '../../base/bytes.ts'
@@ -40,9 +40,10 @@ import { emitIpv4, ipv4TypeOfService } from '../wire/ipv4.ts'
 import { emitIpv6, ipv6TrafficClass, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 
 /**
- * Sends a request back as its answer; the addresses are those of `ip.packet`.
- * @param mp - consumed: an echo request to one of our addresses, checksum right; IP header first, contiguous with the ICMP
- * header. Options and extension headers are not answered in kind.
+ * Turns a request into its reply and sends it, using the addresses in `ip.packet`. Options and extension headers are
+ * not echoed.
+ * @param mp - consumed: an echo request to one of our addresses with a valid checksum; IP header first, contiguous with
+ * the ICMP header
  */
 export function answerEcho(
   ip: Ip,
@@ -71,7 +72,7 @@ function setType(mp: Mblk, headerBytes: number, type: number): void {
   setIcmpChecksum(bytes, at, updateChecksum(icmpChecksum(bytes, at), before, u16(bytes, at)))
 }
 
-/** Where an answer goes to. @returns -1 if nowhere */
+/** Looks up the route for a reply. @returns -1 if there is none */
 function pathTo(ip: Ip, w0: number, w1: number, w2: number, w3: number, scope: number): number {
   const { destinations } = ip
   const at = destinations.find(w0, w1, w2, w3, scope)

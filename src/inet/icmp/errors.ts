@@ -1,4 +1,7 @@
-/** Our errors (`transport/path-errors.ts`) as types and codes of ICMP (RFC 792, RFC 1122 §3.2.2, RFC 1812 §5.2.7, RFC 4443 §3). */
+/**
+ * Maps our errors (`transport/path-errors.ts`) to and from ICMP types and codes (RFC 792, RFC 1122 §3.2.2, RFC 1812
+ * §5.2.7, RFC 4443 §3).
+ */
 import {
   ERROR_FILTERED,
   ERROR_HEADER_CHAIN,
@@ -78,7 +81,7 @@ export function errorOfIcmp6(type: number, code: number): number {
   return 0
 }
 
-/** Type and code on the wire, as `type << 8 | code`, by our error; 0 where the family has none. */
+/** ICMP `type << 8 | code` for each of our errors. 0 if the address family has no equivalent. */
 const WIRE4 = [
   0, 0x0300, 0x0301, 0x0302, 0x0303, 0x0304, 0x030d, 0x0b00, 0x0b01, 0x0c00, 0, 0, 0x0305, 0, 0x030d,
 ]

@@ -1,4 +1,7 @@
-/** An ICMP message for us: RFC 792, RFC 1122 §3.2.2, RFC 4443. Echo is answered, errors are passed on, the rest is counted. */
+/**
+ * Handles ICMP messages for this host: RFC 792, RFC 1122 §3.2.2, RFC 4443. Answers echo requests, passes errors on, and
+ * counts the rest.
+ */
 import { fold } from '../../base/checksum.ts'
 import { ICMP_HEADER_SIZE, IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
@@ -33,9 +36,9 @@ import { errorInput } from './receive-error.ts'
 
 /**
  * @param mp - consumed: the whole datagram, IP header first, contiguous with the first 8 bytes of ICMP
- * @param headerBytes - from the IP header to the message
- * @param size - bytes of the datagram
- * @param notUnicast - it came to a broadcast or multicast address
+ * @param headerBytes - offset of the ICMP message from the IP header
+ * @param size - datagram size in bytes
+ * @param notUnicast - the destination is a broadcast or multicast address
  */
 export function icmpInput(
   ip: Ip,
@@ -55,7 +58,7 @@ export function icmpInput(
   const type = icmpType(mp.bytes, mp.rptr + headerBytes)
   const isRequest = type === (family === 4 ? ICMP4_ECHO_REQUEST : ICMP6_ECHO_REQUEST)
   if (isRequest) {
-    // RFC 1122 §3.2.2.6 allows silence to broadcasts; to IPv6 groups we keep it too, see docs/supported.md.
+    // RFC 1122 §3.2.2.6 allows ignoring broadcast requests. We ignore IPv6 multicast too; see docs/supported.md.
     if (notUnicast) return drop(ip, mp, 'icmp-echo-not-unicast')
     return answerEcho(ip, from, mp, family, headerBytes, size)
   }
@@ -102,7 +105,7 @@ function ignoredType4(type: number): IpCounter | null {
   }
 }
 
-/** A point-to-point link has no neighbours to discover, so nothing of that is answered. */
+/** Returns the counter for neighbour discovery and MLD messages, which a point-to-point link ignores. */
 function ignoredType6(type: number): IpCounter | null {
   if (type >= ICMP6_ROUTER_SOLICITATION && type <= ICMP6_REDIRECT) return 'ndp-ignored'
   if (type >= ICMP6_MLD_QUERY && type <= ICMP6_MLD_DONE) return 'mld-ignored'

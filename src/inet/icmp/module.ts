@@ -43,7 +43,7 @@ import {
 /** Where the checksum lies in an ICMP message. */
 const CHECKSUM_OFFSET = 2
 const IDENTIFIERS = 65_536
-/** Echo endpoints of one stack. */
+/** Maximum echo endpoints per stack. */
 export const ECHO_ENDPOINTS_MAX = 4_096
 
 const ICMP_COUNTERS = [
@@ -73,7 +73,7 @@ class IcmpState {
   }
 }
 
-/** State of one stream above: its identifier, or -1 on the control stream. */
+/** State of one upper stream: its identifier, or -1 for the control stream. */
 interface Endpoint {
   readonly identifier: number
 }
@@ -138,7 +138,7 @@ function writePut(icmp: IcmpState, q: Queue<Endpoint>, mp: Mblk): void {
   request(icmp, q.state.identifier, mp)
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(q: Queue<Endpoint>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {
@@ -215,7 +215,7 @@ function lowerReadPut(icmp: IcmpState, q: AnyQueue, mp: Mblk): void {
   return drop(icmp, mp, 'indication-malformed')
 }
 
-/** An echo reply, its checksum verified by IP. */
+/** Handles an echo reply. IP has already verified its checksum. */
 function reply(icmp: IcmpState, mp: Mblk): void {
   const data = mp.cont
   if (data === null || data.wptr - data.rptr < ICMP_HEADER_SIZE) return drop(icmp, mp, 'indication-malformed')

@@ -4,7 +4,7 @@
 export class Quote {
   family = 4
   protocol = 0
-  /** Bytes of the packet that caused it. */
+  /** Size in bytes of the packet that caused the error. */
   size = 0
   localPort = 0
   remotePort = 0

@@ -1,16 +1,16 @@
 /**
- * How many ICMP errors leave (RFC 1812 §4.3.2.8, RFC 4443 §2.4 f): a token bucket for the stack and one for each of
- * {@link BUCKETS} groups of destinations, so that no single one uses up all.
+ * Rate limit for outgoing ICMP errors (RFC 1812 §4.3.2.8, RFC 4443 §2.4 f). There is one token bucket for the stack and
+ * one for each of {@link BUCKETS} destination groups, so that no destination can use up the whole budget.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Instant } from '../../base/time.ts'
 
 export interface RateLimitOptions {
-  /** Errors a second from the whole stack; 0 sends none. */
+  /** Errors per second for the whole stack. 0 disables errors. */
   readonly perSecond: number
-  /** Errors at once from the whole stack. */
+  /** Burst size for the whole stack. */
   readonly burst: number
-  /** Errors a second to one group of destinations. */
+  /** Errors per second to one group of destinations. */
   readonly perDestinationPerSecond: number
   readonly perDestinationBurst: number
 }
@@ -29,7 +29,7 @@ export class RateLimit {
   private limits: RateLimitOptions
   private readonly random: Random
   private readonly seed: number
-  /** Tokens and the time of the last look, by bucket; the stack's own is the last. */
+  /** Token count and last refill time per bucket. The last bucket is the stack-wide one. */
   private readonly tokens = new Float64Array(BUCKETS + 1)
   private readonly looked = new Float64Array(BUCKETS + 1)
 

@@ -76,7 +76,7 @@ const QUOTED_TRANSPORT_BYTES = 8
 
 const quote = new Quote()
 
-/** @param mp - consumed: as in `icmpInput`, checksum right, neither echo nor a type that is ignored */
+/** @param mp - consumed: as in `icmpInput`, with a valid checksum; not an echo or an ignored type */
 export function errorInput(
   ip: Ip,
   from: IpInterface,
@@ -112,7 +112,7 @@ export function errorInput(
     mtu = claimedMtu(front, family, headerBytes)
     const fault = mtuFault(ip, mtu)
     if (fault !== null) return drop(ip, front, fault)
-    // RFC 5927 §7.2: TCP knows whether it has sent such a segment, so TCP says whether it is believed.
+    // RFC 5927 §7.2: let TCP validate the error, since only TCP can check that it sent the quoted segment.
     if (quote.protocol !== IPPROTO_TCP)
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
@@ -173,7 +173,7 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
   quote.remote3 = ipv6DestinationWord(bytes, at, 3)
   quote.headerBytes = IPV6_HEADER_SIZE
   if (quote.protocol !== NH_FRAGMENT) return readPorts(mp, at + IPV6_HEADER_SIZE)
-  // The only extension header that we send.
+  // The fragment header is the only extension header that we send.
   const fragmentAt = at + IPV6_HEADER_SIZE
   if (have < IPV6_HEADER_SIZE + FRAGMENT_HEADER_SIZE + QUOTED_TRANSPORT_BYTES) return 'icmp-quote-malformed'
   if ((u16(bytes, fragmentAt + 2) & FRAGMENT_OFFSET_MASK) !== 0) return 'icmp-quote-malformed'
@@ -183,8 +183,9 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
 }
 
 /**
- * The quoted ports; of an echo request, its identifier and sequence number stand in their places; of TCP, its sequence number.
- * @param at - of the transport header, {@link QUOTED_TRANSPORT_BYTES} of which are there
+ * Reads the quoted ports, and for TCP the sequence number. For an echo request, the identifier and sequence number
+ * replace the ports.
+ * @param at - offset of the transport header, of which {@link QUOTED_TRANSPORT_BYTES} bytes are present
  */
 function readPorts(mp: Mblk, at: number): IpCounter | null {
   const { bytes } = mp
@@ -205,7 +206,7 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
   const at = mp.rptr + headerBytes
   if (family === 6) return icmp6Mtu(mp.bytes, at)
   const mtu = icmp4NextHopMtu(mp.bytes, at)
-  // RFC 1191 §5: a router of old does not say.
+  // RFC 1191 §5: old routers do not report the MTU.
   return mtu === 0 ? Math.max(plateauBelow(quote.size), MTU_MIN) : mtu
 }
 
@@ -214,14 +215,14 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
  * @returns why the error is not trusted, or null
  */
 function mtuFault(ip: Ip, claimed: number): IpCounter | null {
-  // RFC 8201 §4: less than 1280 is no answer of a router.
+  // RFC 8201 §4: a reported IPv6 MTU below 1280 is invalid.
   if (claimed < (quote.family === 4 ? MTU_MIN : IPV6_MTU_MIN)) return 'icmp-mtu-implausible'
   if (claimed >= quote.size) return 'icmp-mtu-implausible'
   const { remote0, remote1, remote2, remote3 } = quote
   return ip.destinations.wasSentTo(remote0, remote1, remote2, remote3) ? null : 'icmp-mtu-unsolicited'
 }
 
-/** Tells the transport whose packet it was. */
+/** Notifies the transport that sent the quoted packet. */
 function reportToTransport(ip: Ip, from: IpInterface, error: number, mtu: number): void {
   const upper = ip.bound[quote.protocol]!
   if (upper === null) {

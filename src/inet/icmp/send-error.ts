@@ -1,4 +1,4 @@
-/** Telling a sender what became of its packet: RFC 792, RFC 1122 §3.2.2, RFC 1812 §4.3.2, RFC 4443 §2.4 and §3. */
+/** Sends ICMP errors: RFC 792, RFC 1122 §3.2.2, RFC 1812 §4.3.2, RFC 4443 §2.4 and §3. */
 
 import { MAPPED_WORD } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
@@ -51,12 +51,12 @@ import {
 } from '../wire/ipv6.ts'
 import { icmpOfError } from './errors.ts'
 
-/** RFC 1812 §4.3.2.3: as much of the packet as makes an error of 576 bytes. */
+/** An IPv4 ICMP error quotes as much of the packet as fits in 576 bytes (RFC 1812 §4.3.2.3). */
 const ERROR4_BYTES_MAX = 576
 /** RFC 1812 §4.3.2.5: errors travel with precedence "internetwork control". */
 const ERROR4_TYPE_OF_SERVICE = 0xc0
 
-/** Where the error goes and what it says it comes from; one record serves all. */
+/** Destination and source of an error. One instance is reused for all errors. */
 class ErrorPath {
   to0 = 0
   to1 = 0
@@ -75,11 +75,11 @@ const path = new ErrorPath()
 const walk = new HeaderWalk()
 
 /**
- * Answers a packet with an ICMP error, if the rules and the rate limit let us.
- * @param mp - consumed: the packet, IP header first, its headers contiguous as far as there are any
- * @param error - `ERROR_*`; 0, or one that the family does not know, sends nothing
- * @param detail - the MTU of `ERROR_TOO_BIG`, the pointer of `ERROR_PARAMETER` and its like, else 0
- * @param zone - of the link that it came by, for a link-local sender; 0 for the routes' choice
+ * Answers a packet with an ICMP error, if the rules and the rate limit allow it.
+ * @param mp - consumed: the packet, IP header first, with any headers contiguous
+ * @param error - `ERROR_*`; nothing is sent for 0 or an error that the address family lacks
+ * @param detail - the MTU for `ERROR_TOO_BIG`, the pointer for `ERROR_PARAMETER` and similar errors, otherwise 0
+ * @param zone - zone of the incoming link, for a link-local sender; 0 lets routing choose
  */
 export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, zone = 0): void {
   const family = mp.bytes[mp.rptr]! >> 4
@@ -98,7 +98,7 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
   sendQuote(ip, mp, family, wire, rest)
 }
 
-/** RFC 1122 §3.2.2: which packets never cause an error. Fills in {@link path} for those that may. */
+/** Whether an IPv4 packet may cause an ICMP error (RFC 1122 §3.2.2). If so, fills in {@link path}. */
 function mayAnswer4(ip: Ip, mp: Mblk): boolean {
   const { bytes, rptr } = mp
   if ((ipv4FragmentField(bytes, rptr) & IPV4_OFFSET_MASK) !== 0) return false
@@ -117,7 +117,7 @@ function mayAnswer4(ip: Ip, mp: Mblk): boolean {
   return findPath(ip, false)
 }
 
-/** RFC 4443 §2.4 e. */
+/** Whether an IPv6 packet may cause an ICMP error (RFC 4443 §2.4 e). */
 function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
   const { bytes, rptr } = mp
   if (concernsError6(mp)) return false
@@ -144,8 +144,8 @@ function concernsError6(mp: Mblk): boolean {
 }
 
 /**
- * The way back to the sender, and the address to answer from: the one that was asked, if it is ours.
- * @param multicastToo - errors of this kind answer packets to a group as well (RFC 4443 §2.4 e.3)
+ * Finds the route back to the sender and the error's source address, which is the packet's destination if that is ours.
+ * @param multicastToo - this kind of error is also sent for multicast packets (RFC 4443 §2.4 e.3)
  */
 function findPath(ip: Ip, multicastToo: boolean): boolean {
   const { destinations, interfaces } = ip
@@ -168,7 +168,7 @@ function findPath(ip: Ip, multicastToo: boolean): boolean {
   return path.out !== null && (path.from0 | path.from1 | path.from2 | path.from3) !== 0
 }
 
-/** Puts the headers of the error in front of as much of the packet as may be quoted; nothing is copied. */
+/** Truncates the packet to the quotable length, prepends the error's headers and sends it, without copying. */
 function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number): void {
   const head = allocb(ip.arena, ICMP_HEADER_SIZE, HEADROOM_BYTES)
   if (head === null) {

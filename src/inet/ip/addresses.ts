@@ -1,6 +1,6 @@
 /**
- * The addresses of the stack, and what they make of any other address: ours, a broadcast of ours, a multicast group that
- * a host is in, something that cannot be. Asked once per destination; the answers are cached in `destinations.ts`.
+ * The stack's addresses, and the classification of any address as local, broadcast, multicast member, invalid and so
+ * on. `destinations.ts` caches the result per destination.
  */
 
 import {
@@ -27,16 +27,16 @@ import { StackError } from '../../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import type { IpInterface } from './interfaces.ts'
 
-/** Addresses of one stack. */
+/** Maximum addresses per stack. */
 export const ADDRESSES_MAX = 1_024
 
 /** Kinds of addresses, from this stack's point of view. */
 export const KIND_UNREACHABLE = 0
-/** One of our own. */
+/** One of our own addresses. */
 export const KIND_LOCAL = 1
 /** Another host's, and there is a route. */
 export const KIND_UNICAST = 2
-/** Limited, or of a subnet that we are on. */
+/** The limited broadcast address, or the broadcast address of one of our subnets. */
 export const KIND_BROADCAST = 3
 /** A multicast group that every host is in, or that an endpoint has joined. */
 export const KIND_MEMBER = 4
@@ -46,7 +46,7 @@ export const KIND_MULTICAST = 5
 export const KIND_LOOPBACK = 6
 /** Can be neither source nor destination of a packet. */
 export const KIND_INVALID = 7
-/** Link-local, on a link that we do not have. */
+/** A link-local address whose zone matches none of our links. */
 export const KIND_ZONE_UNKNOWN = 8
 
 /**
@@ -81,7 +81,7 @@ export class AddressTable {
   }
 
   /**
-   * @throws StackError `ERR_BAD_ADDRESS` for one that no host can have, `ERR_ADDR_IN_USE` if it is there already
+   * @throws StackError `ERR_BAD_ADDRESS` if it is not a valid host address, `ERR_ADDR_IN_USE` if it is already assigned
    */
   add(owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
     const { address } = prefix
@@ -90,7 +90,7 @@ export class AddressTable {
     if (fault !== null)
       throw new StackError('ERR_BAD_ADDRESS', `${text} cannot be an address of ${owner.name}: ${fault}`)
     const [w0] = address.words
-    // Every link has its own fe80::1.
+    // Link-local addresses such as fe80::1 need to be unique only per link.
     const isTaken = (own: OwnAddress): boolean =>
       sameAddress(own.prefix.address, address) && (w0 !== LINK_LOCAL_WORD || own.interface === owner)
     if (this.list.some(isTaken))
@@ -114,7 +114,7 @@ export class AddressTable {
     this.list = this.list.filter(each => each.interface !== owner)
   }
 
-  /** The interface that has an address given as text; null if none does, or if it is no address. */
+  /** Finds the interface that has an address. Null if none does, or if the text is not an address. */
   interfaceOf(text: string): IpInterface | null {
     const address = parseAddress(text)
     const own = this.list.find(each => address !== null && sameAddress(each.prefix.address, address))
@@ -143,8 +143,8 @@ export class AddressTable {
   }
 
   /**
-   * The address whose subnet has `word` as its broadcast address, all ones or, as hosts of old had it, all zeros
-   * (RFC 1122 §3.3.6). Subnets of two hosts have none (RFC 3021).
+   * Finds our address whose subnet has `word` as its broadcast address: host bits all ones or, as on old hosts, all
+   * zeros (RFC 1122 §3.3.6). Two-host subnets have no broadcast address (RFC 3021).
    */
   subnetOf(word: number): OwnAddress | null {
     for (const own of this.list) {
@@ -164,7 +164,7 @@ export class AddressTable {
     return this.ownerOf(w0, w1, w2, w3) === null ? KIND_UNICAST : KIND_LOCAL
   }
 
-  /** The interface that has an IPv6 address; of a link-local one without its zone, the first that does. */
+  /** Finds the interface that has an IPv6 address. For a link-local address without a zone, returns the first match. */
   ownerOf(w0: number, w1: number, w2: number, w3: number): IpInterface | null {
     for (const own of this.list) {
       const { family, words } = own.prefix.address

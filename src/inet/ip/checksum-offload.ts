@@ -53,9 +53,9 @@ export function finishChecksum(mp: Mblk, size: number): Mblk | null {
 }
 
 /**
- * Whether the offload fields of a received packet fit it: a device may lie.
- * @param mp - borrowed; IP header first, transport header contiguous as far as 8 bytes go
- * @param headerBytes - bytes in front of the transport
+ * Whether a received packet's offload fields are consistent with it. A device may report wrong values.
+ * @param mp - borrowed; IP header first, contiguous through the first 8 bytes of the transport header
+ * @param headerBytes - offset of the transport header
  */
 export function offloadFits(
   mp: BorrowedMblk,
@@ -82,9 +82,10 @@ export function offloadFits(
 }
 
 /**
- * Bytes of the transport header of a super-packet.
- * @param mp - borrowed; @param headerBytes - bytes in front of it
- * @returns 0 if the header makes no sense
+ * Returns the size in bytes of a super-packet's transport header.
+ * @param mp - borrowed
+ * @param headerBytes - offset of the transport header
+ * @returns 0 if the header is invalid
  */
 export function segmentHeaderBytes(mp: BorrowedMblk, headerBytes: number): number {
   if ((mp.offload & OFFLOAD_GSO) === OFFLOAD_GSO_UDP) return UDP_HEADER_SIZE

@@ -34,7 +34,7 @@ import { emitPiece } from './transmit.ts'
 /** The datagram size that every host can reassemble (RFC 791 §3.1). */
 const IPV4_MTU_MIN = 576
 
-/** An IP without links; `makeIpDriver` makes it a driver. */
+/** Creates an IP instance without links. `makeIpDriver` wraps it as a driver. */
 export function createIp(runtime: Runtime, options: IpOptions = {}): Ip {
   return new Ip(runtime, emitPiece, sendIcmpError, options)
 }
@@ -49,7 +49,7 @@ export function findInterface(ip: Ip, name: string): IpInterface {
   })
 }
 
-/** A stream was linked below. @throws StackError; nothing has changed then */
+/** Creates the interface for a newly linked stream. @throws StackError, leaving the state unchanged */
 export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): IpInterface {
   const checked = checkInterfaceOptions(options)
   if (ip.interfaces.some(each => each?.zone === zoneNumber(checked.name)))
@@ -72,7 +72,7 @@ export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): IpInte
   return added
 }
 
-/** The stream below is about to go: its addresses and routes go with it. */
+/** Removes an interface, with its addresses and routes, before its stream is unlinked. */
 export function detachInterface(ip: Ip, gone: IpInterface): void {
   gone.up = false
   gone.keeper?.detached()
@@ -85,7 +85,7 @@ export function detachInterface(ip: Ip, gone: IpInterface): void {
   ip.destinations.invalidate()
 }
 
-/** The link said that it failed or is gone: it stays linked, unusable, until it is unlinked. */
+/** Marks a link that failed or disappeared as down. It stays linked, but unusable, until it is unlinked. */
 export function linkChanged(ip: Ip, link: IpInterface, what: string): void {
   link.up = false
   ip.destinations.invalidate()
@@ -139,15 +139,15 @@ export function removeAddress(ip: Ip, interfaceName: string, text: string): void
 export interface RouteOptions {
   /** `10.0.0.0/8`, an address, or `default` for both families (`0.0.0.0/0` or `::/0` for one). */
   readonly prefix: string
-  /** Name of the interface; without it the gateway decides. */
+  /** Interface name. If omitted, it is derived from the gateway. */
   readonly interface?: string
-  /** An address on a subnet that we are on. */
+  /** Gateway address. Must be on one of our subnets. */
   readonly gateway?: string
-  /** 0 to 1,000,000; 0 by default. The lowest is taken. */
+  /** Metric from 0 to 1,000,000; 0 by default. The lowest wins. */
   readonly metric?: number
 }
 
-/** @throws StackError; nothing has changed then */
+/** @throws StackError, leaving the state unchanged */
 export function addRoute(ip: Ip, options: RouteOptions): void {
   const metric = options.metric ?? 0
   if (!Number.isInteger(metric) || metric < 0 || metric > METRIC_MAX)
@@ -160,7 +160,7 @@ export function addRoute(ip: Ip, options: RouteOptions): void {
   ip.destinations.invalidate()
 }
 
-/** Removes the static routes that match all that is given. @throws StackError `ERR_NOT_FOUND` if none does */
+/** Removes the static routes that match all given options. @throws StackError `ERR_NOT_FOUND` if none does */
 export function removeRoute(ip: Ip, options: RouteOptions): void {
   const prefixes = routePrefixes(options).map(network)
   const out = options.interface === undefined ? null : findInterface(ip, options.interface)
@@ -209,7 +209,7 @@ function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null
   const near = ip.routes.all.filter(
     each => each.origin === 'connected' && prefixContains(each.prefix, gateway),
   )
-  // A link that is down may come up later, as a wire whose other end has not started yet.
+  // Accept a link that is down: it may come up later, like a wire whose other end has not started yet.
   const route = near.find(each => each.interface.up) ?? near[0]
   if (route === undefined)
     throw new StackError('ERR_NETWORK_UNREACHABLE', `route: ${options.gateway} is on no subnet of ours`)
@@ -229,8 +229,8 @@ function zoneInterface(ip: Ip, address: IpAddress): IpInterface {
 }
 
 /**
- * An address as packets have it: a link-local one with its zone, that of the link that has it or leads there if none was named.
- * @throws StackError `ERR_BAD_ADDRESS` for a zone that is no link of this stack
+ * Adds the zone to a link-local address that has none, using the link that has the address or leads to it.
+ * @throws StackError `ERR_BAD_ADDRESS` if the zone names no link of this stack
  */
 export function withZone(ip: Ip, address: IpAddress): IpAddress {
   const [w0, w1, w2, w3] = address.words
@@ -245,20 +245,20 @@ export function withZone(ip: Ip, address: IpAddress): IpAddress {
   return link === null ? address : { family: 6, words: [w0, link.zone, w2, w3] }
 }
 
-/** Whether packets that are not for us are passed on (RFC 1812). Off until it is switched on. */
+/** Enables or disables forwarding of packets for other hosts (RFC 1812). Off by default. */
 export function setForwarding(ip: Ip, on: boolean): void {
   if (typeof on !== 'boolean') throw new StackError('ERR_BAD_ARGUMENT', 'forwarding has to be true or false')
   ip.forwarding = on
 }
 
-/** TTL and hop limit of packets whose sender gives none, 1 to 255. */
+/** Sets the default TTL and hop limit, 1 to 255. */
 export function setHopLimit(ip: Ip, hopLimit: number): void {
   if (!Number.isInteger(hopLimit) || hopLimit < 1 || hopLimit > 255)
     throw new StackError('ERR_BAD_ARGUMENT', 'the hop limit has to be 1 to 255')
   ip.hopLimit = hopLimit
 }
 
-/** Limits of ICMP errors that leave; what is not given stays. */
+/** Sets the rate limits for outgoing ICMP errors. Omitted limits are unchanged. */
 export function setErrorLimit(ip: Ip, limits: Partial<RateLimitOptions>): void {
   for (const [name, value] of Object.entries(limits)) {
     if (!(name in ip.errorLimit.options))
@@ -276,8 +276,8 @@ export function clearPathMtu(ip: Ip): void {
 }
 
 /**
- * A transport's negative advice (RFC 1122 §3.3.1.4): what it sends to an address is not answered. The cached way there is
- * dropped, so that the next packet takes what the routes and the links say then; a path MTU that was learnt stays.
+ * Handles a transport's negative advice (RFC 1122 §3.3.1.4) that an address is not answering. Drops the cached route,
+ * so that the next packet is routed afresh. Keeps any learnt path MTU.
  * @param w0 - the address, four int32 words
  */
 export function doubtPath(ip: Ip, w0: number, w1: number, w2: number, w3: number): void {
@@ -285,7 +285,7 @@ export function doubtPath(ip: Ip, w0: number, w1: number, w2: number, w3: number
   ip.destinations.forget(w0, w1, w2, w3)
 }
 
-/** All of it as a JSON value. */
+/** Describes IP's whole state as a JSON value. */
 export function describeIp(ip: Ip): Record<string, unknown> {
   return {
     forwarding: ip.forwarding,
@@ -314,7 +314,7 @@ function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
   }
 }
 
-/** The links that are up, as programs see the interfaces of a host. */
+/** Lists the links that are up, in the form in which programs see a host's interfaces. */
 export function linkAddresses(ip: Ip): LinkAddresses[] {
   return ip.interfaces.flatMap(link => {
     if (!link?.up) return []
@@ -347,9 +347,9 @@ export function sourceFor(ip: Ip, remote: IpAddress): IpAddress | null {
 }
 
 /**
- * Bytes of the largest IP packet on the link that leads to an address, whatever routers said of the path behind it.
+ * Returns the MTU of the outgoing link for an address, ignoring any learnt path MTU.
  * @param w0 - the address, four int32 words
- * @returns what every link takes if no route leads there
+ * @returns the family's minimum MTU if there is no route
  */
 export function linkMtu(ip: Ip, family: number, w0: number, w1: number, w2: number, w3: number): number {
   const at = ip.destinations.find(w0, w1, w2, w3, 0)
@@ -358,9 +358,9 @@ export function linkMtu(ip: Ip, family: number, w0: number, w1: number, w2: numb
 }
 
 /**
- * Bytes of the largest IP packet on the path to an address, as far as IP knows: the first link's, or less if a router said so.
+ * Returns the path MTU for an address: the outgoing link's MTU, or less if a router reported so.
  * @param w0 - the address, four int32 words
- * @returns what every path takes (RFC 791, RFC 8200 §5) if no route leads there
+ * @returns the family's minimum MTU (RFC 791, RFC 8200 §5) if there is no route
  */
 export function pathMtu(ip: Ip, family: number, w0: number, w1: number, w2: number, w3: number): number {
   const { table } = ip.destinations

@@ -1,4 +1,4 @@
-/** Every counter of IP and ICMP: what passed, and why something did not. */
+/** All counters of IP and ICMP: traffic and drop reasons. */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 export const IP_COUNTERS = [

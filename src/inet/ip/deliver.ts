@@ -1,4 +1,4 @@
-/** From a checked packet to the stream that takes its protocol: the control block in front, the IP header behind us. */
+/** Delivers a validated packet to its protocol's stream: skips the IP header and prepends a control block. */
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { M_PROTO } from '../../streams/mblk/types.ts'
@@ -33,17 +33,17 @@ import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import type { PacketAddresses } from './packet-addresses.ts'
 
-/** Counts why a packet goes no further, and frees it. @param mp - consumed */
+/** Counts the drop reason and frees the packet. @param mp - consumed */
 export function drop(ip: Ip, mp: Mblk, reason: IpCounter): void {
   ip.counters[reason]++
   freemsg(mp)
 }
 
 /**
- * Hands a packet up as an UNITDATA_IND; its addresses are those of `ip.packet`.
- * @param upper - read queue of the stream that takes it
+ * Passes a packet up as an UNITDATA_IND, using the addresses in `ip.packet`.
+ * @param upper - read queue of the receiving stream
  * @param mp - consumed; IP header first, all headers contiguous, offload fields checked
- * @param headerBytes - from the IP header to the transport's
+ * @param headerBytes - offset of the transport header from the IP header
  */
 export function indicate(
   ip: Ip,

@@ -1,7 +1,7 @@
 /**
- * The route cache: what IP knows of an address, in {@link ENTRY_WORDS} int32 words of a direct-mapped table, for senders
- * and receivers alike. An entry is good while its generation is the table's: whatever changes addresses,
- * routes or interfaces makes all entries void at once.
+ * The route cache: a direct-mapped table with {@link ENTRY_WORDS} int32 words per address, used for both sources and
+ * destinations. An entry is valid while its generation matches the table's, so any change to addresses, routes or
+ * interfaces invalidates all entries at once.
  */
 
 import { type Family, isLinkLocalV4, isLinkLocalV6, isMapped, MAPPED_WORD } from '../../base/address.ts'
@@ -31,20 +31,22 @@ export const ENTRY_WORDS = 1 << ENTRY_SHIFT
 const ADDRESS = 0
 const SCOPE = 4
 const GENERATION = 5
-/** `KIND_*` of `addresses.ts`. */
+/** A `KIND_*` value from `addresses.ts`. */
 export const DEST_KIND = 6
-/** Number of the interface that leads there, 0 if none does. */
+/** Number of the outgoing interface, or 0 if there is no route. */
 export const DEST_INTERFACE = 7
-/** Bytes that a packet may have on the whole path. */
+/** Path MTU in bytes. */
 export const DEST_MTU = 8
 const MTU_EXPIRES = 9
 /** Four words: the source address to use; all zero if there is none. */
 export const DEST_SOURCE = 10
-/** Bit 0 is {@link SENT}; above it the next hop, as {@link nextHopOf} reads it. */
+/** Bit 0 is {@link SENT}. The higher bits hold the next hop; see {@link nextHopOf}. */
 export const DEST_HOP = 14
-/** Something was sent there: only then is an ICMP error from there plausible. */
+/** Set once a packet was sent to the address. Only then is an ICMP error about it plausible. */
 export const SENT = 1
-/** The last identification of an unfragmented IPv4 packet (RFC 6864: any value will do, merging wants them in order). */
+/**
+ * Last identification used for an unfragmented IPv4 packet. RFC 6864 allows any value, but merging needs them in order.
+ */
 export const DEST_ID = 15
 
 /** The tables from which entries are computed. */
@@ -53,9 +55,9 @@ export interface RoutingTables {
   readonly routes: RouteTable
   readonly groups: GroupTable
   readonly pathMtu: PathMtuCache
-  /** By number; null where there is none. */
+  /** Interfaces by number. Unused numbers are null. */
   readonly interfaces: readonly (IpInterface | null)[]
-  /** Where packets to ourselves go, once it is linked. */
+  /** The loopback interface. Null until it is linked. */
   readonly loopback: IpInterface | null
   readonly random: Random
   nowSeconds(): number
@@ -84,12 +86,12 @@ export class Destinations {
     this.seed = tables.random.int32()
   }
 
-  /** Another number after each {@link invalidate}. */
+  /** Changes with each {@link invalidate}. */
   get version(): number {
     return this.generation
   }
 
-  /** Something that the entries were made from has changed. */
+  /** Invalidates all entries. */
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
     this.onInvalidate?.()
@@ -121,7 +123,7 @@ export class Destinations {
     return this.find(0, 0, MAPPED_WORD, word, 0)
   }
 
-  /** Whether something was sent to an address lately, by the routes' choice. Nothing is looked up. */
+  /** Whether a packet was recently sent to an address by normal routing. Reads only the cache. */
   wasSentTo(w0: number, w1: number, w2: number, w3: number): boolean {
     const at = this.slot(w0, w1, w2, w3, 0)
     const { table } = this
@@ -136,7 +138,7 @@ export class Destinations {
     )
   }
 
-  /** The way to an address, by the routes' choice, is found anew for the next packet. */
+  /** Drops an address's unscoped entry, so that the next packet is routed afresh. */
   forget(w0: number, w1: number, w2: number, w3: number): void {
     const at = this.slot(w0, w1, w2, w3, 0)
     const { table } = this
@@ -150,7 +152,7 @@ export class Destinations {
     if (holds) table[at + GENERATION] = 0
   }
 
-  /** A path was found to take less: every entry of the address learns it, the others stay good. */
+  /** Lowers the path MTU in all entries for an address. Other entries stay valid. */
   lowerMtu(w0: number, w1: number, w2: number, w3: number, mtu: number, expiresAt: number): void {
     const { table } = this
     for (let at = 0; at < table.length; at += ENTRY_WORDS) {
@@ -214,7 +216,7 @@ export class Destinations {
     return null
   }
 
-  /** The interface that leads to the address wanted, or null. */
+  /** Finds the outgoing interface for `wanted`, or null. */
   private way(kind: number, family: Family, scope: number): IpInterface | null {
     const { tables, wanted } = this
     this.hop = kind === KIND_BROADCAST ? NEXT_HOP_ALL : 0
@@ -253,7 +255,7 @@ export class Destinations {
     return found
   }
 
-  /** Where groups are that no route leads to. */
+  /** The default interface for multicast groups that have no route. */
   private firstInterface(): IpInterface | null {
     const { interfaces, loopback } = this.tables
     for (const each of interfaces) if (each?.up && !each.loopback) return each

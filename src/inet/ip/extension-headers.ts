@@ -1,4 +1,4 @@
-/** The IPv6 header chain in front of the transport: RFC 8200 §4, bounded. Read §4.2 for what unknown options do. */
+/** Walks the IPv6 extension header chain, with bounds (RFC 8200 §4). See §4.2 for unknown options. */
 
 import { u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
@@ -17,7 +17,7 @@ import type { IpCounter } from './counters.ts'
 
 /** Most extension headers in one packet; legitimate packets have at most four. */
 export const HEADERS_MAX = 8
-/** Bytes of all extension headers together. */
+/** Maximum total size of the extension headers, in bytes. */
 export const HEADERS_BYTES_MAX = 512
 
 const HEADER_LENGTH = 1
@@ -27,13 +27,13 @@ const OPTION_PAD1 = 0
 const OPTION_PADN = 1
 const OPTION_ROUTER_ALERT = 5
 
-/** Where a walk ended; one record serves all packets. */
+/** The result of a header walk. One instance is reused for all packets. */
 export class HeaderWalk {
-  /** The first header that is none of those walked over: the transport, a fragment header, or none. */
+  /** Type of the header at which the walk stopped: the transport, a fragment header, or none. */
   nextHeader = 0
-  /** Where it begins, in bytes from the IPv6 header. */
+  /** Offset of that header from the IPv6 header, in bytes. */
   offset = 0
-  /** Where the byte stands that announces it. */
+  /** Offset of the Next Header byte that holds `nextHeader`. */
   nextHeaderAt = 0
   /** `ERROR_*` to report to the sender, 0 for none; {@link pointer} goes with it. */
   error = 0
@@ -42,12 +42,12 @@ export class HeaderWalk {
 
 /**
  * Walks over hop-by-hop options, routing headers and destination options.
- * @param at - where the IPv6 header begins
- * @param end - where the contiguous bytes, or the packet, end
- * @param hopByHopOnly - we forward the packet: the other headers are not ours to look at
- * @param toMulticast - the destination is multicast, which silences some errors
- * @param walk - filled in
- * @returns why the packet has to be dropped, or null
+ * @param at - offset of the IPv6 header
+ * @param end - end of the contiguous bytes or of the packet
+ * @param hopByHopOnly - the packet is being forwarded, so the other headers must not be processed
+ * @param toMulticast - the destination is multicast, which suppresses some errors
+ * @param walk - receives the result
+ * @returns the drop reason, or null
  */
 export function walkHeaders(
   bytes: ReadonlyBytes,
@@ -91,7 +91,7 @@ function complain(walk: HeaderWalk, error: number, pointer: number, counter: IpC
   return counter
 }
 
-/** RFC 8200 §4.4 and RFC 5095: no routing type is followed; one that is used up is skipped. */
+/** RFC 8200 §4.4 and RFC 5095: no routing type is supported. A header with no segments left is skipped. */
 function checkRouting(bytes: ReadonlyBytes, at: number, offset: number, walk: HeaderWalk): IpCounter | null {
   if (bytes[at + offset + SEGMENTS_LEFT] === 0) return null
   return complain(walk, ERROR_PARAMETER, offset + ROUTING_TYPE, 'ipv6-routing-header')
@@ -114,7 +114,7 @@ function checkOptions(
     }
     if (i + 2 > end || i + 2 + bytes[at + i + 1]! > end) return 'ipv6-option-length'
     if (option !== OPTION_PADN && option !== OPTION_ROUTER_ALERT) {
-      // RFC 8200 §4.2: the two top bits say what a node does that does not know the option.
+      // RFC 8200 §4.2: the two top bits select the action for an unknown option.
       const action = option >> 6
       if (action === 1 || (action === 3 && toMulticast)) return 'ipv6-option-unknown'
       if (action !== 0) return complain(walk, ERROR_OPTION, i, 'ipv6-option-unknown')
@@ -125,9 +125,9 @@ function checkOptions(
 }
 
 /**
- * Goes over all extension headers without judging them, a first fragment's header included.
- * @param walk - filled in
- * @returns whether the end of the headers was found before the bytes ended, and no fragment other than the first
+ * Skips all extension headers, including a first fragment's, without validating them.
+ * @param walk - receives the result
+ * @returns false if the headers are truncated or the packet is a non-first fragment
  */
 export function skipHeaders(bytes: ReadonlyBytes, at: number, end: number, walk: HeaderWalk): boolean {
   walk.nextHeaderAt = IPV6_NEXT_HEADER

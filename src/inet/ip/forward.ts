@@ -1,4 +1,4 @@
-/** Passing on a packet that is not for us, where that was configured: RFC 1812 §4 and §5, RFC 8200. */
+/** Forwards packets for other hosts, if forwarding is enabled: RFC 1812 §4 and §5, RFC 8200. */
 
 import { MAPPED_WORD } from '../../base/address.ts'
 import {
@@ -38,8 +38,8 @@ import type { Ip } from './ip.ts'
 import { largestPacket, transmit } from './transmit.ts'
 
 /**
- * @param mp - consumed: a checked packet to a unicast address that is not ours
- * @param headerBytes - of the IPv4 header with options, or of the IPv6 header alone
+ * @param mp - consumed: a validated packet to a unicast address that is not ours
+ * @param headerBytes - size of the IPv4 header with options, or of the fixed IPv6 header
  */
 export function forward(
   ip: Ip,
@@ -116,7 +116,7 @@ function refuse(
   sendIcmpError(ip, mp, error, detail)
 }
 
-/** RFC 3927 §7, RFC 4291 §2.5.6: such addresses mean nothing on another link. */
+/** Whether a packet has a link-scoped address, and so must not be forwarded (RFC 3927 §7, RFC 4291 §2.5.6). */
 function isLinkScopedPacket(mp: Mblk, family: number): boolean {
   const { bytes, rptr } = mp
   return family === 4
@@ -126,7 +126,7 @@ function isLinkScopedPacket(mp: Mblk, family: number): boolean {
         isLinkScoped(ipv6DestinationWord(bytes, rptr, 0), 0, 0, 0)
 }
 
-/** RFC 8200 §4: of the extension headers, routers look at the hop-by-hop options alone. */
+/** RFC 8200 §4: the hop-by-hop options are the only extension header that routers process. */
 function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
   if (ipv6NextHeader(mp.bytes, mp.rptr) !== NH_HOP_BY_HOP) return mp
   const front = atFront(ip, mp, Math.min(size, IPV6_HEADER_SIZE + HEADERS_BYTES_MAX))

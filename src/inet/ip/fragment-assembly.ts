@@ -93,14 +93,14 @@ export function sameData(
   return true
 }
 
-/** The fragments contradict each other. */
+/** The fragments' ECN codepoints conflict. */
 export const ECN_CONFLICT = -1
 /** Nothing to change: the first fragment's codepoint stays. */
 const AS_FIRST = -2
 
 /**
- * RFC 3168 §5.3: CE if a fragment has it, but never when another is Not-ECT: then the datagram is dropped. For mixtures
- * without CE the RFC leaves it open: the first fragment's.
+ * Combines the fragments' ECN codepoints (RFC 3168 §5.3). The result is CE if any fragment has it, but CE with Not-ECT
+ * drops the datagram. The RFC leaves other mixtures open; we keep the first fragment's.
  */
 export function combineCodepoints(seen: number): number {
   if ((seen & (1 << ECN_CE)) === 0) return AS_FIRST

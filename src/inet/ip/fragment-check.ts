@@ -36,19 +36,19 @@ import { byteAt } from '../../streams/mblk/byte-at.ts'
 import { type BorrowedMblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 
-/** Why one fragment is refused; each is a counter. */
+/** Reasons for refusing a fragment. Each has a counter. */
 export type FragmentFault =
-  /** A length or header that IP's input had to refuse, or no fragment header where one must be. */
+  /** An invalid length or header that IP input should have refused, or a missing fragment header. */
   | 'fragment-malformed'
   /** A super-packet cannot be a fragment. */
   | 'fragment-offload'
   /** No data. */
   | 'fragment-empty'
-  /** More fragments follow, but the data are no multiple of 8 bytes. */
+  /** More fragments follow, but the data length is not a multiple of 8 bytes. */
   | 'fragment-length'
-  /** The datagram would be longer than 65,535 bytes (RFC 791; the payload, RFC 8200). */
+  /** The datagram (RFC 791) or its payload (RFC 8200) would exceed 65,535 bytes. */
   | 'fragment-too-long'
-  /** The first fragment has no whole transport header, or a later one could overwrite it. */
+  /** The first fragment lacks a complete transport header, or a later fragment could overwrite it. */
   | 'fragment-tiny'
   /** IPv6: the first fragment does not hold all headers (RFC 7112). */
   | 'fragment-header-chain'
@@ -56,7 +56,7 @@ export type FragmentFault =
 /** Most IPv6 extension headers in one packet; legitimate packets have at most four. */
 const EXTENSION_HEADERS_MAX = 8
 
-/** Bytes without which a header of a protocol says nothing: ICMP, UDP, DCCP, ICMPv6, SCTP, UDP-Lite. */
+/** Minimum transport header size in bytes, by protocol: ICMP, TCP, UDP, DCCP, ICMPv6, SCTP, UDP-Lite. */
 const TRANSPORT_HEADER_SIZE: Readonly<Record<number, number>> = {
   1: 8,
   6: TCP_HEADER_SIZE,
@@ -72,13 +72,13 @@ export class FragmentFields {
   key = ''
   /** Sender that is charged: an IPv4 address, or an IPv6 /64, since a host with one address in it can use them all. */
   sender = ''
-  /** Bytes in front of the data: the IP header, for IPv6 all up to and with the fragment header. */
+  /** Bytes before the data: the IP header, and for IPv6 all headers through the fragment header. */
   headerBytes = 0
   fragmentHeaderAt = 0
-  /** Where the byte stands that announces the fragment header. */
+  /** Offset of the Next Header byte that points to the fragment header. */
   nextHeaderAt = 0
   nextHeader = 0
-  /** The data's place in the datagram, in bytes. */
+  /** Byte range of the data within the datagram. */
   start = 0
   end = 0
   more = false
@@ -125,7 +125,7 @@ export function readFragment4(mp: BorrowedMblk, fields: FragmentFields): Fragmen
 
 /**
  * Reads an IPv6 fragment.
- * @param mp - borrowed; contiguous up to and with the fragment header
+ * @param mp - borrowed; contiguous through the fragment header
  * @param fields - filled in
  */
 export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): FragmentFault | null {
@@ -147,7 +147,7 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   fields.start = offset & 0xfff8
   fields.end = fields.start + total - fields.headerBytes
   fields.more = (offset & 1) !== 0
-  // RFC 6946 §4: an atomic fragment has nothing to do with others, and nothing of it can be missing.
+  // RFC 6946 §4: an atomic fragment is complete and is processed independently of other fragments.
   if (fields.start === 0 && !fields.more) return (mp.offload & OFFLOAD_GSO) !== 0 ? 'fragment-offload' : null
   const fault = checkExtent(mp, fields, fields.fragmentHeaderAt - IPV6_HEADER_SIZE)
   if (fault !== null) return fault
@@ -155,7 +155,7 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   return fields.start === 0 ? checkHeaderChain(mp, fields) : null
 }
 
-/** Only hop-by-hop, routing and destination options may stand before the fragment header. */
+/** Only hop-by-hop, routing and destination options headers may precede the fragment header. */
 function findFragmentHeader(
   bytes: ReadonlyBytes,
   rptr: number,
@@ -178,7 +178,7 @@ function findFragmentHeader(
   return false
 }
 
-/** @param ahead - bytes that count with the data against 65,535 */
+/** @param ahead - header bytes that also count towards the 65,535 limit */
 function checkExtent(mp: BorrowedMblk, fields: FragmentFields, ahead: number): FragmentFault | null {
   if ((mp.offload & OFFLOAD_GSO) !== 0) return 'fragment-offload'
   const length = fields.end - fields.start
@@ -198,7 +198,7 @@ function checkHeaderChain(mp: BorrowedMblk, fields: FragmentFields): FragmentFau
       const whole = transportFits(mp, fields.headerBytes + at, fields.end - at, next)
       return whole ? null : 'fragment-header-chain'
     }
-    // Each of them is at least 8 bytes long, and of each the first 8 are read.
+    // Every extension header has at least 8 bytes, and only the first 8 are read.
     if (at + size > fields.end) return 'fragment-header-chain'
     next = byteAt(mp, fields.headerBytes + at)
     at += size
@@ -206,7 +206,9 @@ function checkHeaderChain(mp: BorrowedMblk, fields: FragmentFields): FragmentFau
   return 'fragment-header-chain'
 }
 
-/** Bytes of an extension header; 0 if `header` is none, and more than there can be if it is cut off. */
+/**
+ * Size of an extension header in bytes. 0 if `header` is not an extension header; impossibly large if it is truncated.
+ */
 function extensionSize(mp: BorrowedMblk, at: number, header: number): number {
   switch (header) {
     case NH_HOP_BY_HOP:

@@ -1,6 +1,6 @@
 /**
- * Cutting a packet that is too big for its link: RFC 791 §3.2, RFC 8200 §4.5. The payload is not copied: each
- * fragment is a new header in front of views of the packet's blocks.
+ * Fragments a packet that is too big for its link: RFC 791 §3.2, RFC 8200 §4.5. The payload is not copied: each
+ * fragment is a new header followed by views of the packet's blocks.
  */
 import { assert } from '../../base/assert.ts'
 import { putU16, u16 } from '../../base/bytes.ts'
@@ -38,23 +38,23 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 
 const OPTION_END = 0
 const OPTION_NOP = 1
-/** The bit of an option's type that says: in every fragment (RFC 791 §3.1). */
+/** Option type bit that means "copy into every fragment" (RFC 791 §3.1). */
 const OPTION_COPIED = 0x80
 
-/** How the packet in hand is cut; one record serves all. */
+/** How the current packet is fragmented. One instance is reused for all packets. */
 class Plan {
   family: 4 | 6 = 4
   identification = 0
   /** Bytes of header at the front of the packet. */
   headerBytes = 0
-  /** IPv6: where the number of the first header behind the fragment header stands. */
+  /** IPv6: offset of the Next Header byte that identifies the header after the fragment header. */
   nextHeaderAt = 0
-  /** Bytes of payload in the packet, and how far into the original datagram they begin. */
+  /** Payload size in bytes, and its offset in the original datagram. */
   payloadBytes = 0
   firstOffset = 0
-  /** The packet is itself a fragment with more behind it. */
+  /** The packet is itself a fragment, and more fragments follow it. */
   moreBehind = false
-  /** Where the next view of the payload begins: a block, and the place in it. */
+  /** Cursor for the next view of the payload: a block and an offset in it. */
   block: BorrowedMblk | null = null
   place = 0
 }
@@ -62,15 +62,14 @@ class Plan {
 const plan = new Plan()
 
 /**
- * Cuts a packet into fragments that fit a link, in order. A packet that fits goes out as it is: an atomic fragment
- * is never made (RFC 8021).
- * @param mp - consumed; one IP packet with its headers contiguous in the first block, checksums finished, no
- * super-packet. An IPv4 packet may be a fragment already
- * @param mtu - of the link, in bytes, at least 68 (IPv4) or 1280 (IPv6)
- * @param id - identification, 16 bits (IPv4) or 32; a fragment that is cut again has to keep its own
- * @param emit - takes each fragment, owned
- * @returns how many went out; 0 if none did, because blocks were short or the headers leave no room: then nothing was
- * emitted and `mp` is freed
+ * Splits a packet into fragments that fit a link, and emits them in order. A packet that fits is emitted unchanged,
+ * never as an atomic fragment (RFC 8021).
+ * @param mp - consumed; one IP packet with its headers contiguous in the first block and checksums finished, not a
+ * super-packet. An IPv4 packet may already be a fragment
+ * @param mtu - link MTU in bytes, at least 68 (IPv4) or 1280 (IPv6)
+ * @param id - identification, 16 bits (IPv4) or 32; a fragment that is split again must keep its own
+ * @param emit - receives each fragment, owned
+ * @returns the number emitted; 0 if blocks ran out or the headers leave no room, in which case `mp` is freed
  */
 export function fragment(mp: Mblk, family: 4 | 6, mtu: number, id: number, emit: (mp: Mblk) => void): number {
   assert((mp.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO)) === 0, 'fragment: the checksum is not finished')
@@ -97,7 +96,10 @@ function planFragments4(mp: BorrowedMblk): void {
   plan.moreBehind = (flags & IPV4_MF) !== 0
 }
 
-/** RFC 8200 §4.5: all up to the routing header goes in every fragment; else hop-by-hop options; else the IPv6 header. */
+/**
+ * RFC 8200 §4.5: each fragment repeats the headers through the routing header, or else through the hop-by-hop options,
+ * or else just the IPv6 header.
+ */
 function planFragments6(mp: BorrowedMblk): void {
   const { bytes, rptr, wptr } = mp
   plan.headerBytes = IPV6_HEADER_SIZE
@@ -117,7 +119,7 @@ function planFragments6(mp: BorrowedMblk): void {
   }
 }
 
-/** Makes all fragments before any goes out. @returns them, linked by `next`; null if it cannot be */
+/** Builds all fragments before any is sent. @returns the fragments, linked by `next`, or null on failure */
 function cut(mp: BorrowedMblk, mtu: number): Mblk | null {
   let first: Mblk | null = null
   let last: Mblk | null = null
@@ -163,7 +165,7 @@ function emitAll(first: Mblk, emit: (mp: Mblk) => void): number {
   return count
 }
 
-/** Puts the plan's place to the first byte of payload. */
+/** Moves the plan's cursor to the first payload byte. */
 function rewind(mp: BorrowedMblk): void {
   plan.block = mp
   plan.place = plan.headerBytes
@@ -193,7 +195,7 @@ function appendViews(header: Mblk, length: number): boolean {
   return true
 }
 
-/** A block with the header of one fragment, lengths still open. @returns null when none is left */
+/** Allocates one fragment's header, with the lengths still unset. @returns null if no block is free */
 function makeHeader(mp: BorrowedMblk, later: boolean): UniqueMblk | null {
   const arena = mp.dblk.arena
   const header = allocb(arena, plan.headerBytes + FRAGMENT_HEADER_SIZE, HEADROOM_BYTES)
@@ -213,7 +215,7 @@ function makeHeader(mp: BorrowedMblk, later: boolean): UniqueMblk | null {
   return header
 }
 
-/** RFC 791 §3.1: the options whose copy bit is set, padded to whole words. */
+/** Copies the options whose copy bit is set, padded to whole words (RFC 791 §3.1). */
 function copyOptions(from: ReadonlyBytes, start: number, end: number, header: UniqueMblk): void {
   const to = header.dblk.bytes
   const begin = header.wptr
@@ -230,7 +232,7 @@ function copyOptions(from: ReadonlyBytes, start: number, end: number, header: Un
   while (((header.wptr - begin) & 3) !== 0) to[header.wptr++] = OPTION_END
 }
 
-/** Fills in what differs from fragment to fragment. @param done - payload bytes before this one's */
+/** Fills in the fields that differ between fragments. @param done - payload bytes in the preceding fragments */
 function finishHeader(header: UniqueMblk, done: number, part: number): void {
   const bytes = header.dblk.bytes
   const at = header.rptr

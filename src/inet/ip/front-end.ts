@@ -16,10 +16,10 @@ export interface FrontEnd {
    */
   takeKnown(mp: Mblk, family: number, protocol: number, headerBytes: number, size: number): boolean
   /**
-   * A whole datagram to an address of ours; its names are in `ip.packet`.
+   * Offers a complete datagram for one of our addresses. Its addresses are in `ip.packet`.
    * @param mp - consumed if it is taken
-   * @param headerBytes - from the IP header to the transport's
-   * @returns null if it was taken; else the datagram, which is for this stack
+   * @param headerBytes - offset of the transport header from the IP header
+   * @returns null if it was taken; otherwise the datagram, for local delivery
    */
   take(
     from: IpInterface,
@@ -29,7 +29,7 @@ export interface FrontEnd {
     headerBytes: number,
     size: number,
   ): Mblk | null
-  /** An ICMP error, its checksum right, about a packet that `quote` names. Returns as {@link take}. */
+  /** Offers an ICMP error with a valid checksum about the packet in `quote`. Returns the same as {@link take}. */
   takeError(
     from: IpInterface,
     mp: Mblk,

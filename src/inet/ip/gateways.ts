@@ -5,16 +5,16 @@ import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 export class Gateways {
   /** Four words for each number, as on the wire: without zones. Number 0 is not assigned. */
   readonly words: Int32Array
-  /** How many routes name a gateway, by its number. */
+  /** Number of routes that use each gateway, by gateway number. */
   private readonly routes: Int32Array
 
-  /** @param capacity - different gateways at a time */
+  /** @param capacity - maximum number of distinct gateways */
   constructor(capacity: number) {
     this.words = new Int32Array(4 * (capacity + 1))
     this.routes = new Int32Array(capacity + 1)
   }
 
-  /** One more route has this gateway; there is room for it. @returns its number, 0 for none */
+  /** Adds a reference to a gateway. The table must have room. @returns its number, or 0 if `gateway` is null */
   hold(gateway: IpAddress | null): number {
     if (gateway === null) return 0
     const [w0, w1, w2, w3] = gateway.words
@@ -25,7 +25,7 @@ export class Gateways {
     return number
   }
 
-  /** @param address - as on the wire @returns its number, 0 if it is no gateway */
+  /** @param address - as on the wire @returns the gateway's number, or 0 if the address is not a gateway */
   find([w0, w1, w2, w3]: AddressWords): number {
     const { routes, words } = this
     for (let number = 1, at = 4; number < routes.length; number++, at += 4) {
@@ -35,7 +35,7 @@ export class Gateways {
     return 0
   }
 
-  /** One route fewer has it. */
+  /** Drops a reference to a gateway. */
   release(number: number): void {
     if (number !== 0) this.routes[number]!--
   }

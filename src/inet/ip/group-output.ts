@@ -42,7 +42,10 @@ function loopBack(
   transmit(ip, loopback, copy, family, size, loopback.mtu)
 }
 
-/** The link by which a packet counts as received: what {@link transmitToGroup} brings back came by the one that it left by. */
+/**
+ * The interface on which a packet counts as received. For a copy looped back by {@link transmitToGroup}, that is the
+ * outgoing link.
+ */
 export function cameBy(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
   return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : from
 }

@@ -6,7 +6,7 @@ import type { AddressWords } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 
-/** Groups of one stack, each counted on each of its links. */
+/** Maximum groups per stack. A group counts once for each link. */
 export const GROUPS_MAX = 1_024
 /** Most sources of a group that a link reports; with more it asks for all, and endpoints filter. */
 export const LINK_SOURCES_MAX = 64
@@ -58,7 +58,7 @@ export class GroupTable {
     return joined
   }
 
-  /** The link is gone, and its number may be another's soon. */
+  /** Removes a deleted link's groups, because its number may soon be reused. */
   removeLink(link: number): void {
     for (const joined of this.list) {
       if (joined.link !== link) continue

@@ -88,13 +88,13 @@ export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   }
 }
 
-/** Our own addresses are good as a source where our own packets come back. */
+/** Our own addresses are valid as a source only on the loopback. */
 export function isOwnTraffic(from: IpInterface, sourceKind: number): boolean {
   return from.loopback && (sourceKind === KIND_LOCAL || sourceKind === KIND_LOOPBACK)
 }
 
 /**
- * Makes the IP header and {@link TRANSPORT_BYTES} contiguous, or all there is.
+ * Makes the IP header and the next {@link TRANSPORT_BYTES} bytes contiguous, or the whole packet if it is shorter.
  * @param mp - consumed; a chain
  */
 function contiguousHeaders(ip: Ip, mp: Mblk, size: number): Mblk | null {
@@ -126,7 +126,7 @@ function toUs(
 const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
   (ipv4FragmentField(bytes, at) & (IPV4_MF | IPV4_OFFSET_MASK)) === 0
 
-/** A whole datagram for us. */
+/** Delivers a complete datagram addressed to us. */
 function local4(
   ip: Ip,
   from: IpInterface,

@@ -99,7 +99,10 @@ function readAddresses(ip: Ip, mp: Mblk): PacketAddresses {
   return packet
 }
 
-/** Gives link-local addresses the zone of their link. @returns false if one has bits where every host has none (RFC 4291 §2.5.6) */
+/**
+ * Gives link-local addresses the zone of their link. @returns false if one has bits set that must be zero (RFC 4291
+ * §2.5.6)
+ */
 function setZones(packet: PacketAddresses, from: IpInterface): boolean {
   const { source0, source1, destination0, destination1 } = packet
   packet.source1 = from.zonedWord(source0, source1)
@@ -129,7 +132,10 @@ function toUs(ip: Ip, from: IpInterface, mp: Mblk, total: number, notUnicast: bo
   else toUsExtended(ip, from, mp, total, notUnicast, false)
 }
 
-/** As {@link toUs}, with extension headers. @param reassembled - a fragment header within is refused */
+/**
+ * Like {@link toUs}, for a packet with extension headers. @param reassembled - if true, a nested fragment header is
+ * refused
+ */
 function toUsExtended(
   ip: Ip,
   from: IpInterface,
@@ -161,7 +167,7 @@ function toUsExtended(
   toUsExtended(ip, from, datagram, messageBytes(datagram), notUnicast, true)
 }
 
-/** A whole datagram for us. @param offset - where the transport begins */
+/** Delivers a complete datagram addressed to us. @param offset - offset of the transport header */
 function local6(
   ip: Ip,
   from: IpInterface,

@@ -15,17 +15,17 @@ import {
 } from '../../streams/link-info.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 
-/** Links below one IP. */
+/** Maximum links per IP instance. */
 export const INTERFACES_MAX = 256
 
 export interface InterfaceOptions {
-  /** 1 to 15 characters, as the kernel's: letters, digits, `_ . -`. */
+  /** Interface name of 1 to 15 characters, as in the kernel: letters, digits, `_ . -`. */
   readonly name: string
   /** Addresses with their prefix lengths: `10.77.1.2/24`. */
   readonly addresses?: readonly string[]
-  /** Never send packets larger than this, whatever the link takes. */
+  /** Upper limit on packet size, even if the link's MTU is larger. */
   readonly mtu?: number
-  /** Packets from this link come from this stack: addresses of our own are no martians. */
+  /** Packets on this link come from this stack, so our own source addresses are not martians. */
   readonly loopback?: boolean
 }
 
@@ -45,12 +45,12 @@ export interface AddressKeeper {
    * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
    */
   isAdvertisedBy(address: AddressWords, nextHop: number): boolean
-  /** The link is no longer below IP. */
+  /** Called when the link is unlinked from IP. */
   detached(): void
 }
 
 export class IpInterface {
-  /** Its number in control blocks, from 1 on. */
+  /** Interface number used in control blocks, starting at 1. */
   readonly index: number
   readonly name: string
   /** Number of its zone, in link-local addresses (`../../base/zone.ts`). */
@@ -80,12 +80,17 @@ export class IpInterface {
     this.mtu = Math.min(this.mtuLimit, MTU_DEFAULT)
   }
 
-  /** The second word of an address that came by this link. From us to us the zone stays in the header. */
+  /**
+   * Returns the second word of an address received on this link, with the zone added. On the loopback, the header
+   * already has it.
+   */
   zonedWord(w0: number, w1: number): number {
     return w0 === LINK_LOCAL_WORD && !this.loopback ? this.zone : w1
   }
 
-  /** The second word of an address that leaves by this link; a group has its zone for the choice of the link alone. */
+  /**
+   * Returns the second word of an address sent on this link, without the zone. A group's zone only selects the link.
+   */
   wireWord(w0: number, w1: number): number {
     return hasZone(w0) && (!this.loopback || w0 !== LINK_LOCAL_WORD) ? 0 : w1
   }

@@ -38,7 +38,7 @@ export interface IpOptions {
 export class Ip implements RoutingTables {
   readonly runtime: Runtime
   readonly arena: Arena
-  /** The arena as words, where control blocks lie. */
+  /** The arena viewed as int32 words, for access to control blocks. */
   readonly words: Int32Array
   readonly random: Random
   readonly counters: IpCounters = makeIpCounters()
@@ -47,10 +47,10 @@ export class Ip implements RoutingTables {
   readonly groups = new GroupTable()
   readonly pathMtu: PathMtuCache
   readonly destinations: Destinations
-  /** By number, from 1 on. */
+  /** Interfaces by number, starting at 1. */
   readonly interfaces: (IpInterface | null)[] = [null]
   loopback: IpInterface | null = null
-  /** Read queues of the streams that take a protocol, by its number. */
+  /** Read queue of the stream bound to each protocol number. */
   readonly bound: (AnyQueue | null)[] = new Array<AnyQueue | null>(256).fill(null)
   /** Read queues of all streams above. */
   readonly uppers = new Set<AnyQueue>()
@@ -67,12 +67,12 @@ export class Ip implements RoutingTables {
   /** Where {@link emitPiece} sends fragments and segments. */
   pieceOut: IpInterface | null = null
   readonly emitPiece: (mp: Mblk, size?: number) => void
-  /** Due when a datagram has waited too long for its fragments. */
+  /** Fires when a datagram's reassembly times out. */
   reassemblyTimer: Timer | null = null
 
   /**
-   * @param emitPiece - sends one fragment or segment by an interface; `transmit.ts` has it
-   * @param sendError - answers a packet with an ICMP error; `icmp/send-error.ts` has it
+   * @param emitPiece - sends one fragment or segment on an interface; implemented in `transmit.ts`
+   * @param sendError - answers a packet with an ICMP error; implemented in `icmp/send-error.ts`
    */
   constructor(
     runtime: Runtime,

@@ -1,6 +1,6 @@
 /**
- * The link from us to us: what is sent waits on its queue and comes back from the run queue, so that a stack that
- * answers itself does not recurse.
+ * The loopback link. Sent packets are queued and delivered from the run queue, so a stack that answers itself does not
+ * recurse.
  */
 import { StackError } from '../../base/errors.ts'
 import { MTU_MAX } from '../../base/wire.ts'
@@ -25,7 +25,7 @@ import { canputnext, getq, putbq, putq, type Queue } from '../../streams/queue.t
 
 /** Most packets looped back in one run, as many as a device's driver moves, so that other work does not wait long. */
 const BURST_PACKETS = 64
-/** Nothing is summed, cut or put together between us and us. */
+/** The loopback needs no checksums, segmentation or reassembly. */
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
 
 export const loopbackDriver: DriverInfo<null> = {
@@ -66,7 +66,7 @@ function writeService(q: Queue<null>): void {
   q.scheduler.enable(q)
 }
 
-/** There is room above again. */
+/** Resumes delivery when the upper queue has room again. */
 function readService(q: Queue<null>): void {
   q.scheduler.enable(q.other)
 }

@@ -1,4 +1,4 @@
-/** A path that was found to take less than was thought; see `path-mtu.ts` for how long that is remembered. */
+/** Lowers a path's MTU. See `path-mtu.ts` for how long the value is kept. */
 import { DEST_MTU } from './destinations.ts'
 import type { Ip } from './ip.ts'
 import { PATH_MTU_MIN4 } from './path-mtu.ts'

@@ -1,6 +1,6 @@
 /**
- * The multiplexor "ip": links below, transports above. A stream opened with protocol numbers takes and sends what
- * belongs to them, both families; one without is for control, and links are linked below it.
+ * The "ip" multiplexor, with links below and transports above. A stream opened with protocol numbers sends and receives
+ * those protocols over IPv4 and IPv6. A stream opened without any is for control, and links are linked below it.
  */
 import { StackError } from '../../base/errors.ts'
 import { readError } from '../../streams/condition.ts'
@@ -103,7 +103,7 @@ function writePut(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   }
 }
 
-/** Apart, since a closure makes the function that it stands in allocate its context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerControl(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {
@@ -112,7 +112,7 @@ function answerControl(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   })
 }
 
-/** @returns false if the link that it is for is full */
+/** @returns false if the outgoing link's queue is full */
 function request(ip: Ip, q: Queue<Upper>, mp: Mblk): boolean {
   const kind = mp.wptr - mp.rptr >= 4 ? ip.words[(mp.rptr >> 2) + KIND] : 0
   if (kind === UNITDATA_REQ) return output(ip, q, mp)
@@ -142,7 +142,7 @@ function makeLower(ip: Ip): LowerInfo<IpInterface> {
   }
 }
 
-/** The driver's answer, if the link still has one, says whether it is up. */
+/** Queries the link's state. If the link still has a driver, its reply reports whether the link is up. */
 function askLink(ip: Ip, q: AnyQueue): void {
   const query = makeLinkQuery(ip.arena)
   if (query !== null) putnext(q.other, query)
@@ -177,7 +177,7 @@ function lowerReadPut(ip: Ip, q: Queue<IpInterface>, mp: Mblk): void {
 function linkFailed(ip: Ip, q: Queue<IpInterface>, error: StackError): void {
   linkChanged(ip, q.state, `failed: ${error.message}`)
   enableUppers(ip)
-  // A module that failed was taken off; the link below it may be as good as before.
+  // The failed module has been removed, so the link itself may still work.
   if (error.code === 'ERR_MODULE_FAULT') askLink(ip, q)
 }
 

@@ -1,8 +1,8 @@
-/** The fields of a packet that is about to get its header; one record serves all. */
+/** The fields for an outgoing packet's IP header. One instance is reused for all packets. */
 export class OutputRequest {
   family = 4
   protocol = 0
-  /** The interface to leave by, 0 for the routes' choice. */
+  /** Outgoing interface, or 0 to let routing choose. */
   scope = 0
   remote0 = 0
   remote1 = 0
@@ -15,7 +15,7 @@ export class OutputRequest {
   local3 = 0
   hopLimit = 0
   trafficClass = 0
-  /** Bytes of the packet without the IP header, and of its largest part that leaves as one packet. */
+  /** Payload size in bytes, and the size of its largest part that is sent as one packet. */
   payloadBytes = 0
   largestBytes = 0
   segments = 1
@@ -24,6 +24,6 @@ export class OutputRequest {
   flags = 0
   /** As `Mblk.nextHop`. */
   nextHop = 0
-  /** IPv4 identification, if it is sent in one piece. */
+  /** IPv4 identification for an unfragmented packet. */
   id = 0
 }

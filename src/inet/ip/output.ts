@@ -1,4 +1,4 @@
-/** From a transport's request to a packet on a link: route, source, header, checksum's first part. */
+/** Turns a transport's request into a packet on a link: route, source address, header and pseudo-header checksum. */
 
 import { isMapped } from '../../base/address.ts'
 import { putU16 } from '../../base/bytes.ts'
@@ -163,7 +163,7 @@ function checkKind(kind: number, family: number, flags: number): number {
   }
 }
 
-/** Whether the packet fits the path, in pieces if need be. @returns an error, or 0 */
+/** Checks that the packet fits the path MTU, split if necessary. @returns an error, or 0 */
 function checkSize(ip: Ip, data: Mblk, flags: number, mtu: number): number {
   const { request } = ip
   const headerBytes = request.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
@@ -187,7 +187,7 @@ function checkSuperPacket(request: OutputRequest, data: Mblk, headerBytes: numbe
   return request.largestBytes > mtu ? ERROR_TOO_BIG : 0
 }
 
-/** Chooses or checks the source, and numbers the packet. @returns false if the source is not ours */
+/** Chooses or checks the source address, and assigns the identification. @returns false if the source is not ours */
 function takePath(ip: Ip, at: number, out: IpInterface): boolean {
   const { request, destinations } = ip
   const { table } = destinations
@@ -294,7 +294,7 @@ const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
 
 /** The checksum field gets the pseudo-header's sum, which is included when the checksum is finished. */
 function putPseudoSum(packet: UniqueMblk, sum: number): void {
-  // When the header went into a block of its own, the transport's is the next one, writable as makeWritable left it.
+  // If the IP header has its own block, the transport header is in the next one, which makeWritable left writable.
   const own = packet.wptr - packet.rptr > packet.csumStart
   const block = own ? packet : packet.cont!
   const start = own ? packet.rptr + packet.csumStart : block.rptr

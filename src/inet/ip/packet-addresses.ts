@@ -1,4 +1,6 @@
-/** The addresses of the packet in hand, read once; one record serves all. IPv4 addresses are v4-mapped. */
+/**
+ * The current packet's addresses, parsed once. One instance is reused for all packets. IPv4 addresses are v4-mapped.
+ */
 import { MAPPED_WORD } from '../../base/address.ts'
 
 export class PacketAddresses {

@@ -4,7 +4,7 @@
  */
 import { formatAddress, fromWords, isMapped } from '../../base/address.ts'
 
-/** Entries that are held; the one that would be forgotten first makes room. */
+/** Cache capacity. The entry closest to expiry is evicted first. */
 export const PATH_MTU_ENTRIES = 256
 /**
  * Smallest IPv4 path MTU that is accepted: a smaller claim is an attempt to make us send only headers. Packets on such
@@ -14,7 +14,7 @@ export const PATH_MTU_MIN4 = 552
 const WAYS = 4
 const SETS = PATH_MTU_ENTRIES / WAYS
 export const PATH_MTU_LIFETIME_S = 600
-/** RFC 1191 §7.1: where a router did not say, the next of these below the packet's size. */
+/** RFC 1191 §7.1: if a router reports no MTU, use the largest of these below the packet's size. */
 const PLATEAUS = [65_535, 32_000, 17_914, 8_166, 4_352, 2_002, 1_492, 1_006, 508, 296, 68] as const
 
 export function plateauBelow(size: number): number {
@@ -27,7 +27,7 @@ class Entry {
   w2 = 0
   w3 = 0
   mtu = 0
-  /** In seconds of the stack's clock; 0 if the entry is free. */
+  /** Expiry time in seconds on the stack's clock. 0 if the entry is free. */
   expiresAt = 0
 }
 
@@ -40,7 +40,7 @@ export class PathMtuCache {
     this.seed = seed
   }
 
-  /** @returns the entry's number, -1 if there is none that still holds */
+  /** @returns the entry's number, or -1 if there is no unexpired entry */
   find(w0: number, w1: number, w2: number, w3: number, nowSeconds: number): number {
     const start = this.start(w0, w1, w2, w3)
     for (let i = start; i < start + WAYS; i++) {
@@ -59,7 +59,7 @@ export class PathMtuCache {
     return this.entries[index]!.expiresAt
   }
 
-  /** @returns when the entry is forgotten, in seconds */
+  /** @returns the entry's expiry time, in seconds */
   set(w0: number, w1: number, w2: number, w3: number, mtu: number, nowSeconds: number): number {
     const start = this.start(w0, w1, w2, w3)
     let entry = this.entries[start]!

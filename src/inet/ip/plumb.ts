@@ -1,4 +1,4 @@
-/** IP as a stack begins it: the drivers known to the runtime, a control stream open, the loopback link below. */
+/** Sets up a stack's IP: registers the drivers, opens a control stream and links the loopback. */
 import type { Runtime } from '../../streams/runtime.ts'
 import { Stream } from '../../streams/stream.ts'
 import { createIp } from './control.ts'
@@ -10,7 +10,7 @@ export const LOOPBACK_ADDRESSES = ['127.0.0.1/8', '::1/128'] as const
 
 export interface PlumbedIp {
   readonly ip: Ip
-  /** The stream to link links below, and to close last. */
+  /** The control stream. Link all links below it, and close it last. */
   readonly control: Stream
   /** The link `lo`, already linked. */
   readonly loopback: Stream

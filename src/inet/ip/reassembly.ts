@@ -83,16 +83,16 @@ export const REASSEMBLY_COUNTERS = [
 export type ReassemblyCounter = (typeof REASSEMBLY_COUNTERS)[number]
 
 export interface ReassemblyLimits {
-  /** Memory that all fragments may pin, in bytes; beyond it the oldest datagrams go, until `bytesLow` is left. */
+  /** Memory that all fragments may pin, in bytes. Above it, the oldest datagrams are evicted down to `bytesLow`. */
   readonly bytesHigh: number
   readonly bytesLow: number
-  /** Memory that the fragments of one sender may pin; beyond it, its own oldest datagrams go. */
+  /** Memory that one sender's fragments may pin, in bytes. Above it, that sender's oldest datagrams are evicted. */
   readonly sourceBytes: number
-  /** Datagrams that may wait, refused ones included; one sender may have half of them. */
+  /** Maximum pending datagrams, including refused ones. One sender may use half. */
   readonly datagrams: number
-  /** Fragments of one datagram. */
+  /** Maximum fragments per datagram. */
   readonly fragments: number
-  /** How long a datagram may take, 30 to 60 seconds. RFC 1122 §3.3.2 wants a fixed value, RFC 8200 §4.5 has 60. */
+  /** Reassembly timeout, 30 to 60 seconds. RFC 1122 §3.3.2 requires a fixed value; RFC 8200 §4.5 specifies 60. */
   readonly timeout: Duration
 }
 
@@ -109,16 +109,16 @@ export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
   /** A secret number that becomes part of each key, in addition to the secret of V8's hash. */
   readonly seed?: number
-  /** A datagram took too long, and its first fragment is known: takes it, for an ICMP time exceeded with code 1. */
+  /** Called with the first fragment, owned, of a datagram that timed out, to send an ICMP time exceeded with code 1. */
   readonly onExpire: (first: Mblk) => void
   /**
-   * RFC 8200 §4.5 wants an ICMPv6 parameter problem for this fragment: takes it, with the code (0, or 3 for an incomplete
-   * header chain) and the pointer. Without it the fragment is freed.
+   * Called with a fragment, owned, that requires an ICMPv6 parameter problem (RFC 8200 §4.5). `code` is 0, or 3 for an
+   * incomplete header chain. If this callback is unset, the fragment is freed.
    */
   readonly onParameterProblem?: (fragment: Mblk, code: number, pointer: number) => void
 }
 
-/** Blocks that pin so many times what they hold are copied into smaller ones. */
+/** A fragment that pins more than this multiple of its size is copied into smaller blocks. */
 const WASTE_MAX = 2
 
 interface Sender {
@@ -159,7 +159,7 @@ export class Reassembly {
   private readonly options: ReassemblyOptions
   private pinned = 0
 
-  /** @throws StackError `ERR_BAD_CONFIG` for limits that cannot be */
+  /** @throws StackError `ERR_BAD_CONFIG` for invalid limits */
   constructor(options: ReassemblyOptions) {
     this.limits = { ...REASSEMBLY_LIMITS, ...options.limits }
     checkLimits(this.limits)
@@ -173,7 +173,7 @@ export class Reassembly {
     return this.pinned
   }
 
-  /** Datagrams that wait, those refused included. */
+  /** Number of pending datagrams, including refused ones. */
   get datagrams(): number {
     return this.waiting.size
   }
@@ -201,12 +201,12 @@ export class Reassembly {
     return datagram !== null && datagram.received === datagram.end ? this.assemble(datagram, family) : null
   }
 
-  /** When {@link expire} has something to do; null if nothing waits. */
+  /** The next deadline for {@link expire}. Null if no datagram is pending. */
   pollAt(): Instant | null {
     return oldestOf(this.waiting)?.expiresAt ?? null
   }
 
-  /** Gives up what took too long. */
+  /** Discards datagrams that have timed out. */
   expire(now: Instant): void {
     for (const datagram of this.waiting.values()) {
       if (datagram.expiresAt > now) return
@@ -311,7 +311,7 @@ export class Reassembly {
   ): Datagram | null {
     const piece = this.compact(mp, fields)
     if (piece === null) return null
-    // A fragment may come with a sum that the device was to finish; the datagram's is verified by the transport.
+    // Clear any checksum offload state. The transport verifies the checksum of the reassembled datagram.
     piece.offload = 0
     piece.csumStart = 0
     piece.csumOffset = 0
@@ -321,7 +321,7 @@ export class Reassembly {
     const pinned = pinnedBytes(data)
     if (pinned > this.limits.sourceBytes) return this.drop(data, 'fragment-memory')
     this.makeRoom(known?.sender ?? this.senders.get(this.salt + fields.sender), pinned, known === undefined)
-    // Making room may have cost the datagram itself.
+    // Making room may have evicted this very datagram.
     if (known?.pieces.length === 0) return this.drop(data, 'fragment-memory')
     const datagram = known ?? this.add(fields, now)
     datagram.pieces.splice(positionOf(datagram.pieces, fields.start), 0, { mp: data, fields })
@@ -376,7 +376,7 @@ export class Reassembly {
     const { pieces, end } = datagram
     const codepoint = combineCodepoints(datagram.codepoints)
     if (codepoint === ECN_CONFLICT) return this.fail(datagram, 'fragment-ecn')
-    // Only now the header that counts, the first fragment's, is surely known.
+    // Only now is the first fragment's header, which determines the total length, certain to be known.
     const first = pieces[0]!.fields
     const ahead = family === 4 ? first.headerBytes : first.fragmentHeaderAt - IPV6_HEADER_SIZE
     if (ahead + end > PACKET_BYTES_MAX) return this.fail(datagram, 'fragment-too-long')
@@ -402,7 +402,7 @@ export class Reassembly {
     return null
   }
 
-  /** RFC 6946: an atomic fragment is a whole datagram; only its fragment header goes. */
+  /** RFC 6946: an atomic fragment is a whole datagram, so just remove its fragment header. */
   private atomic(mp: Mblk, fields: FragmentFields): Mblk | null {
     const head = unshare(mp)
     this.counters[head === null ? 'fragment-no-buffers' : 'fragments-atomic']++

@@ -28,7 +28,7 @@ export function reject(ip: Ip, mp: Mblk): void {
   mp.cont = null
   freeb(mp)
   data.rptr -= headerBytes
-  // The pointer of this one is the place of the next header field.
+  // For this error, the pointer is the offset of the Next Header field.
   sendIcmpError(ip, data, error, error === ERROR_NEXT_HEADER ? 6 : 0, zone)
 }
 
@@ -50,7 +50,7 @@ function headerIsThere(words: Int32Array, at: number, data: Mblk, headerBytes: n
     )
   }
   for (let i = 0; i < 4; i++) {
-    // Only the control block knows the zones.
+    // Skip the zone word: zones are only in the control block.
     if (i === 1 && (words[at + REMOTE] === LINK_LOCAL_WORD || words[at + LOCAL] === LINK_LOCAL_WORD)) continue
     if (ipv6SourceWord(bytes, start, i) !== words[at + REMOTE + i]) return false
     if (ipv6DestinationWord(bytes, start, i) !== words[at + LOCAL + i]) return false

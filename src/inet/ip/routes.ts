@@ -1,4 +1,6 @@
-/** Which interface a destination is reached by: longest prefix, then lowest metric, then the older route. Dead gateways come last. */
+/**
+ * The routing table. Picks the longest prefix, then the lowest metric, then the oldest route. Dead gateways come last.
+ */
 
 import {
   type Family,
@@ -16,12 +18,12 @@ import { HOPS_MAX } from '../../transport/next-hops.ts'
 import { Gateways } from './gateways.ts'
 import type { IpInterface } from './interfaces.ts'
 
-/** Routes of one stack. */
+/** Maximum routes per stack. */
 export const ROUTES_MAX = 1_024
 export const METRIC_MAX = 1_000_000
 
 export interface IpRoute {
-  /** Host bits are clear. */
+  /** Destination prefix, with host bits cleared. */
   readonly prefix: Prefix
   readonly interface: IpInterface
   /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
@@ -35,7 +37,10 @@ export interface IpRoute {
 export interface PlacedRoute extends IpRoute {
   /** Number of its gateway in {@link RouteTable.gateways}; 0 if the destination is on the link. */
   readonly nextHop: number
-  /** 0 while its gateway counts as alive. Otherwise a number that is larger for later failures. */
+  /**
+   * 0 while the gateway is considered alive. Otherwise the failure's sequence number, which is larger for later
+   * failures.
+   */
   failure: number
 }
 
@@ -44,7 +49,9 @@ export class RouteTable {
   /** Backends of a balancer are next hops, too. */
   readonly gateways = new Gateways(ROUTES_MAX + HOPS_MAX)
 
-  /** Results of {@link hasFallback} by gateway: 1, -1, or 0 if it was not asked since the routes changed. */
+  /**
+   * Cached results of {@link hasFallback} by gateway: 1 for yes, -1 for no, 0 if not computed since the routes changed.
+   */
   private readonly fallbacks = new Int8Array(ROUTES_MAX + HOPS_MAX + 1)
   private failures = 0
 
@@ -52,7 +59,7 @@ export class RouteTable {
     return this.list
   }
 
-  /** @throws StackError `ERR_ALREADY` if there is one to the same prefix by the same interface and gateway with that metric */
+  /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
   add(route: IpRoute): void {
     const prefix = network(route.prefix)
     if (this.list.some(each => isSame(each, { ...route, prefix }))) {
@@ -67,7 +74,7 @@ export class RouteTable {
     this.list.splice(before < 0 ? this.list.length : before, 0, added)
   }
 
-  /** Removes all that `matches` names. @returns how many */
+  /** Removes all routes for which `matches` is true. @returns the number removed */
   remove(matches: (route: IpRoute) => boolean): number {
     const removed = this.list.filter(matches)
     this.list = this.list.filter(route => !removed.includes(route))
@@ -87,7 +94,7 @@ export class RouteTable {
     return list.some(route => route.nextHop === nextHop && list.some(other => canReplace(other, route)))
   }
 
-  /** A gateway does not answer. @returns false if that changes nothing, since no route could replace its own */
+  /** Marks an unresponsive gateway as dead. @returns false if nothing changed, because its routes have no fallback */
   markDead(link: IpInterface, nextHop: number): boolean {
     const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.through(link, nextHop) : []
     for (const route of routes) route.failure = ++this.failures
@@ -107,8 +114,8 @@ export class RouteTable {
   }
 
   /**
-   * The best route whose interface is up. If all gateways are dead, they take turns (RFC 4861 §6.3.6).
-   * @param only - consider routes by this interface alone; null for any
+   * Finds the best route whose interface is up. If all gateways are dead, picks them round-robin (RFC 4861 §6.3.6).
+   * @param only - consider only routes through this interface; null for any
    */
   find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
     let dead: PlacedRoute | null = null
@@ -127,8 +134,8 @@ export class RouteTable {
 }
 
 /**
- * Another way to the same prefix. A route that an IPv6 router advertised may also give way to a shorter prefix
- * (RFC 4191 §3.2); any other may not, since its packets could reach a network that they are not meant for.
+ * Whether `other` can replace `route`. It must have the same prefix, or packets could reach a network that they are not
+ * meant for. Only a route advertised by an IPv6 router may fall back to a shorter prefix (RFC 4191 §3.2).
  */
 function canReplace(other: PlacedRoute, route: PlacedRoute): boolean {
   if (other.nextHop === route.nextHop && other.interface === route.interface) return false
@@ -162,7 +169,7 @@ function isSame(a: IpRoute, b: IpRoute): boolean {
   )
 }
 
-/** A route for people. */
+/** Describes a route for display. */
 export function describeRoute(route: PlacedRoute): Record<string, unknown> {
   return {
     prefix: formatPrefix(route.prefix),

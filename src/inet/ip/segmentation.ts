@@ -1,6 +1,6 @@
 /**
- * Cutting a super-packet into packets that fit the path, where the link cannot: what the kernel calls GSO. The payload is
- * not copied: each packet is a copy of the headers in front of views of the payload.
+ * Software segmentation (GSO): splits a super-packet to fit the path when the link cannot. The payload is not copied:
+ * each packet is a copy of the headers followed by views of the payload.
  */
 
 import { putU16 } from '../../base/bytes.ts'
@@ -15,11 +15,11 @@ import { addressSum6, setIpv6PayloadLength } from '../wire/ipv6.ts'
 import { segmentHeaderBytes } from './checksum-offload.ts'
 
 /**
- * Cuts a super-packet. Each packet still has its checksum to be finished.
+ * Splits a super-packet. The resulting packets' checksums are still unfinished.
  * @param mp - consumed; a super-packet whose checksum field holds the pseudo-header's sum
- * @param size - bytes of the packet
- * @param emit - takes each packet, owned, with its size
- * @returns how many went out; fewer than there should be when blocks are short
+ * @param size - packet size in bytes
+ * @param emit - receives each packet, owned, with its size
+ * @returns the number of packets emitted, which is too low if blocks ran out
  */
 export function segment(
   mp: Mblk,
@@ -48,8 +48,8 @@ export function segment(
 }
 
 /**
- * Makes the super-packet's IP header and checksum those of one packet.
- * @param number - which packet it is, from 0 on
+ * Adjusts a copy of the super-packet's IP header and checksum for one segment.
+ * @param number - index of the segment, from 0
  * @param length - bytes of transport header and payload
  */
 function adapt(header: UniqueMblk, family: number, number: number, length: number): void {

@@ -1,8 +1,7 @@
 /**
- * Which of our addresses a packet gets as its source, by these rules of RFC 6724 §5: 1 (same address), 2 (scope),
- * 5 (outgoing interface), 5.5 (prefix of the next hop), 6 (label), 8 (longest matching prefix). The same rules serve
- * IPv4. Ties keep the order of configuration. Nothing is allocated: a flood from forged addresses causes a choice for
- * each packet.
+ * Source address selection by RFC 6724 §5, rules 1 (same address), 2 (scope), 5 (outgoing interface), 5.5 (prefix of
+ * the next hop), 6 (label) and 8 (longest matching prefix). IPv4 uses the same rules. Ties go by configuration order.
+ * It does not allocate, because a flood from forged addresses triggers a selection per packet.
  */
 import {
   type AddressWords,
@@ -26,7 +25,7 @@ function scopeOf(family: Family, words: AddressWords): number {
     return isLinkLocalV4(words[3]) ? SCOPE_LINK : SCOPE_GLOBAL
   }
   if (isLoopbackV6(words[0], words[1], words[2], words[3])) return SCOPE_HOST
-  // RFC 4291 §2.7: a group says its scope, in these numbers.
+  // RFC 4291 §2.7: a multicast address encodes its scope with the same numbers.
   if (isMulticastV6(words[0])) return (words[0] >>> 16) & 0x0f
   return isLinkLocalV6(words[0]) ? SCOPE_LINK : SCOPE_GLOBAL
 }
@@ -58,9 +57,9 @@ function commonPrefix(source: OwnAddress, destination: AddressWords): number {
 
 /**
  * @param candidates - all addresses of the stack
- * @param out - the interface that the packet leaves by
+ * @param out - the outgoing interface
  * @param nextHop - number of the route's gateway; 0 or less for none
- * @returns null if there is none of the family that may be used
+ * @returns null if no address of that family is usable
  */
 export function selectSource(
   candidates: readonly OwnAddress[],
@@ -73,7 +72,7 @@ export function selectSource(
   for (const candidate of candidates) {
     const { address } = candidate.prefix
     if (address.family !== family || candidate.role !== 'own') continue
-    // An address of the host's own scope never leaves it, and a link's own never another link.
+    // A host-scoped address is usable only on the loopback, and a link-scoped one only on its own link.
     const scope = scopeOf(family, address.words)
     if (scope === SCOPE_HOST && !out.loopback) continue
     if (scope === SCOPE_LINK && candidate.interface !== out && !out.loopback) continue
@@ -96,26 +95,26 @@ function isBetter(
 ): boolean {
   const of = a.prefix.address.words
   const other = b.prefix.address.words
-  // Rule 1
+  // Rule 1: prefer the same address.
   if (isSame(of, destination)) return true
   if (isSame(other, destination)) return false
-  // Rule 2
+  // Rule 2: prefer the appropriate scope.
   const scopeA = scopeOf(family, of)
   const scopeB = scopeOf(family, other)
   const wanted = scopeOf(family, destination)
   if (scopeA < scopeB) return scopeA >= wanted
   if (scopeB < scopeA) return scopeB < wanted
-  // Rule 5
+  // Rule 5: prefer the outgoing interface.
   if ((a.interface === out) !== (b.interface === out)) return a.interface === out
-  // Rule 5.5: another router may have no way back to that prefix (RFC 8028).
+  // Rule 5.5: prefer a prefix that the next hop advertised. Another router may have no route back to it (RFC 8028).
   if (family === 6 && nextHop > 0 && out.keeper !== null) {
     const isAdvertised = out.keeper.isAdvertisedBy(of, nextHop)
     if (isAdvertised !== out.keeper.isAdvertisedBy(other, nextHop)) return isAdvertised
   }
-  // Rule 6
+  // Rule 6: prefer a matching label.
   const label = labelOf(family, destination)
   const fits = labelOf(family, of) === label
   if (fits !== (labelOf(family, other) === label)) return fits
-  // Rule 8
+  // Rule 8: prefer the longest matching prefix.
   return commonPrefix(a, destination) > commonPrefix(b, destination)
 }

@@ -20,7 +20,7 @@ import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { segment } from './segmentation.ts'
 
-/** The capability that a super-packet asks of its link. */
+/** The link capability that a super-packet requires. */
 function gsoCapability(gso: number): number {
   return gso === OFFLOAD_GSO_UDP
     ? LINK_USO
@@ -32,8 +32,9 @@ function gsoCapability(gso: number): number {
 }
 
 /**
- * Bytes of the largest packet on the wire when this one leaves.
- * @param mp - borrowed; @param headerBytes - in front of the transport
+ * Size in bytes of the largest packet that this message puts on the wire.
+ * @param mp - borrowed
+ * @param headerBytes - offset of the transport header
  */
 export function largestPacket(mp: Mblk, headerBytes: number, size: number): number {
   if ((mp.offload & OFFLOAD_GSO) === 0) return size
@@ -125,12 +126,12 @@ function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, family: number, si
   if (segment(mp, family, size, ip.emitPiece) === 0) ip.counters['no-buffers']++
 }
 
-/** Takes the pieces that `fragment` and `segment` make. @param mp - consumed; @param size - 0 for a fragment */
+/** Sends one piece produced by `fragment` or `segment`. @param mp - consumed; @param size - 0 for a fragment */
 export function emitPiece(ip: Ip, mp: Mblk, size: number): void {
   const out = ip.pieceOut!
   const finished = size === 0 ? mp : finishFor(ip, out, mp, size, false)
   if (finished === null) return
   sendOut(ip, out, finished)
-  // A link that sends at once may have come back here meanwhile.
+  // Restore `pieceOut`: a synchronous link may have re-entered this code and changed it.
   ip.pieceOut = out
 }

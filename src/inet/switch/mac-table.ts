@@ -1,6 +1,6 @@
-/** Which port of a switch leads to a hardware address: IEEE 802.1D §7.8 and §7.9. A core without I/O. */
+/** A switch's table from MAC address to port: IEEE 802.1D §7.8 and §7.9. A core without I/O. */
 
-/** Addresses that the table holds. While it is full, frames for further ones go to all ports. */
+/** Table capacity. While the table is full, frames for unlearnt addresses are flooded to all ports. */
 export const MAC_TABLE_SIZE = 8_192
 /** Time after which an idle address is forgotten, in µs. */
 const AGE_US = 300_000_000
@@ -13,16 +13,16 @@ export class MacTable {
   private readonly next = new Int32Array(MAC_TABLE_SIZE + 1)
   private readonly high = new Int32Array(MAC_TABLE_SIZE + 1)
   private readonly low = new Int32Array(MAC_TABLE_SIZE + 1)
-  /** Numbers from 1 on; 0 in a free entry. */
+  /** Port number of each entry, from 1. 0 marks a free entry. */
   private readonly ports = new Int32Array(MAC_TABLE_SIZE + 1)
-  /** When each address last sent a frame. Place 0 has the earliest time of the next sweep. */
+  /** When each address last sent a frame. Index 0 holds the earliest time of the next sweep. */
   private readonly heard = new Float64Array(MAC_TABLE_SIZE + 1)
   /** First of the free entries. */
   private free = 0
   private readonly recent: Float64Array
   private readonly seed: number
 
-  /** @param recent - its first number is the time: for each frame, a number that is passed on would be allocated */
+  /** @param recent - holds the current time at index 0; passing the time as an argument would allocate per frame */
   constructor(recent: Float64Array, seed: number) {
     this.recent = recent
     this.seed = seed
@@ -45,7 +45,9 @@ export class MacTable {
     return this.recent[0]! - this.heard[entry]! < AGE_US
   }
 
-  /** A frame has come from an address by a port. @returns false if the table is full; no known address makes room */
+  /**
+   * Records that an address was seen on a port. @returns false if the table is full; known addresses are never evicted
+   */
   learn(high: number, low: number, port: number): boolean {
     const entry = this.entryOf(high, low) || this.add(high, low)
     if (entry === 0) return false
@@ -80,7 +82,7 @@ export class MacTable {
     return this.isFresh(entry) ? this.ports[entry]! : 0
   }
 
-  /** Removes the addresses behind a port, and all that have aged. @param port - 0 for none */
+  /** Removes a port's addresses and all expired ones. @param port - 0 to remove only expired addresses */
   forget(port: number): void {
     this.buckets.fill(0)
     this.free = 0
@@ -94,7 +96,7 @@ export class MacTable {
     }
   }
 
-  /** Addresses behind a port. */
+  /** Number of addresses learnt on a port. */
   count(port: number): number {
     let count = 0
     for (let entry = 1; entry <= MAC_TABLE_SIZE; entry++)

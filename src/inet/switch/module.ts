@@ -1,6 +1,6 @@
 /**
- * The multiplexor "switch": links that carry Ethernet frames below it, and each frame goes on to the port behind which its receiver is
- * (IEEE 802.1D §7). There is no spanning tree: what goes round in a loop of switches is limited by {@link FLOODS_PER_SECOND}.
+ * The "switch" multiplexor forwards each Ethernet frame to the port where its destination was learnt (IEEE 802.1D §7).
+ * There is no spanning tree: {@link FLOODS_PER_SECOND} limits the traffic in a loop of switches.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -29,13 +29,13 @@ import { destinationHigh, destinationLow, sourceHigh, sourceLow } from '../wire/
 import { MacTable } from './mac-table.ts'
 import { Port, sendFrame } from './port.ts'
 
-/** Ports of one switch. */
+/** Maximum ports per switch. */
 export const PORTS_MAX = 256
-/** Frames that a switch sends to all ports in a second; more of them mean that they go round in a loop. */
+/** Maximum frames flooded per second. A higher rate indicates a loop. */
 export const FLOODS_PER_SECOND = 10_000
 const SECOND = 1_000_000
 const REPORT_AGAIN = 60 * SECOND
-/** IEEE 802.1D §7.12.6: 01:80:c2:00:00:00 to 0f are for the next switch alone. */
+/** IEEE 802.1D §7.12.6: frames to 01:80:c2:00:00:00 through 0f are never forwarded. */
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
 
@@ -58,7 +58,7 @@ export class Switch {
   readonly runtime: Runtime
   readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
   readonly table: MacTable
-  /** By number, from 1 on. */
+  /** Ports by number, starting at 1. */
   readonly ports: (Port | null)[] = [null]
   /** Floods in the second that began at `times[0]`; `times[1]` is when too many were last reported. */
   private floods = 0
@@ -89,7 +89,7 @@ export class Switch {
     return false
   }
 
-  /** For people. */
+  /** Describes the switch for display. */
   describe(): Record<string, unknown> {
     const ports = this.ports.flatMap(port => (port === null ? [] : [port]))
     return {
@@ -124,7 +124,7 @@ function upperPut(q: Queue<Switch>, mp: Mblk): void {
   else freemsg(mp)
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(q: Queue<Switch>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {
@@ -205,7 +205,7 @@ function drop(state: Switch, mp: Mblk, reason: (typeof COUNTERS)[number]): void 
   freemsg(mp)
 }
 
-/** @param mp - consumed: a frame that came by `from` */
+/** @param mp - consumed: a frame received on `from` */
 function frameInput(state: Switch, from: Port, mp: Mblk): void {
   const { counters, table } = state
   counters['frames-in']++
@@ -248,7 +248,7 @@ function send(state: Switch, to: Port, mp: Mblk): void {
   else state.counters[fault]++
 }
 
-/** To all ports but the one that it came by: views of the same bytes. */
+/** Sends a frame to all ports except the incoming one, as views of the same bytes. */
 function flood(state: Switch, from: Port, mp: Mblk): void {
   if (!state.mayFlood()) return drop(state, mp, 'flood-limited')
   const { counters, ports } = state

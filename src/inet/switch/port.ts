@@ -1,4 +1,4 @@
-/** A frame on its way out of a port: what the port's link cannot do with it is done here. */
+/** Sends frames out of a switch port, doing in software the offloads that the port's link lacks. */
 import { tagBytes } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
@@ -27,7 +27,7 @@ import {
 
 export class Port {
   readonly name: string
-  /** From 1 on. */
+  /** Port number, starting at 1. */
   readonly number: number
   readonly out: AnyQueue
   up = false
@@ -47,7 +47,7 @@ export class Port {
 
 export type PortDrop = 'port-full' | 'port-mtu' | 'no-buffers'
 
-/** Bits of a link that can send the message as it is. */
+/** The `LINK_*` capabilities needed to send the message unchanged. */
 function needed({ offload }: Mblk): number {
   const gso = offload & OFFLOAD_GSO
   const cut =
@@ -66,7 +66,7 @@ export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
     return 'port-full'
   }
   const size = messageBytes(mp)
-  // A super-segment's parts have at least these headers.
+  // Each part of a super-segment has at least 28 bytes of headers.
   const largest = mp.gsoSize === 0 ? size - ETHERNET_HEADER_SIZE : mp.gsoSize + 28
   if (largest > port.mtu && largest - tagBytes(mp.bytes, mp.rptr, mp.wptr) > port.mtu) {
     freemsg(mp)

@@ -10,7 +10,7 @@ import { clearTimer, setTimer } from './tables/deadlines.ts'
 import { T_KEEP, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
 
-/** Changes settings of a live connection. @throws StackError `ERR_BAD_ARGUMENT`; nothing has changed then */
+/** Changes settings of a live connection. @throws StackError `ERR_BAD_ARGUMENT`, leaving the settings unchanged */
 export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown): void {
   const before = tcb.settings
   const settings = transport.share(readConnectionSettings(given, before))
@@ -18,12 +18,12 @@ export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown
   if (tcb.state === CLOSED) return
   const { tcp } = transport
   transport.touch()
-  // tcp(7): an explicit flush, also where it was set before.
+  // tcp(7): setting TCP_NODELAY flushes pending output, even if it was already set.
   if ((given as Partial<ConnectionSettings>).noDelay === true) uncorkOnce(tcp, tcb)
   if (settings === before) return
   if (settings.receiveBytes !== 0) tcb.rcvBuf = settings.receiveBytes
   if (settings.sendBytes !== 0) tcb.sndBuf = settings.sendBytes
-  // There may be room now for what was refused.
+  // A blocked writer may have room now.
   if (settings.sendBytes !== before.sendBytes) transport.writable(tcb)
   if (isSynchronized(tcb.state)) {
     if (settings.maxSegment !== before.maxSegment) updateSendMss(tcp, tcb)
@@ -35,7 +35,7 @@ export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown
   tcp.schedule(tcb)
 }
 
-/** A timer may run that waits for an acknowledgment longer than the program does now. */
+/** Shortens a running timer that would outlast the new user timeout. */
 function userTimeoutChanged(tcp: Tcp, tcb: Tcb): void {
   const bit = tcb.timers & (T_RETRANSMIT | T_LOSS | T_PERSIST)
   if (bit === 0) return

@@ -1,4 +1,7 @@
-/** Every counter of TCP: what passed, and why something did not. Names that MIB-2 (RFC 4022) and Linux's netstat have are theirs in our spelling. */
+/**
+ * All TCP counters: traffic and drop reasons. Names follow MIB-2 (RFC 4022) and Linux's netstat where possible, in our
+ * spelling.
+ */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 export const TCP_COUNTERS = [
@@ -89,7 +92,7 @@ export const TCP_COUNTERS = [
   'window-probes-out',
   'keep-alives-out',
   'link-blocked',
-  // Ends
+  // Closing
   'time-wait-entered',
   'time-wait-recycled',
   'time-wait-evicted',

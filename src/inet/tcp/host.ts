@@ -16,18 +16,18 @@ export interface TcpHost {
    * @param mp - consumed
    */
   transmit(mp: Mblk): void
-  /** Whether the way down has room. If not, {@link Tcp.resume} is to be called when it has. */
+  /** Whether the link can accept more segments. If not, the host must call {@link Tcp.resume} when it can. */
   hasRoom(): boolean
-  /** The core has work for {@link Tcp.flush}: call it once, after the programs had their turn. */
+  /** Requests one call to {@link Tcp.flush}, after the programs have run. */
   wantsFlush(): void
-  /** The earliest deadline may have moved forward: see {@link Tcp.pollAt}. */
+  /** The next deadline may now be earlier; see {@link Tcp.pollAt}. */
   timerMoved(): void
 
-  /** In-order data, or the end of it, waits: take it with `takeData`. May call `takeData`. */
+  /** In-order data or EOF is available from `takeData`, which this callback may call. */
   readable(tcb: Tcb): void
-  /** After `F_WANTS_ROOM`: there is room to send more. */
+  /** There is room to send again, after `F_WANTS_ROOM` was set. */
   writable(tcb: Tcb): void
-  /** An active opening succeeded. */
+  /** An active open succeeded. */
   connected(tcb: Tcb): void
   /**
    * The connection has ended: no event follows, and the core forgets it. Not called for orphans or for connections that
@@ -44,12 +44,12 @@ export interface TcpHost {
   urgent(tcb: Tcb): void
   /** A connection waits in `listener`'s accept queue. */
   acceptable(listener: Listener): void
-  /** Bytes that were taken with `takeData` and that the program has not had yet: they still count against the window. */
+  /** Bytes taken with `takeData` that the program has not read yet. They still count against the window. */
   unread(tcb: Tcb): number
-  /** Memory that these bytes hold, of what was taken with `takeUp`: it counts against the budget. */
+  /** Memory held by unread data that was taken with `takeUp`. It counts against the budget. */
   unreadHeld(tcb: Tcb): number
 
   readonly paths: Paths
-  /** Something worth telling a person, once. Not for the data path. */
+  /** Logs an event for the operator. Not for use on the data path. */
   event(level: 'info' | 'warn', name: string, text: string): void
 }

@@ -18,19 +18,20 @@ export const SHORT = 75
 export const SPENT = 100
 const OVERDRAWN = 112.5
 
-/** Per cent in use of TCP's budget, or of the blocks that all of the stack shares if these are nearer to their end. */
+/** Memory use in per cent: of TCP's budget or of the stack's shared blocks, whichever is higher. */
 export function memoryInUse({ memoryUsed, settings, arena }: Tcp): number {
   // The last eighth of the blocks is for devices and protocols, see `Arena.spares`.
   return Math.max((100 * memoryUsed) / settings.memoryBytes, (8 * arena.fullness) / 7) | 0
 }
 
-/** A segment's worth of a peer that has not shown yet how large its segments are. */
+/** Assumed segment size in bytes until the peer's real size is known. */
 export const SEGMENT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 export const segmentBytes = (tcb: Tcb): number => Math.max(tcb.rcvMss, SEGMENT_BYTES)
 
 /**
- * The blocks for a segment when memory is {@link SPENT}: the smallest, which devices do not need, as long as there are some.
- * @returns their size; 0 if nothing is taken
+ * Picks the block size for a segment when memory is {@link SPENT}. Prefers the smallest blocks, which devices do not
+ * need.
+ * @returns the block size, or 0 if no segment can be accepted
  */
 export function lastBlocks({ arena, memoryUsed, settings }: Tcp): number {
   if (100 * memoryUsed >= OVERDRAWN * settings.memoryBytes) return 0

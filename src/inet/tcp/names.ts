@@ -1,4 +1,4 @@
-/** The ends of connections and listeners by their names. */
+/** Socket names (address and port) of connections and listeners. */
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { ACCEPT_ANY, ACCEPT_NONE, type Listener } from './open/listener.ts'
 import type { Tcb } from './tcb.ts'
@@ -11,7 +11,7 @@ export function remoteName(tcb: Tcb): SocketName {
   return socketNameOf(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3, tcb.remotePort)
 }
 
-/** Any address of IPv6 where both families are taken. */
+/** A listener's name. A dual-stack listener is shown with the IPv6 wildcard address. */
 export function listenerName(l: Listener): SocketName {
   const exact = l.accept4 !== ACCEPT_ANY && l.accept6 !== ACCEPT_ANY
   const family = exact ? (l.accept4 === ACCEPT_NONE ? 6 : 4) : l.accept6 === ACCEPT_ANY ? 6 : 4

@@ -23,23 +23,26 @@ const SACK_PERMITTED_BYTES = 2
 const TIMESTAMPS_BYTES = 10
 const SACK_BLOCK_BYTES = 8
 
-/** Bytes of options that a header has room for. */
+/** Maximum size of the options in a header, in bytes. */
 export const OPTIONS_MAX = 40
 /** Bytes that {@link writeOptions} needs for timestamps: two NOPs and the option. */
 export const TIMESTAMPS_ALIGNED_BYTES = 12
-/** Smallest MSS that is believed by default, as in Linux: below it a peer would make us send headers (CVE-2019-11479). */
+/**
+ * Default lower bound on the peer's MSS, as in Linux. A smaller one would make us send mostly headers (CVE-2019-11479).
+ */
 export const MSS_FLOOR = 48
-/** RFC 7323 §2.3. */
+/** Maximum window scale shift (RFC 7323 §2.3). */
 export const WINDOW_SCALE_MAX = 14
 
 /** NOP, NOP, timestamps, 10: the usual layout on every segment. */
 const TIMESTAMPS_WORD = (NOP << 24) | (NOP << 16) | (TIMESTAMPS << 8) | TIMESTAMPS_BYTES
 
 /**
- * Sets all option fields of `seg`, whose `control` is set. MSS, window scale and SACK-permitted count on a SYN only, SACK blocks
- * elsewhere only; of two options of a kind, the first counts.
- * @param start - first byte of the options; @param end - one past the last
- * @param mssMin - a smaller MSS counts as this one
+ * Parses the options into `seg`, whose `control` must be set. MSS, window scale and SACK-permitted apply only to a SYN,
+ * SACK blocks only to other segments. If an option repeats, the first wins.
+ * @param start - first byte of the options
+ * @param end - one past the last byte
+ * @param mssMin - a smaller MSS is raised to this value
  */
 export function readOptions(
   counters: TcpCounters,
@@ -83,7 +86,7 @@ function readOthers(
       at++
       continue
     }
-    // MUST-6, MUST-7: an option of an unknown kind is skipped by its length; one of a wrong length ends the options.
+    // MUST-6, MUST-7: skip an unknown option by its length, and stop at an invalid length.
     const size = at + 1 < end ? bytes[at + 1]! : 0
     if (size < 2 || at + size > end) {
       counters['option-malformed']++
@@ -94,7 +97,7 @@ function readOthers(
   }
 }
 
-/** @returns false if the option has a length that it cannot have */
+/** @returns false if the option's length is invalid for its kind */
 function readOption(
   counters: TcpCounters,
   seg: Segment,
@@ -151,7 +154,7 @@ function clampScale(counters: TcpCounters, shift: number): number {
 
 /**
  * Writes the options of a SYN.
- * @param windowScale - -1: none
+ * @param windowScale - -1 to omit the option
  * @returns bytes written, a multiple of 4, at most 20
  */
 export function writeSynOptions(
@@ -171,7 +174,7 @@ export function writeSynOptions(
   if (sackPermitted || timestamps) {
     bytes[to] = sackPermitted ? SACK_PERMITTED : NOP
     bytes[to + 1] = sackPermitted ? SACK_PERMITTED_BYTES : NOP
-    // Without timestamps two NOPs fill the word, in front as Linux has them.
+    // Without timestamps, pad the word with two leading NOPs, as Linux does.
     if (!timestamps) {
       bytes[to] = bytes[to + 1] = NOP
       bytes[to + 2] = SACK_PERMITTED
@@ -196,8 +199,9 @@ export function writeSynOptions(
 }
 
 /**
- * Writes the options of any other segment.
- * @param sack - left and right edges in turn; @param sackCount - blocks; those that find no room are left out
+ * Writes the options of a non-SYN segment.
+ * @param sack - pairs of left and right edges
+ * @param sackCount - number of blocks; those that do not fit are omitted
  * @returns bytes written, a multiple of 4, at most {@link OPTIONS_MAX}
  */
 export function writeOptions(

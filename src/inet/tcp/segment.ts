@@ -1,4 +1,4 @@
-/** A received segment, read once: one record serves all, since none is kept. */
+/** A parsed received segment. One instance is reused for all segments. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 
 /** SACK blocks that fit an option (RFC 2018 §3). */
@@ -15,7 +15,7 @@ export class Segment {
   ack = 0
   /** SYN, FIN, ACK … of `wire/tcp.ts`. */
   control = 0
-  /** As it came, not scaled. */
+  /** The window field as received, not scaled. */
   window = 0
   urgent = 0
   /** Payload bytes. */
@@ -25,22 +25,22 @@ export class Segment {
    * segment.
    */
   data: Mblk | null = null
-  /** Payload bytes of each packet that a received super-segment stands for; 0 if it is one packet. */
+  /** Payload bytes per packet of a received super-segment. 0 for an ordinary segment. */
   gsoSize = 0
   /** The two ECN bits of the IP header (RFC 3168 §5). */
   ecn = 0
 
   // ---- options; see options.ts
-  /** 0: absent. */
+  /** The MSS option, or 0 if absent. */
   mss = 0
-  /** -1: absent. */
+  /** The window scale option, or -1 if absent. */
   windowScale = -1
   sackPermitted = false
   hasTimestamps = false
   tsValue = 0
   tsEcho = 0
   sackCount = 0
-  /** Left and right edge of each block in turn. */
+  /** SACK blocks as pairs of left and right edges. */
   readonly sack = new Int32Array(2 * SACK_BLOCKS_MAX)
 }
 

@@ -16,7 +16,7 @@ export const F_TIMESTAMPS = 1 << 0
 export const F_SACK = 1 << 1
 export const F_WINDOW_SCALE = 1 << 2
 export const F_ECN = 1 << 3
-/** The user shut down its direction: a FIN follows what is queued. */
+/** The program shut down its sending side. A FIN follows the queued data. */
 export const F_FIN_QUEUED = 1 << 4
 /** The FIN has been sent; its sequence number is `sndNxt - 1`. */
 export const F_FIN_SENT = 1 << 5
@@ -24,29 +24,29 @@ export const F_FIN_SENT = 1 << 5
 export const F_FIN_RECEIVED = 1 << 6
 /** The user was notified that the peer's data ended. */
 export const F_EOF_REPORTED = 1 << 7
-/** An acknowledgment has to leave at the next flush, alone if need be. */
+/** An ACK must be sent at the next flush, as a pure ACK if necessary. */
 export const F_ACK_NOW = 1 << 8
-/** One may wait for the timer `delackAt`. */
+/** An ACK is pending and may be delayed until `delackAt`. */
 export const F_ACK_DELAYED = 1 << 9
-/** On the list of connections that the next flush looks at. */
+/** The connection is scheduled for the next flush. */
 export const F_DIRTY = 1 << 10
-/** RFC 3168 §6.1.3: every segment says ECE until the sender says CWR. */
+/** RFC 3168 §6.1.3: set ECE on every segment until the peer sends CWR. */
 export const F_ECE_OUT = 1 << 11
-/** RFC 3168 §6.1.2: the next new data says CWR. */
+/** RFC 3168 §6.1.2: set CWR on the next new data. */
 export const F_CWR_OUT = 1 << 12
-/** No user holds it any more (closed by its program): what is left is TCP's own business. */
+/** The program has closed the connection, and TCP finishes it on its own. */
 export const F_ORPHAN = 1 << 13
 /** The connection came from a listener and has not been accepted yet. */
 export const F_UNACCEPTED = 1 << 14
-/** `sndUna` was advanced by nothing since the SYN was sent again: no RTT sample from it (Karn). */
+/** Our SYN was retransmitted, so its ACK gives no RTT sample (Karn). */
 export const F_SYN_RETRANSMITTED = 1 << 15
 /** Output waits for room on the link. */
 export const F_LINK_BLOCKED = 1 << 16
-/** Nothing may be sent before more room than a sliver was announced (silly window, RFC 9293 §3.8.6.2.1). */
+/** Sending is blocked until the peer advertises a large enough window (silly window avoidance, RFC 9293 §3.8.6.2.1). */
 export const F_WINDOW_LIMITED = 1 << 17
-/** The last output was held back by the program, not by a window: the congestion window does not grow (RFC 7661). */
+/** The last output was limited by the program, not by a window, so the congestion window must not grow (RFC 7661). */
 export const F_APP_LIMITED = 1 << 18
-/** Its program closed it with data unread: a reset says so once all that was written is acknowledged (`close.ts`). */
+/** The program closed with unread data. Send a reset once all written data is acknowledged (`close.ts`). */
 export const F_RESET_LAST = 1 << 19
 /** Urgent data: `rcvUp` / `sndUp` of intake and flight are valid (RFC 6093). */
 export const F_URGENT_IN = 1 << 20
@@ -57,24 +57,24 @@ export const F_WANTS_ROOM = 1 << 22
 export const F_PUSH = 1 << 23
 /** The path was seen to reorder (RFC 8985 §6.2 step 4). */
 export const F_REORDERING = 1 << 24
-/** Counted among those with a window of zero of its peer's address (`zero-window.ts`). */
+/** The connection is counted among the zero-window connections of its peer's address (`zero-window.ts`). */
 export const F_ZERO_WINDOW = 1 << 25
 /** The path silently dropped packets of the size that IP knows: larger ones are tried one at a time (RFC 8899 §4.3). */
 export const F_BLACK_HOLE = 1 << 26
-/** The program knows that data is sent again and again (`trouble.ts`), or of an ICMP error, since the peer last acknowledged something. */
+/** Repeated retransmissions (`trouble.ts`) or an ICMP error were reported to the program since the peer's last ACK. */
 export const F_TROUBLE_REPORTED = 1 << 27
 export const F_ERROR_REPORTED = 1 << 28
-/** Less than a window was acknowledged so far: `firstAck` bounds what an old ACK may say. */
+/** Less than one window has been acknowledged so far, so `firstAck` is the lower bound for old ACKs. */
 export const F_YOUNG = 1 << 29
 
-/** `timers` of a {@link Tcb}: which deadlines are set. */
+/** Bits of `timers` in a {@link Tcb}, one for each deadline that is set. */
 export const T_RETRANSMIT = 1 << 0
 /** Tail loss probe or RACK's reordering timer, in place of the retransmission timer (RFC 8985 §7, §6.3). */
 export const T_LOSS = 1 << 1
 /** Zero-window probes, in place of the retransmission timer (RFC 9293 §3.8.6.1). */
 export const T_PERSIST = 1 << 2
 export const T_DELAYED_ACK = 1 << 3
-/** Keep-alive; in FIN-WAIT-2 of an orphan the end of waiting. */
+/** The keep-alive timer. For an orphan in FIN-WAIT-2, the timeout of that state. */
 export const T_KEEP = 1 << 4
 export const T_PACE = 1 << 5
 /** Nothing was in flight for a while: the flight record goes back to the pool. Shares `retransmitAt`. */
@@ -82,7 +82,7 @@ export const T_IDLE = 1 << 6
 /** Corked data is sent after all (`cork.ts`); the deadline is the flight's `corkAtMs`. */
 export const T_CORK = 1 << 7
 
-/** In `shape`, above the scales. */
+/** Bit in `shape` that marks an IPv6 connection, above the window scales. */
 const IPV6 = 1 << 16
 
 export class Tcb {
@@ -109,7 +109,7 @@ export class Tcb {
   user: ConnectionUser | null = null
   flight: Flight | null = null
   intake: Intake | null = null
-  /** Next on the list of the next flush. */
+  /** Next connection on the flush list. */
   dirtyNext: Tcb | null = null
 
   // ---- send sequence space
@@ -121,22 +121,22 @@ export class Tcb {
   sndWl2 = 0
   /** Largest window the peer ever announced (RFC 9293 §3.8.6.2.1, RFC 5961 §5). */
   sndWndMax = 0
-  /** The ACK that established it; valid with {@link F_YOUNG}. */
+  /** The acknowledgment number that established the connection. Valid only with {@link F_YOUNG}. */
   firstAck = 0
-  /** Payload bytes of a full segment, options of every segment (timestamps) taken off: the Eff.snd.MSS of RFC 9293 §3.7.1. */
+  /** Payload bytes of a full segment, less per-segment options (timestamps): Eff.snd.MSS in RFC 9293 §3.7.1. */
   sndMss = 536
-  /** {@link peerMss} above, {@link pathMtu} below. */
+  /** {@link peerMss} in the high 16 bits, {@link pathMtu} in the low 16. */
   private sizes = 536 << 16
   /** {@link scales}, and the bit {@link IPV6}. */
   private shape = 0
 
   // ---- receive sequence space
   rcvNxt = 0
-  /** One past the right edge that was announced: never moves left (MUST-34 seen from here). */
+  /** One past the right edge of the advertised window. Never moves left (the receiver's side of MUST-34). */
   rcvAdv = 0
-  /** `rcvNxt` of the last acknowledgment that left (RFC 7323 §4.3). */
+  /** `rcvNxt` in the last ACK sent (RFC 7323 §4.3). */
   lastAckSent = 0
-  /** Bytes that may wait for the program; grows by measuring (window auto-tuning). */
+  /** Receive buffer size in bytes. Grows with window auto-tuning. */
   rcvBuf = 0
   /** Estimate of the peer's segment size, for the delayed-ACK rule. */
   rcvMss = 536
@@ -145,7 +145,7 @@ export class Tcb {
   tsRecent = 0
   /** When `tsRecent` was set, in `Tcp.nowMs`. */
   tsRecentAt = 0
-  /** Added to the millisecond clock in what we send: random for each pair of addresses. */
+  /** Offset added to the millisecond clock in our timestamps. Random for each pair of addresses. */
   tsOffset = 0
 
   // ---- round trip (RFC 6298): microseconds; `srtt` 0 means that there is no sample
@@ -164,17 +164,17 @@ export class Tcb {
   retransmitAt = 0
   delackAt = 0
   keepAt = 0
-  /** Number of its entry in the timer wheel, 0 if it has none; the wheel's. */
+  /** The connection's timer wheel entry, or 0. Managed by the wheel. */
   wheelEntry = 0
-  /** {@link backoff}, {@link probes}, {@link softError}: a byte each, from below. */
+  /** Packs {@link backoff}, {@link probes} and {@link softError}, one byte each, lowest first. */
   private patience = 0
-  /** Since when what is out, or waits for a window, has not got on: for R2 and the user timeout. */
+  /** Time of the last progress of outstanding or window-blocked data. Used for R2 and the user timeout. */
   troubleAt = 0
   lastInAt = 0
   lastOutAt = 0
   /** Challenge ACKs of the current second (RFC 5961 §7): second in the upper bits, count in the lower eight. */
   challenge = 0
-  /** Bytes that may be queued to be sent. */
+  /** Send buffer size in bytes. */
   sndBuf = 0
 
   constructor(settings: ConnectionSettings) {
@@ -199,7 +199,7 @@ export class Tcb {
     this.shape = value === 4 ? this.shape & ~IPV6 : this.shape | IPV6
   }
 
-  /** Peer's shift in the low byte, ours in the next. */
+  /** Window scale shifts: the peer's in the low byte, ours in the next. */
   get scales(): number {
     return this.shape & 0xffff
   }
@@ -216,7 +216,7 @@ export class Tcb {
     return (this.shape >> 8) & 0xff
   }
 
-  /** MSS that the peer announced, as it came (clamped). */
+  /** The MSS that the peer announced, clamped. */
   get peerMss(): number {
     return this.sizes >>> 16
   }
@@ -225,7 +225,7 @@ export class Tcb {
     this.sizes = (this.sizes & 0xffff) | (value << 16)
   }
 
-  /** Bytes of an IP packet on this path, at most 65,535. */
+  /** Path MTU in bytes, at most 65,535. */
   get pathMtu(): number {
     return this.sizes & 0xffff
   }
@@ -234,7 +234,7 @@ export class Tcb {
     this.sizes = (this.sizes & ~0xffff) | Math.min(value, 0xffff)
   }
 
-  /** Consecutive expiries of the retransmission or persist timer; stays at 255. */
+  /** Consecutive expiries of the retransmission or persist timer. Saturates at 255. */
   get backoff(): number {
     return this.patience & 0xff
   }
@@ -243,7 +243,7 @@ export class Tcb {
     this.patience = (this.patience & ~0xff) | Math.min(value, 0xff)
   }
 
-  /** Keep-alive probes that were not answered; stays at 255. */
+  /** Unanswered keep-alive probes. Saturates at 255. */
   get probes(): number {
     return (this.patience >> 8) & 0xff
   }
@@ -262,7 +262,7 @@ export class Tcb {
   }
 }
 
-/** The other side of a connection or listener; only its identity and these events matter to the core. */
+/** The owner of a connection or listener. The core uses only its identity and this interface. */
 export interface ConnectionUser {
   readonly tcb: Tcb | null
 }
@@ -272,21 +272,21 @@ export class Intake {
   /** Messages in order, linked by `next`. */
   first: Mblk | null = null
   last: Mblk | null = null
-  /** Payload bytes of these. */
+  /** Payload bytes of the in-order messages. */
   bytes = 0
-  /** Memory of what went up to the program's stream and is not known to be read. */
+  /** Memory of data passed up to the program's stream and not yet known to be read. */
   above = 0
   reassembly: TcpReassembly | null = null
-  /** A FIN that came before what is in front of it: the sequence number that it takes. */
+  /** Whether a FIN arrived out of order, and its sequence number. */
   hasFin = false
   finSeq = 0
-  /** Acknowledgments that are not delayed yet. */
+  /** Number of ACKs still to be sent without delay. */
   quickAcks = 0
-  /** The program answers what comes: acknowledgments may wait for its answers, until one was waited for in vain. */
+  /** The program replies to incoming data, so ACKs may wait for its replies. Cleared when a delayed ACK times out. */
   answers = false
   /** When the last data came, in `nowMs`. */
   lastDataAt = 0
-  /** Bytes of the segment that came last, or of each of a super-segment's. */
+  /** Size in bytes of the last segment received, or of each segment of a super-segment. */
   lastBytes = 0
   /** A duplicate to report (RFC 2883). */
   hasDuplicate = false
@@ -294,13 +294,13 @@ export class Intake {
   duplicateRight = 0
   /** RFC 6093: one past the last byte of urgent data. */
   rcvUp = 0
-  /** The last data segment said Congestion Experienced. */
+  /** The last data segment was marked Congestion Experienced. */
   sawCe = false
-  /** Window auto-tuning, see `auto-tune.ts`: when its interval began, and what the program had taken then. */
+  /** Start of the current auto-tuning interval, and how far the program had read then; see `auto-tune.ts`. */
   tuneAtUs = 0
   tuneSeq = 0
   tuning = false
-  /** Neighbours on the list of those in use; `next` also links the pool. */
+  /** Links in the list of records in use. `next` also links the free pool. */
   next: Intake | null = null
   previous: Intake | null = null
 }

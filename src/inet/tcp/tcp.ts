@@ -25,10 +25,10 @@ import { ConnectionTable, ListenerTable } from './tables/demux.ts'
 import { TimerWheel } from './tables/timer-wheel.ts'
 import { F_DIRTY, type Tcb } from './tcb.ts'
 
-/** A power of two. */
+/** Number of counters for port selection. A power of two. */
 const PORT_COUNTERS = 1_024
 
-/** Bytes of keys that a stack needs from the host's CSPRNG. */
+/** Number of int32 key words that a stack needs from the host's CSPRNG. */
 export const SECRET_WORDS = 8
 
 export class Tcp {
@@ -50,15 +50,15 @@ export class Tcp {
   readonly intakes = new IntakePool()
   /** Connections with windows of zero, by the peer's address: for `zero-window.ts`. */
   readonly zeroWindows = new SourceCounts()
-  /** When the last SYN cookie was sent, in `nowMs`: an ACK that comes long after is none's answer. */
+  /** When the last SYN cookie was sent, on the `nowMs` clock. A much later ACK cannot answer a cookie. */
   cookieAt = 0
   cookiesSent = false
-  /** The segment in hand. */
+  /** The segment being processed. */
   readonly segment = new Segment()
-  /** The time of the event in hand: int32 microseconds and milliseconds that wrap. */
+  /** Time of the current event, as wrapping int32 microseconds and milliseconds. */
   nowUs = 0
   nowMs = 0
-  /** 1 if the present millisecond has begun before now: added to a deadline, so that none is met too early (RFC 6298 §2.4). */
+  /** 1 if `nowMs` was rounded down, otherwise 0. Added to deadlines so that none fires early (RFC 6298 §2.4). */
   begunMs = 0
   /** Steps of 4 microseconds, for `SequenceKeys.isn`: int32 that wraps after 4.77 hours (`nowUs` wraps too soon). */
   isnClock = 0
@@ -68,19 +68,19 @@ export class Tcp {
   /** Connections whose output waits for the link, linked by `dirtyNext`. */
   blockedFirst: Tcb | null = null
   blockedLast: Tcb | null = null
-  /** The flush that is going on has more connections to look at. */
+  /** The current flush has more connections to visit. */
   flushing = false
-  /** Resets that may still answer strays in the second that began at `resetsAt` (`settings.resetsPerSecond`). */
+  /** Resets still allowed for stray segments in the second that began at `resetsAt` (`settings.resetsPerSecond`). */
   resetsLeft = 0
   resetsAt = 0
-  /** Bytes of blocks that wait on connections, against `settings.memoryBytes`. */
+  /** Bytes of blocks queued on connections, counted against `settings.memoryBytes`. */
   memoryUsed = 0
   /** Number of connections that no program holds any more. */
   orphans = 0
-  /** Connections that the next flush looks at, in order. */
+  /** Connections scheduled for the next flush, in order. */
   dirtyFirst: Tcb | null = null
   dirtyLast: Tcb | null = null
-  /** Half-open connections name their listener by such a number. */
+  /** Id for the next listener. Half-open connections refer to their listener by id. */
   nextListenerId = 1
   /** False once the device refused a super-segment: from then on one segment at a time. */
   offload = true
@@ -115,7 +115,7 @@ export class Tcp {
     this.isnClock = (us / 4) | 0
   }
 
-  /** Has the next flush look at a connection: it has something to send or to acknowledge. */
+  /** Schedules a connection for the next flush, because it has data or an ACK to send. */
   schedule(tcb: Tcb): void {
     if ((tcb.flags & F_DIRTY) !== 0) return
     tcb.flags |= F_DIRTY

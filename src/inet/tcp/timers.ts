@@ -28,7 +28,7 @@ import {
 } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
 
-/** The stack whose wheel turns; {@link expire} does not nest. */
+/** The stack whose timers are currently expiring. {@link expire} is not reentrant. */
 let turning: Tcp | null = null
 
 /** Runs everything that is due at `tcp.nowMs`: connections, half-open connections, TIME-WAIT. */
@@ -55,10 +55,10 @@ function earlier(a: number | null, b: number | null): number | null {
   return ((a - b) | 0) <= 0 ? a : b
 }
 
-/** The wheel's entry fired: does what is due and enters what is left. */
+/** Handles a connection's due deadlines and re-arms its wheel entry for the rest. */
 function fire(tcp: Tcp, tcb: Tcb): void {
   const now = tcp.nowMs
-  // Whatever is sent has a timer, so this comes long before the numbers wrap.
+  // Every send sets a timer, so this check runs long before sequence numbers wrap.
   const acked = (tcb.sndUna - tcb.firstAck) | 0
   if (acked < 0 || acked > tcb.sndWndMax) tcb.flags &= ~F_YOUNG
   if ((tcb.timers & T_DELAYED_ACK) !== 0 && ((tcb.delackAt - now) | 0) <= 0) {
@@ -117,7 +117,7 @@ function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   const interval = settings.keepIntervalMs || tcp.settings.keepIntervalMs
   const { flight } = tcb
   const quietMs = (tcp.nowMs - tcb.lastInAt) | 0
-  // MUST-26: not while data is on its way; that has its own timer.
+  // MUST-26: send no keep-alive while data is outstanding, which has its own timer.
   if ((flight !== null && (flight.board.count > 0 || flight.queue.bytes > 0)) || quietMs < idle) {
     tcb.probes = 0
     return setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + Math.max(1, quietMs < idle ? idle - quietMs : idle)) | 0)
@@ -128,15 +128,18 @@ function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   }
   tcb.probes++
   tcp.counters['keep-alives-out']++
-  // SHLD-12: without data, one below what the peer expects.
+  // SHLD-12: the probe has no data, and a sequence number one below what the peer expects.
   emitSegment(tcp, tcb, (tcb.sndNxt - 1) | 0, ACK, null, 0)
-  // RFC 5482: the user timeout is kept to the moment, but the first probe has time to be answered.
+  // RFC 5482: honour the user timeout exactly, but give the first probe time to be answered.
   const { userTimeoutMs } = settings
   const wait = userTimeoutMs > quietMs ? Math.max(userTimeoutMs - quietMs, tcb.rtoMs) : interval
   setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + Math.min(wait, interval)) | 0)
 }
 
-/** MUST-29: no single probe that is not answered means that the peer is gone. RFC 5482: the user timeout may. */
+/**
+ * Whether keep-alive gives up. One unanswered probe is not enough (MUST-29), unless the user timeout has expired (RFC
+ * 5482).
+ */
 function keepAliveGivesUp(tcp: Tcp, tcb: Tcb, quietMs: number): boolean {
   const { userTimeoutMs, keepProbes } = tcb.settings
   if (userTimeoutMs > 0) return quietMs >= userTimeoutMs && tcb.probes > 0

@@ -1,4 +1,4 @@
-/** Binding and connecting: what gives an endpoint its port, its address and its peer. */
+/** Binding and connecting UDP endpoints. */
 
 import {
   destinationOf,
@@ -16,15 +16,15 @@ import type { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
 import type { Udp } from './state.ts'
 
-/** The address that stands for all of an endpoint's. */
+/** The wildcard address of an endpoint's family. */
 const anyAddress = (e: UdpState): IpAddress => (e.family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6)
 
 /**
- * Gives an unbound endpoint its address and port.
+ * Binds an endpoint to an address and port. On failure it stays as it was.
  * @param address - null for any
- * @param port - 0 for one that is free
- * @throws StackError `ERR_BAD_ARGUMENT` if it is bound already, `ERR_BAD_ADDRESS`, `ERR_ADDR_NOT_AVAILABLE`,
- * `ERR_ADDR_IN_USE`, `ERR_NO_BUFFERS` at the limit of endpoints; it is unbound then as before
+ * @param port - 0 picks a free port
+ * @throws StackError `ERR_BAD_ARGUMENT` if it is already bound, `ERR_BAD_ADDRESS`, `ERR_ADDR_NOT_AVAILABLE`,
+ * `ERR_ADDR_IN_USE`, `ERR_NO_BUFFERS` at the endpoint limit
  */
 export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: number): void {
   if (e.port !== 0) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
@@ -36,7 +36,7 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     )
   if (local.family === 4 && e.family === 6 && e.ipv6Only)
     throw new StackError('ERR_BAD_ADDRESS', `bind: ${formatAddress(local)} at an endpoint of IPv6 alone`)
-  // Bound to a group, it takes what comes to that alone.
+  // An endpoint may bind to a multicast group, and then receives only that group's datagrams.
   const isFree = isUnspecified(local) || isMulticast(local)
   if (!isFree && udp.sources !== null && !udp.sources.isLocal(local))
     throw new StackError(
@@ -45,7 +45,7 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     )
   if (udp.demux.bound.size >= ENDPOINTS_MAX)
     throw new StackError('ERR_NO_BUFFERS', `bind: ${ENDPOINTS_MAX} endpoints are bound`)
-  // The zone of a group says by which link it comes, which is a membership's to say.
+  // Drop a group's zone: the membership, not the binding, selects the link.
   e.setLocal(isMulticast(local) ? rezoned(local, null) : local)
   if (port !== 0 && udp.demux.conflicts(e, port)) {
     clearLocal(e)

@@ -21,7 +21,7 @@ import type { Udp } from './state.ts'
 
 const GROUP_FIELDS = ['group', 'interface', 'source']
 
-/** Answers one request. @throws StackError what is wrong with it */
+/** Handles one request. @throws StackError if the request is invalid */
 export function request(udp: Udp, e: UdpState, command: string, argument: unknown): unknown {
   switch (command) {
     case 'udp.bind':
@@ -37,7 +37,7 @@ export function request(udp: Udp, e: UdpState, command: string, argument: unknow
       set(udp, e, fields(command, argument, SETTINGS))
       return settingsOf(e)
     case 'udp.share':
-      // As SO_REUSEADDR after bind: another process gets this socket, and binds to the same port.
+      // Like SO_REUSEADDR after bind, so that another process that gets this socket can bind to the same port.
       e.reuseAddress = true
       return e.names
     case 'udp.links':
@@ -109,7 +109,7 @@ function set(udp: Udp, e: UdpState, argument: Fields): void {
   e.superDatagrams = superDatagrams
 }
 
-/** @throws StackError `ERR_ADDR_NOT_AVAILABLE` if no link is meant */
+/** @throws StackError `ERR_ADDR_NOT_AVAILABLE` if `at` names no link */
 function setGroupLink({ groups }: Udp, e: UdpState, at: unknown): void {
   if (typeof at !== 'string')
     throw new StackError('ERR_BAD_ARGUMENT', 'set: multicastInterface has to be text')

@@ -1,4 +1,4 @@
-/** Every counter of UDP: what passed, and why something did not. */
+/** All UDP counters: traffic and drop reasons. */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 
 export const UDP_COUNTERS = [

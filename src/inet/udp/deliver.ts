@@ -14,11 +14,11 @@ import { allocUnitdata, UNITDATA_IND, UNITDATA_WORDS } from '../../transport/uni
 import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
-/** Waiting messages up to which a program counts as keeping up: it gets its datagrams however low the arena is. */
+/** Queue length up to which a program counts as keeping up. It then gets its datagrams even if the arena is low. */
 export const KEEPING_UP_MESSAGES = 32
-/** Waiting messages from which they are kept in blocks no larger than needed. */
+/** Queue length from which messages are copied into blocks no larger than needed. */
 export const CONDENSE_MESSAGES = 256
-/** A waiting message is moved to a smaller block where that is at most one part in this many. */
+/** A queued message is moved only if the new block is smaller by at least this factor. */
 const CONDENSE_RATIO = 4
 
 /** @param mp - consumed: the control block, completed, with the data */
@@ -37,7 +37,7 @@ export function deliver(udp: Udp, e: UdpState, mp: Mblk): void {
   putnext(q, mp)
 }
 
-/** Delivers a message of its own that shares the data. @param mp - borrowed */
+/** Delivers a copy of the control block that shares the data. @param mp - borrowed */
 export function deliverCopy(udp: Udp, e: UdpState, mp: Mblk): void {
   const copy = copyUnitdata(mp)
   if (copy === null) {
@@ -53,7 +53,7 @@ export function deliverCopy(udp: Udp, e: UdpState, mp: Mblk): void {
   deliver(udp, e, copy)
 }
 
-/** The same words in a block of its own; null when no block is left. @param mp - borrowed */
+/** Copies a control block. Returns null if no block is free. @param mp - borrowed */
 export function copyUnitdata(mp: Mblk): Mblk | null {
   const { arena } = mp.dblk
   const copy = allocUnitdata(arena, UNITDATA_IND)
@@ -65,7 +65,7 @@ export function copyUnitdata(mp: Mblk): Mblk | null {
   return copy
 }
 
-/** For a program that is behind. @param mp - freed if the answer is false */
+/** Whether a datagram may be queued for a program that is behind. @param mp - freed if the result is false */
 function mayWait(udp: Udp, e: UdpState, mp: Mblk, waiting: number): boolean {
   const { arena } = mp.dblk
   if (arena.isLow) {

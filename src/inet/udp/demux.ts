@@ -1,13 +1,12 @@
 /**
- * Which endpoint gets a datagram: the connected one whose tuple matches exactly, else one bound to the address,
- * else one bound to any address; of two alike, one of IPv4 alone before one of both families, and the one bound last,
- * as Linux has it. A look-up allocates nothing.
+ * Finds the endpoint for a datagram: an exact connected match, else one bound to the address, else a wildcard. As in
+ * Linux, ties go to IPv4-only before dual-stack, then to the most recently bound. Lookups do not allocate.
  */
 import { FAMILY, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
 import { isWanted } from './group-match.ts'
 
-/** Endpoints of one stack. */
+/** Maximum endpoints per stack. */
 export const ENDPOINTS_MAX = 65_536
 const PAGE_PORTS = 256
 const BUCKETS_MIN = 64
@@ -24,7 +23,7 @@ type Page = (PortEntry | null)[]
 const NO_PAGE: Page = new Array<PortEntry | null>(PAGE_PORTS).fill(null)
 
 export class Demux {
-  /** By the upper and then the lower half of the port: a stack with few ports stays small. */
+  /** Two-level table indexed by the port's high and low byte, so that a stack with few ports stays small. */
   private readonly pages: Page[] = new Array<Page>(PAGE_PORTS).fill(NO_PAGE)
   private buckets: (UdpState | null)[] = new Array<UdpState | null>(BUCKETS_MIN).fill(null)
   private connectedCount = 0
@@ -38,7 +37,7 @@ export class Demux {
   }
 
   /**
-   * The endpoint for what a control block describes, from `REMOTE` and `REMOTE_PORT` to `LOCAL` and `LOCAL_PORT`.
+   * Finds the endpoint for a control block's `REMOTE`, `REMOTE_PORT`, `LOCAL` and `LOCAL_PORT`.
    * @param at - index of the control block's first word
    */
   find(words: Int32Array, at: number): UdpState | null {
@@ -74,8 +73,8 @@ export class Demux {
   }
 
   /**
-   * The next open endpoint that takes a datagram for many (broadcast, multicast).
-   * @param after - the one before, or null for the first
+   * Finds the next unconnected endpoint that accepts a broadcast or multicast datagram.
+   * @param after - the previous result, or null to start
    */
   nextOfMany(words: Int32Array, at: number, after: UdpState | null): UdpState | null {
     const v4 = words[at + FAMILY] === 4
@@ -115,7 +114,7 @@ export class Demux {
     return false
   }
 
-  /** Enters an endpoint whose port, local and remote are set. */
+  /** Adds an endpoint whose port, local address and remote address are set. */
   add(e: UdpState): void {
     const high = e.port >>> 8
     if (this.pages[high] === NO_PAGE) this.pages[high] = new Array<PortEntry | null>(PAGE_PORTS).fill(null)
@@ -133,7 +132,7 @@ export class Demux {
     this.bound.add(e)
   }
 
-  /** Takes an endpoint out, before anything by which it is found changes. */
+  /** Removes an endpoint. Call it before changing its addresses or port. */
   remove(e: UdpState): void {
     if (!this.bound.delete(e)) return
     const page = this.pages[e.port >>> 8]!
@@ -177,7 +176,7 @@ export class Demux {
   }
 }
 
-/** 0: not for it. */
+/** Scores how well an endpoint matches a datagram's local address. 0 means no match. */
 function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? e.accept4 : e.accept6
   if (accept === ACCEPT_NONE) return 0
@@ -185,7 +184,7 @@ function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): numbe
   return (accept === ACCEPT_EXACT ? 4 : 0) + (v4 && e.family === 4 ? 2 : 1)
 }
 
-/** Whether two endpoints cannot have the same port: a family and an address in common, and not both are sharing. */
+/** Whether two endpoints conflict on a port: their families and addresses overlap, and not both set `reuseAddress`. */
 function inTheWay(a: UdpState, b: UdpState): boolean {
   if (a === b || (a.reuseAddress && b.reuseAddress)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE

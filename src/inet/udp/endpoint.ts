@@ -9,7 +9,7 @@ import type { GroupMember } from '../../transport/groups.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 
-/** How an endpoint takes datagrams of one family: not at all, to any address, to its own address only. */
+/** Which local addresses of a family an endpoint accepts: none, any, or only its own. */
 export const ACCEPT_NONE = 0
 export const ACCEPT_ANY = 1
 export const ACCEPT_EXACT = 2
@@ -31,31 +31,31 @@ export type EndpointCounters = Counters<(typeof ENDPOINT_COUNTERS)[number]>
 export class UdpState implements DatagramEnd {
   /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
   readonly q: AnyQueue
-  /** 6 takes IPv4 too, as v4-mapped addresses, unless `ipv6Only`. */
+  /** Address family. 6 also accepts IPv4, as v4-mapped addresses, unless `ipv6Only` is set. */
   readonly family: 4 | 6
   reuseAddress: boolean
   readonly ipv6Only: boolean
 
-  /** 0: not bound. */
+  /** Local port. 0 if not bound. */
   port = 0
-  /** Four int32 words; v4-mapped for IPv4. */
+  /** Local address as four int32 words, v4-mapped for IPv4. */
   local0 = 0
   local1 = 0
   local2 = 0
   local3 = 0
   accept4 = ACCEPT_NONE
   accept6 = ACCEPT_NONE
-  /** The local address was chosen by `connect`, and goes with it. */
+  /** The local address was chosen by `connect`, and is cleared on disconnect. */
   localByConnect = false
 
-  /** 0: not connected. */
+  /** The peer's port. 0 if not connected. */
   remotePort = 0
   remote0 = 0
   remote1 = 0
   remote2 = 0
   remote3 = 0
 
-  /** TTL or hop limit of what it sends; 0: IP's default. */
+  /** TTL or hop limit of outgoing datagrams. 0 uses IP's default. */
   ttl = 0
   /** Full type of service or traffic class. */
   trafficClass = 0
@@ -63,22 +63,22 @@ export class UdpState implements DatagramEnd {
   dontFragment = false
   /** The multicast groups that it is in. */
   groups: readonly GroupMember[] = []
-  /** TTL or hop limit of what it sends to groups; 0: nothing leaves this stack. */
+  /** TTL or hop limit of multicast datagrams. With 0 they do not leave this stack. */
   multicastTtl = 1
   /** Datagrams that it sends to groups are looped back to this stack. */
   multicastLoopback = true
-  /** Number of the link by which it sends to groups, 0: the routes' choice; the IPv4 address that named it, 0 for none. */
+  /** Outgoing link for multicast (0 lets routing choose), and the IPv4 address that selected it (0 for none). */
   multicastLink = 0
   multicastSource = 0
   multicastInterface = ''
-  /** Takes super-datagrams whole. */
+  /** Whether the endpoint accepts super-datagrams unsplit. */
   superDatagrams = false
   receiveBytes = HEAD_HIWAT
 
   /** The next endpoint on the same port, in the same list of the demultiplexer. */
   nextOnPort: UdpState | null = null
   nextConnected: UdpState | null = null
-  /** In line for room below. */
+  /** Whether the endpoint is queued until IP has room. */
   waiting = false
   nextWaiting: UdpState | null = null
 
@@ -116,7 +116,7 @@ export class UdpState implements DatagramEnd {
     this.remotePort = port
   }
 
-  /** Bounds what may wait for the program. */
+  /** Sets the receive buffer size. */
   setReceiveBytes(size: number): void {
     this.receiveBytes = size
     this.q.stream.setReadLimits(size, size >> 2)
@@ -164,7 +164,7 @@ export class UdpState implements DatagramEnd {
     return accept === ACCEPT_ANY || (accept === ACCEPT_EXACT && this.isLocal(words, at))
   }
 
-  /** Whether a control block is from its peer, to it. */
+  /** Whether a control block's addresses and ports match this endpoint and its peer. */
   isFromPeer(words: Int32Array, at: number, v4: boolean): boolean {
     return (
       words[at + REMOTE_PORT] === this.remotePort &&
@@ -190,7 +190,7 @@ export class UdpState implements DatagramEnd {
     return { local: this.port === 0 ? null : this.localName, remote: this.remoteName }
   }
 
-  /** For people, as JSON. */
+  /** Describes the endpoint as JSON, for display. */
   describe(): object {
     return {
       stream: this.q.stream.name,

@@ -1,4 +1,4 @@
-/** Which datagrams are to multicast groups, and which endpoints want them. */
+/** Matches multicast datagrams to the endpoints that joined their group. */
 import { type AddressWords, isMulticastV4, isMulticastV6 } from '../../base/address.ts'
 import { hasZone } from '../../base/zone.ts'
 import { FAMILY, INTERFACE, LOCAL, REMOTE } from '../../transport/unitdata.ts'
@@ -31,7 +31,7 @@ export function isWanted(e: UdpState, words: Int32Array, at: number, v4: boolean
   return false
 }
 
-/** All nodes, and the solicited-node groups of addresses (RFC 4291 §2.8). */
+/** Whether a group is one that every host is in: all-nodes or a solicited-node group (RFC 4291 §2.8). */
 function isOfEveryHost(w0: number, w2: number, w3: number): boolean {
   return hasZone(w0) && ((w2 === 0 && w3 === 1) || (w2 === 1 && w3 >>> 24 === 0xff))
 }

@@ -9,9 +9,9 @@ import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
-/** Groups of one endpoint, each counted on each link. */
+/** Maximum groups per endpoint. A group counts once for each link. */
 export const MEMBERSHIPS_MAX = 64
-/** Sources that an endpoint names for one group. */
+/** Maximum sources that an endpoint may list for one group. */
 export const SOURCES_MAX = 64
 
 const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
@@ -45,7 +45,7 @@ function read(udp: Udp, e: UdpState, command: string, argument: Fields): Asked {
   return { groups: udp.groups, group: given, at, source: source?.words ?? null }
 }
 
-/** The group as packets have it: its zone has chosen the link. */
+/** The group's address as on the wire, without the zone that selected the link. */
 const wordsOf = ({ family, words }: IpAddress): AddressWords =>
   family === 6 && hasZone(words[0]) ? [words[0], 0, words[2], words[3]] : words
 
@@ -81,8 +81,9 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
 }
 
 /**
- * Takes nothing more to a group, or nothing from one source.
- * @throws StackError `ERR_ADDR_NOT_AVAILABLE` if it is not in the group or has no such source, `ERR_BAD_ADDRESS`
+ * Leaves a group, or one source of it.
+ * @throws StackError `ERR_ADDR_NOT_AVAILABLE` if the endpoint is not in the group or has no such source,
+ * `ERR_BAD_ADDRESS`
  */
 export function leave(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'leave', argument)
@@ -105,7 +106,7 @@ export function leave(udp: Udp, e: UdpState, argument: Fields): void {
   e.groups = e.groups.filter(each => each !== member)
 }
 
-/** @returns -1 for a link that is not there */
+/** @returns -1 for an unknown link */
 export function linkOrNone(groups: GroupChoice, group: IpAddress, at: string | undefined): number {
   try {
     return groups.linkFor(group, at)
@@ -115,7 +116,7 @@ export function linkOrNone(groups: GroupChoice, group: IpAddress, at: string | u
   }
 }
 
-/** The endpoint closes. */
+/** Leaves all groups when the endpoint closes. */
 export function leaveAll(udp: Udp, e: UdpState): void {
   for (const member of e.groups) udp.groups?.leave(member)
   e.groups = []

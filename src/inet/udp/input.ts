@@ -39,7 +39,7 @@ import { deliver, deliverCopy } from './deliver.ts'
 import type { Udp } from './state.ts'
 import { deliverSuper, isSuperDatagram } from './super-datagram.ts'
 
-/** The first code of those that only this stack itself gives (`transport/path-errors.ts`). */
+/** Error codes from this one up are generated locally, not by ICMP (`transport/path-errors.ts`). */
 const FIRST_OWN_ERROR = 32
 
 /** @param mp - consumed: an UNITDATA_IND from IP */
@@ -54,7 +54,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
   if (reason !== null) return drop(udp, mp, reason)
   const length = udpLength(bytes, rptr)
   if (length < total) {
-    // RFC 768 allows the IP payload to be longer; what is behind the datagram is not its data.
+    // RFC 768 allows the IP payload to be longer than the datagram, so trim the excess.
     adjmsg(data, length - total)
     udp.counters['padding-trimmed']++
   }
@@ -89,7 +89,7 @@ function pullUpHeader(mp: Mblk): boolean {
 /** Verifies the checksum over the chain. */
 function checksumDrop(words: Int32Array, at: number, data: Mblk, length: number): UdpCounter | null {
   if (udpChecksum(data.bytes, data.rptr) === 0) {
-    // RFC 768: over IPv4 the sender computed none. RFC 8200 §8.1: over IPv6 it must.
+    // The checksum is optional over IPv4 (RFC 768), but mandatory over IPv6 (RFC 8200 §8.1).
     return words[at + FAMILY] === 4 ? null : 'checksum-missing'
   }
   const sum = sumMessage(data, 0, length, pseudoHeaderSum(words, at, length))
@@ -97,9 +97,9 @@ function checksumDrop(words: Int32Array, at: number, data: Mblk, length: number)
 }
 
 /**
- * Takes the UDP header off and clears what was said of the packet as such.
- * @param payload - bytes behind the header
- * @returns payload bytes of each datagram of a super-datagram, else 0
+ * Strips the UDP header and clears the packet's offload fields.
+ * @param payload - bytes after the header
+ * @returns payload bytes per datagram for a super-datagram, otherwise 0
  */
 function stripHeader(mp: Mblk, payload: number): number {
   let data = mp.cont!
@@ -120,12 +120,15 @@ function stripHeader(mp: Mblk, payload: number): number {
   return segmentBytes
 }
 
-/** Broadcast and multicast go to every endpoint that takes them, super-datagrams whole to those alone that can. */
+/**
+ * Delivers a broadcast or multicast datagram to every matching endpoint. Splits a super-datagram for those that need
+ * it.
+ */
 function toMany(udp: Udp, mp: Mblk, length: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   let e = udp.demux.nextOfMany(words, at, null)
-  // RFC 1122 §3.2.2: no ICMP error for a datagram to many.
+  // RFC 1122 §3.2.2: send no ICMP error for a broadcast or multicast datagram.
   if (e === null) return drop(udp, mp, 'no-listener-not-unicast')
   const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes !== 0) return drop(udp, mp, 'gso-refused')

@@ -1,7 +1,7 @@
 /**
- * UDP as a multiplexor (driver "udp"; RFC 768). The first stream that is opened is its control stream: the stream of IP
- * that is bound to protocol 17 is linked below it. Every other is an endpoint: requests and data go down, indications
- * and errors come up, all with the control block of `transport/unitdata.ts`.
+ * The "udp" multiplexor (RFC 768). The first stream opened is its control stream, below which IP's stream for protocol
+ * 17 is linked. Each later stream is an endpoint. Requests and data go down, and indications and errors come up, all
+ * with the control block of `transport/unitdata.ts`.
  */
 import { StackError } from '../../base/errors.ts'
 import { makeHangup } from '../../streams/condition.ts'
@@ -26,7 +26,7 @@ import { datagramIn, errorIn } from './input.ts'
 import { datagramOut } from './output.ts'
 import { type SourceChoice, Udp } from './state.ts'
 
-/** Bytes of requests that may wait on one endpoint for room below. */
+/** High-water mark in bytes for requests queued on an endpoint while IP is full. */
 const SEND_HIWAT = 256 * 1024
 const SEND_LOWAT = 64 * 1024
 /** Requests that one endpoint sends before the next in line has its turn. */
@@ -46,7 +46,7 @@ type UdpStream = UdpState | Control
 /** Options of the link below the control stream. */
 export interface UdpLinkOptions {
   readonly sources?: SourceChoice
-  /** Without it endpoints join no multicast groups. */
+  /** If unset, endpoints cannot join multicast groups. */
   readonly groups?: GroupChoice
 }
 
@@ -152,13 +152,13 @@ function endpointPut(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void
   }
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void {
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => request(udp, e, command, argument))
 }
 
-/** Sends what waits on an endpoint, up to its turn's share. @returns false if something is left */
+/** Sends an endpoint's queued requests, up to `TURN_MESSAGES`. @returns false if some remain */
 function drain(udp: Udp, e: UdpState): boolean {
   const q = WR(e.q)
   for (let i = 0; i < TURN_MESSAGES; i++) {
@@ -171,7 +171,7 @@ function drain(udp: Udp, e: UdpState): boolean {
   return q.first === null
 }
 
-/** There is room below: the endpoints that wait take turns. */
+/** Serves the waiting endpoints round-robin while IP has room. */
 function serveLine(udp: Udp): void {
   while (udp.lower !== null && canputnext(udp.lower)) {
     const e = udp.nextInLine()
@@ -228,7 +228,7 @@ function lowerPut(udp: Udp, q: AnyQueue, mp: Mblk): void {
   freemsg(mp)
 }
 
-/** The control stream went, and with it the way down. */
+/** Hangs up all endpoints, because the control stream and the link to IP are gone. */
 function hangUpEndpoints(udp: Udp): void {
   for (const e of udp.endpoints) {
     const mp = makeHangup(udp.runtime.arena)

@@ -1,7 +1,7 @@
 /**
- * Requests on their way down: checked, completed, the UDP header in front (RFC 768; RFC 1122 §4.1.4). The checksum is
- * left to IP, which knows the addresses, and by it to the device. A request that cannot be done comes back to the
- * program as an ERROR_IND with its tag.
+ * Validates and completes outgoing requests, and prepends the UDP header (RFC 768; RFC 1122 §4.1.4). The checksum is
+ * left to IP, which knows the addresses and may offload it. A failed request returns to the program as an ERROR_IND
+ * with its tag.
  */
 
 import { isUnspecifiedV6, LOOPBACK_V4, MAPPED_WORD } from '../../base/address.ts'
@@ -86,7 +86,7 @@ function isRequest(mp: Mblk): boolean {
   return mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === UNITDATA_REQ
 }
 
-/** Completes the destination and the source. @param mp - freed or sent back if the answer is false */
+/** Fills in the destination and source. @param mp - freed or sent back if the result is false */
 function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
@@ -109,7 +109,7 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
   }
   const accept = family === 4 ? e.accept4 : e.accept6
   if (accept === ACCEPT_NONE) {
-    // Bound to an address of the other family, or to IPv6 alone: from there nothing leads to it.
+    // The endpoint is IPv6-only or bound to the other family, so the destination is unreachable.
     refuse(udp, e, mp, 'request-family', ERROR_NET_UNREACHABLE)
     return false
   }
@@ -119,11 +119,11 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
     return false
   }
   if (words[at + REMOTE + 3] === 0) toThisHost(e, words, at, family)
-  // Bound to an address of one link, it means that link's neighbours.
+  // If the endpoint is bound to a link-local address, a destination without a zone is on that link.
   if (words[at + REMOTE] === LINK_LOCAL_WORD && words[at + REMOTE + 1] === 0 && e.local0 === LINK_LOCAL_WORD)
     words[at + REMOTE + 1] = e.local1
   words[at + LOCAL_PORT] = e.port
-  // Bound to a group, it sends from the address that IP chooses.
+  // An endpoint bound to a group lets IP choose the source address.
   if (accept === ACCEPT_EXACT && !e.isInGroup) {
     words[at + LOCAL] = e.local0
     words[at + LOCAL + 1] = e.local1
@@ -133,14 +133,17 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
   return true
 }
 
-/** The unspecified address as a destination is this host: what `destinationOf` says, without an object. */
+/** Replaces an unspecified destination with this host, like `destinationOf` but without allocating. */
 function toThisHost(e: UdpState, words: Int32Array, at: number, family: number): void {
   if (family === 4) words[at + REMOTE + 3] = e.accept4 === ACCEPT_EXACT ? e.local3 : LOOPBACK_V4.words[3]
   else if (isUnspecifiedV6(words[at + REMOTE]!, words[at + REMOTE + 1]!, words[at + REMOTE + 2]!, 0))
     words[at + REMOTE + 3] = 1
 }
 
-/** The family of the destination, a v4-mapped one being IPv4; addresses get their proper form. 0 if there is no such family. */
+/**
+ * Normalizes the addresses and returns the destination's family, with v4-mapped counted as IPv4. 0 if the family is
+ * invalid.
+ */
 function familyOf(words: Int32Array, at: number): number {
   const family = words[at + FAMILY]!
   const mapped =
@@ -153,7 +156,7 @@ function familyOf(words: Int32Array, at: number): number {
   return 4
 }
 
-/** Checks the length, of a super-datagram its parts too. @param mp - freed or sent back if the answer is false */
+/** Checks the length, and a super-datagram's segments. @param mp - freed or sent back if the result is false */
 function setSegments(udp: Udp, e: UdpState, mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2

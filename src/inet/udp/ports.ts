@@ -1,7 +1,7 @@
-/** Choosing a port for a program that named none (RFC 6056). */
+/** Ephemeral port selection (RFC 6056). */
 import type { Random } from '../../base/prng.ts'
 
-/** The range of Linux: below IANA's dynamic range too, for more entropy (RFC 6056 §3.2). */
+/** Linux's ephemeral range. It starts below IANA's dynamic range, for more entropy (RFC 6056 §3.2). */
 export const EPHEMERAL_FIRST = 32_768
 export const EPHEMERAL_LAST = 60_999
 /** Random tries before the range is searched through from a random start. */
@@ -13,9 +13,9 @@ export interface PortRange {
 }
 
 /**
- * A free port that cannot be guessed: random with retries (RFC 6056 §3.3.2), and where the range is crowded a search
- * from a random start (§3.3.1), so that the last free port is found.
- * @param isTaken - whether a port cannot be had
+ * Picks an unpredictable free port. Tries random ports first (RFC 6056 §3.3.2), then scans from a random start
+ * (§3.3.1), so that even the last free port is found.
+ * @param isTaken - whether a port is unavailable
  * @returns 0 if none is free
  */
 export function chooseEphemeral(

@@ -16,7 +16,10 @@ export interface SourceChoice {
   isLocal(address: IpAddress): boolean
   /** The source address of packets to `remote`, or null if no route leads there. */
   sourceFor(remote: IpAddress): IpAddress | null
-  /** The address with its zone if it is link-local (`../../base/zone.ts`). @throws StackError `ERR_BAD_ADDRESS` for a link that is not there */
+  /**
+   * Adds the zone to a link-local address (`../../base/zone.ts`). @throws StackError `ERR_BAD_ADDRESS` for an unknown
+   * link
+   */
   withZone?(address: IpAddress): IpAddress
   /** The links of this stack, for programs that ask for the interfaces of their host. */
   links?(): readonly LinkAddresses[]
@@ -26,16 +29,16 @@ export class Udp {
   readonly runtime: Runtime
   readonly demux: Demux
   readonly counters: UdpCounters = makeUdpCounters()
-  /** Read queues of all endpoint streams, bound or not. */
+  /** All endpoints, bound or not. */
   readonly endpoints = new Set<UdpState>()
   ports: PortRange = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
   sources: SourceChoice | null = null
   groups: GroupChoice | null = null
-  /** The endpoint whose request IP has in hand. */
+  /** The endpoint whose request IP is currently processing. */
   sending: UdpState | null = null
-  /** Endpoints whose queued requests wait for room below, in order. */
+  /** Queue of endpoints whose requests are waiting for room in IP. */
   private firstWaiting: UdpState | null = null
   private lastWaiting: UdpState | null = null
 
@@ -44,7 +47,7 @@ export class Udp {
     this.demux = new Demux(runtime.identity.int32())
   }
 
-  /** Puts an endpoint at the end of the line for room below. */
+  /** Appends an endpoint to the wait queue. */
   joinLine(e: UdpState): void {
     if (e.waiting) return
     e.waiting = true
@@ -54,7 +57,7 @@ export class Udp {
     this.lastWaiting = e
   }
 
-  /** Takes the first endpoint out of the line. */
+  /** Dequeues the first waiting endpoint. */
   nextInLine(): UdpState | null {
     const e = this.firstWaiting
     if (e === null) return null
@@ -65,7 +68,7 @@ export class Udp {
     return e
   }
 
-  /** Takes an endpoint out wherever it stands. */
+  /** Removes an endpoint from the wait queue. */
   leaveLine(e: UdpState): void {
     if (!e.waiting) return
     let before: UdpState | null = null

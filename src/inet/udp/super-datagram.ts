@@ -1,6 +1,6 @@
 /**
- * Super-datagrams: many datagrams of one size, the last possibly shorter, that a device handed over as one
- * (UDP segmentation offload). One endpoint takes them whole; for another they are taken apart without a copy.
+ * Super-datagrams: many equal-sized datagrams, the last possibly shorter, that a device delivers as one (UDP
+ * segmentation offload). An endpoint either receives them whole, or they are split without copying.
  */
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
@@ -10,9 +10,9 @@ import { copyUnitdata, deliver } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
-/** Datagrams in one super-datagram that comes in: what the newest kernels send (`UDP_MAX_SEGMENTS`). */
+/** Maximum datagrams per incoming super-datagram, as sent by the newest kernels (`UDP_MAX_SEGMENTS`). */
 export const SEGMENTS_IN_MAX = 128
-/** Datagrams in one super-datagram that goes out: what every kernel with the offload takes. */
+/** Maximum datagrams per outgoing super-datagram. Every kernel with this offload accepts that many. */
 export const SEGMENTS_OUT_MAX = 64
 
 /**
@@ -21,7 +21,7 @@ export const SEGMENTS_OUT_MAX = 64
  * @param payload - bytes after the UDP header
  */
 export function isSuperDatagram(data: Mblk, payload: number): boolean {
-  // The sums of the single datagrams do not exist yet; only the kernel on the same host can hand over such a thing.
+  // The individual checksums are not computed yet. Only the local kernel can deliver such a packet.
   if ((data.offload & OFFLOAD_GSO) !== OFFLOAD_GSO_UDP || (data.offload & OFFLOAD_CSUM_NEEDED) === 0)
     return false
   const size = data.gsoSize
@@ -29,10 +29,10 @@ export function isSuperDatagram(data: Mblk, payload: number): boolean {
 }
 
 /**
- * Delivers a super-datagram to an endpoint: one datagram after the other, as views of its blocks; or whole where the
- * endpoint takes that, in parts that it can send as they are.
+ * Delivers a super-datagram to an endpoint as single datagrams, using views of its blocks. An endpoint that accepts
+ * super-datagrams gets parts that it can resend unchanged.
  * @param mp - consumed: control block and data, without the UDP header
- * @param segmentBytes - payload bytes of each datagram
+ * @param segmentBytes - payload bytes per datagram
  */
 export function deliverSuper(udp: Udp, e: UdpState, mp: Mblk, segmentBytes: number): void {
   let left = messageBytes(mp.cont!)
@@ -47,7 +47,7 @@ export function deliverSuper(udp: Udp, e: UdpState, mp: Mblk, segmentBytes: numb
     const part = copyUnitdata(mp)
     const data = part === null ? null : dupmsg(mp.cont!)
     if (part === null || data === null) {
-      // Datagrams may be lost; the arena must not be.
+      // Drop the datagrams, but do not leak their blocks.
       udp.counters['no-buffers']++
       if (part !== null) freemsg(part)
       freemsg(mp)

@@ -16,10 +16,10 @@ const TARGET = 24
 export const ARP_SIZE = 28
 
 const HARDWARE_ETHERNET = 1
-/** Bytes of a hardware address, and of an IPv4 address. */
+/** The two address length fields: 6 bytes for hardware and 4 for IPv4. */
 const LENGTHS_ETHERNET_IPV4 = 0x0604
 
-/** @param contiguous - bytes that lie in one piece from `at` on */
+/** @param contiguous - number of contiguous bytes starting at `at` */
 export function isArp(bytes: ReadonlyBytes, at: number, contiguous: number): boolean {
   if (contiguous < ARP_SIZE || u16(bytes, at + HARDWARE) !== HARDWARE_ETHERNET) return false
   if (u16(bytes, at + PROTOCOL) !== ETHERTYPE_IPV4 || u16(bytes, at + LENGTHS) !== LENGTHS_ETHERNET_IPV4)
@@ -34,7 +34,7 @@ export const arpSenderLow = (bytes: ReadonlyBytes, at: number): number => i32(by
 export const arpSender = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + SENDER)
 export const arpTarget = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + TARGET)
 
-/** Writes a message whose target has the hardware address given, 0 if it is what is asked for. */
+/** Writes an ARP message. In a request, the target hardware address is 0. */
 export function emitArp(
   bytes: Uint8Array,
   at: number,

@@ -22,7 +22,7 @@ const FILE = 108
 const MAGIC = 236
 const OPTIONS = 240
 const COOKIE = 0x63825363
-/** RFC 1542 §2.1: relays of old take nothing shorter. */
+/** Minimum message size in bytes, because old relays drop shorter ones (RFC 1542 §2.1). */
 export const DHCP_SIZE_MIN = 300
 export const DHCP_CLIENT_PORT = 68
 export const DHCP_SERVER_PORT = 67
@@ -58,14 +58,14 @@ const SEARCH = 119
 const CLASSLESS_ROUTES = 121
 const END = 255
 
-/** RFC 2132 §9.3: bits of the option that says where options continue. */
+/** Bits of the overload option, which selects the fields in which options continue (RFC 2132 §9.3). */
 const IN_FILE = 1
 const IN_SERVER_NAME = 2
-/** RFC 2132 §9.10: every client takes a message of this size. */
+/** Message size in bytes that every client must accept (RFC 2132 §9.10). */
 const MESSAGE_BYTES_MIN = 576
-/** Routers and name servers of one lease that are read. */
+/** Maximum routers, and maximum name servers, read from one lease. */
 const HOSTS_MAX = 8
-/** RFC 1035 §2.3.4: a label of a name. */
+/** Maximum length of a DNS label (RFC 1035 §2.3.4). */
 export const HOST_NAME_MAX = 63
 
 type Options = Map<number, Uint8Array>
@@ -74,11 +74,11 @@ type Options = Map<number, Uint8Array>
 export interface DhcpRequest {
   readonly type: number
   readonly xid: number
-  /** Since the client began, at most 65,535. */
+  /** Seconds since the client started, at most 65,535. */
   readonly seconds: number
-  /** The address that it has and uses. */
+  /** The client's current address. */
   readonly client: number
-  /** The address that it would like, or declines. */
+  /** The address that the client requests or declines. */
   readonly requested: number
   readonly server: number
 }
@@ -109,9 +109,9 @@ export interface DhcpReply {
 
 /**
  * Writes a message.
- * @param bytes - zero from `at` on
- * @param answerBytes - of the largest answer that the client can receive
- * @returns its size
+ * @param bytes - must be zeroed from `at` on
+ * @param answerBytes - size of the largest reply that the client can receive
+ * @returns the message size
  */
 export function emitDhcp(
   bytes: Uint8Array,
@@ -139,7 +139,7 @@ export function emitDhcp(
   if (request.server !== 0) option(SERVER, ...word(request.server))
   if (request.type !== DHCP_DECLINE) {
     option(MESSAGE_SIZE, ...word(Math.max(answerBytes, MESSAGE_BYTES_MIN)).slice(2))
-    // RFC 3442: the classless routes stand before the two options that they replace.
+    // RFC 3442: request classless routes before the two options that they replace.
     option(WANTED, MASK, CLASSLESS_ROUTES, ROUTER, STATIC_ROUTES, DNS, DOMAIN, RENEWAL, REBINDING, SEARCH)
     if (hostName !== '') option(HOST_NAME, ...new TextEncoder().encode(hostName).subarray(0, HOST_NAME_MAX))
   }
@@ -148,9 +148,9 @@ export function emitDhcp(
 }
 
 /**
- * @param end - of the message
- * @param mac - of the client that it has to be for
- * @returns null for what is no answer to that client, or makes no sense
+ * @param end - end offset of the message
+ * @param mac - the client's MAC address
+ * @returns null if the message is malformed or not a reply to that client
  */
 export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: MacAddress): DhcpReply | null {
   if (end - at < OPTIONS || bytes[at] !== BOOT_REPLY || i32(bytes, at + MAGIC) !== COOKIE) return null
@@ -214,7 +214,7 @@ function readField(options: Options, bytes: ReadonlyBytes, at: number, end: numb
 const words = (option: Uint8Array = new Uint8Array()): number[] =>
   Array.from({ length: option.length >> 2 }, (_, i) => i32(option, 4 * i))
 
-/** Some servers fill lists up with 0.0.0.0. */
+/** Some servers pad address lists with 0.0.0.0. */
 const isHost = (word: number): boolean =>
   !isThisNetworkV4(word) && !isMulticastV4(word) && !isReservedV4(word) && word !== LIMITED_BROADCAST
 
@@ -224,16 +224,16 @@ const hosts = (option: Uint8Array | undefined): number[] =>
 /** RFC 791 §3.2: the prefix length of an address that comes without a mask. */
 const classLength = (address: number): number => (address >= 0 ? 8 : address >>> 30 === 2 ? 16 : 24)
 
-/** RFC 3397: a list replaces the host's own domain. */
+/** RFC 3397: a search list takes precedence over the domain name option. */
 function readSearch(list: Uint8Array | undefined, domain: Uint8Array | undefined): string[] {
   const listed = list === undefined ? [] : readDomainNames(list)
   if (listed.length > 0) return listed
-  // Some servers end it with a dot, or with zeros.
+  // Some servers end the domain with a dot or with zero bytes.
   const own = new TextDecoder('latin1').decode(domain).replace(/\.?\0*$/, '')
   return isDomain(own) ? [own] : []
 }
 
-/** RFC 3442. The size of the message bounds their number. @returns null if there is none */
+/** Parses classless routes (RFC 3442). The message size bounds their number. @returns null if there are none */
 function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[] | null {
   const routes: DhcpRoute[] = []
   for (let i = 0; i < option.length; ) {
@@ -248,7 +248,7 @@ function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[]
   return routes.length === 0 ? null : routes
 }
 
-/** RFC 2132 §3.5: default routers, the preferred one first. §5.8: routes to hosts and to whole classes. */
+/** Parses default routers, preferred first (RFC 2132 §3.5), and host and classful routes (§5.8). */
 function readOlderRoutes(options: Options): DhcpRoute[] {
   const routes = hosts(options.get(ROUTER)).map(gateway => ({ destination: 0, length: 0, gateway }))
   const pairs = words(options.get(STATIC_ROUTES))

@@ -1,22 +1,22 @@
 /** Lists of domain names in options of DHCP (RFC 3397) and of routers (RFC 8106): RFC 1035 §3.1 and §4.1.4. */
 
-/** RFC 1035 §2.3.4, as text. */
+/** Maximum length of a domain name as text (RFC 1035 §2.3.4). */
 const NAME_CHARACTERS_MAX = 253
-/** Search domains of a node; as many as Kubernetes allows. */
+/** Maximum search domains per node, the same as in Kubernetes. */
 export const SEARCH_MAX = 32
-/** Two bits that make a length a pointer. */
+/** The two high bits that mark a length byte as a compression pointer. */
 const POINTER = 0xc0
 const LABEL = /^[a-z0-9_-]{1,63}$/i
 
 const decoder = new TextDecoder('latin1')
 
-/** @returns the names before the first that makes no sense, {@link SEARCH_MAX} at the most */
+/** @returns the names before the first malformed one, at most {@link SEARCH_MAX} */
 export function readDomainNames(bytes: Uint8Array): string[] {
   const names: string[] = []
   for (let at = 0; at < bytes.length && names.length < SEARCH_MAX; ) {
     const read = readName(bytes, at)
     if (read === null) break
-    // Zeros at the end fill an option up.
+    // Skip the zero padding at the end of an option.
     if (read.name !== '') names.push(read.name)
     at = read.end
   }
@@ -29,9 +29,9 @@ export const isDomain = (text: string): boolean =>
 
 function readName(bytes: Uint8Array, start: number): { readonly name: string; readonly end: number } | null {
   let name = ''
-  /** Behind the first pointer. */
+  /** Offset just past the first pointer, or -1 if none was seen. */
   let end = -1
-  /** Pointers lead back only, so this ends. */
+  /** Each pointer must point before this offset, which guarantees termination. */
   let from = start
   for (let at = start; at < bytes.length; ) {
     const size = bytes[at]!

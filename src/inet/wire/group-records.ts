@@ -13,7 +13,7 @@ export interface GroupQuery {
   readonly version: 1 | 2 | 3
   /** Null for all groups. */
   readonly group: AddressWords | null
-  /** How long an answer may take, in microseconds. */
+  /** Maximum response delay in microseconds. */
   readonly maxResponse: number
 }
 

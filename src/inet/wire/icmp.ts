@@ -45,9 +45,9 @@ export const icmpChecksum = (bytes: ReadonlyBytes, at: number): number => u16(by
 export const icmpIdentifier = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IDENTIFIER)
 /** The sequence number of an echo. */
 export const icmpSequence = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)
-/** RFC 1191: the next hop's MTU, of a "fragmentation needed". */
+/** The next-hop MTU in a "fragmentation needed" message (RFC 1191). */
 export const icmp4NextHopMtu = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)
-/** RFC 4443 §3.2: of a Packet Too Big, an unsigned 32-bit number, here clamped to 31 bits. */
+/** The MTU in a Packet Too Big message (RFC 4443 §3.2), clamped from 32 unsigned bits to 31. */
 export const icmp6Mtu = (bytes: ReadonlyBytes, at: number): number => {
   const mtu = i32(bytes, at + REST)
   return mtu < 0 ? 0x7fffffff : mtu
@@ -68,7 +68,7 @@ export function emitIcmp(bytes: Uint8Array, at: number, type: number, code: numb
   putI32(bytes, at + REST, rest)
 }
 
-/** RFC 792: the errors among the types (RFC 1122 §3.2.2). */
+/** Whether an ICMP type is an error (RFC 792, RFC 1122 §3.2.2). */
 export function isIcmp4Error(type: number): boolean {
   return (
     type === ICMP4_UNREACHABLE ||

@@ -17,10 +17,10 @@ export const IGMP2_LEAVE = 0x17
 const IGMP3_REPORT = 0x22
 
 const TENTH_US = 100_000
-/** RFC 3376 §7.2.1: version 1 has no field for it. */
+/** Maximum response time in µs for IGMPv1, which has no field for it (RFC 3376 §7.2.1). */
 const RESPONSE1_US = 10_000_000
 
-/** @param length - of the message @returns null if it is no query */
+/** @param length - message size in bytes @returns null if the message is not a query */
 export function readIgmpQuery(bytes: ReadonlyBytes, at: number, length: number): GroupQuery | null {
   if (length < IGMP_SIZE || bytes[at] !== QUERY || (length > IGMP_SIZE && length < QUERY3_SIZE)) return null
   const code = bytes[at + MAX_RESPONSE]!
@@ -35,7 +35,7 @@ export function readIgmpQuery(bytes: ReadonlyBytes, at: number, length: number):
     : { version: 2, group, maxResponse: code * TENTH_US }
 }
 
-/** Writes a message of version 1 or 2, checksum 0. @param group - its word */
+/** Writes a version 1 or 2 message with checksum 0. @param group - the group address as one word */
 export function emitIgmp(bytes: Uint8Array, at: number, type: number, group: number): void {
   putU16(bytes, at, type << 8)
   putU16(bytes, at + 2, 0)
@@ -44,7 +44,7 @@ export function emitIgmp(bytes: Uint8Array, at: number, type: number, group: num
 
 export const igmpRecordBytes = ({ sources }: GroupRecord): number => 8 + 4 * (sources?.length ?? 0)
 
-/** Writes a report of version 3, checksum 0. @returns its bytes */
+/** Writes a version 3 report with checksum 0. @returns its size in bytes */
 export function emitIgmp3Report(
   bytes: Uint8Array,
   at: number,

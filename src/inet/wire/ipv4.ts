@@ -25,8 +25,8 @@ export type Ipv4Drop =
   | 'ipv4-checksum'
 
 /**
- * Whether a packet begins with a header that can be trusted (RFC 791, RFC 1122 §3.2.1).
- * @param contiguous - bytes that lie in one piece from `at` on
+ * Validates a packet's IPv4 header (RFC 791, RFC 1122 §3.2.1).
+ * @param contiguous - number of contiguous bytes starting at `at`
  * @param size - bytes of the whole packet, padding included
  */
 export function checkIpv4(
@@ -98,11 +98,14 @@ export function emitIpv4(
   putI32(bytes, at + IPV4_DESTINATION, destination)
 }
 
-/** Bytes of a header with the option that makes routers look at a packet that is not for them. */
+/** Size in bytes of a header with the Router Alert option. */
 export const IPV4_ALERT_HEADER_SIZE = IPV4_HEADER_SIZE + 4
 const ROUTER_ALERT = 0x94040000 | 0
 
-/** Adds that option (RFC 2113) to a header that {@link emitIpv4} wrote, with its bytes in the total. */
+/**
+ * Adds the Router Alert option (RFC 2113) to a header from {@link emitIpv4}, whose total length must already include
+ * it.
+ */
 export function emitIpv4RouterAlert(bytes: Uint8Array, at: number): void {
   bytes[at] = 0x46
   putI32(bytes, at + IPV4_HEADER_SIZE, ROUTER_ALERT)
@@ -115,7 +118,7 @@ export function addressSum4(source: number, destination: number): number {
   return (source >>> 16) + (source & 0xffff) + (destination >>> 16) + (destination & 0xffff)
 }
 
-/** Takes one off the time to live; the checksum follows (RFC 1624). */
+/** Decrements the TTL and updates the checksum (RFC 1624). */
 export function decrementTimeToLive(bytes: Uint8Array, at: number): void {
   const before = u16(bytes, at + TIME_TO_LIVE)
   const after = before - 0x100
@@ -123,7 +126,7 @@ export function decrementTimeToLive(bytes: Uint8Array, at: number): void {
   putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(u16(bytes, at + IPV4_CHECKSUM), before, after))
 }
 
-/** Sets the total length and the identification of a header; the checksum follows. */
+/** Sets a header's total length and identification, and updates the checksum. */
 export function setIpv4LengthAndId(bytes: Uint8Array, at: number, total: number, id: number): void {
   const sum = updateChecksum(ipv4HeaderChecksum(bytes, at), ipv4TotalLength(bytes, at), total)
   putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(sum, ipv4Id(bytes, at), id))

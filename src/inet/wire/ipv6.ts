@@ -16,8 +16,8 @@ const HOP_LIMIT = 7
 export type Ipv6Drop = 'ipv6-truncated' | 'ipv6-version' | 'ipv6-payload-length'
 
 /**
- * Whether a packet begins with a header that can be trusted.
- * @param contiguous - bytes that lie in one piece from `at` on
+ * Validates a packet's IPv6 header.
+ * @param contiguous - number of contiguous bytes starting at `at`
  * @param size - bytes of the whole packet, padding included
  */
 export function checkIpv6(
@@ -49,7 +49,7 @@ export const setIpv6HopLimit = (bytes: Uint8Array, at: number, hopLimit: number)
 export const setIpv6PayloadLength = (bytes: Uint8Array, at: number, length: number): void =>
   putU16(bytes, at + IPV6_PAYLOAD_LENGTH, length)
 
-/** Writes a header, flow label 0, save for the addresses. */
+/** Writes a header with flow label 0, except for the addresses. */
 export function emitIpv6(
   bytes: Uint8Array,
   at: number,

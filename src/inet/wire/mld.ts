@@ -14,7 +14,7 @@ export const MLD_SIZE = 24
 const QUERY2_SIZE = 28
 const MILLISECOND = 1_000
 
-/** The option that makes routers look at a packet that is not for them (RFC 2711), padded to a header of hop-by-hop options. */
+/** The Router Alert option (RFC 2711), padded to fill a hop-by-hop options header. */
 const ROUTER_ALERT = [5, 2, 0, 0, 1, 0] as const
 export const ROUTER_ALERT_HEADER_SIZE = 8
 
@@ -39,7 +39,7 @@ function putWords(bytes: Uint8Array, at: number, words: AddressWords): void {
 const withoutZone = (words: AddressWords): AddressWords =>
   words[0] === LINK_LOCAL_WORD ? [words[0], 0, words[2], words[3]] : words
 
-/** @param length - of the message @returns null if it is no query */
+/** @param length - message size in bytes @returns null if the message is not a query */
 export function readMldQuery(bytes: ReadonlyBytes, at: number, length: number): GroupQuery | null {
   if (length < MLD_SIZE || bytes[at] !== ICMP6_MLD_QUERY || (length > MLD_SIZE && length < QUERY2_SIZE))
     return null
@@ -59,7 +59,7 @@ export function emitMld(bytes: Uint8Array, at: number, type: number, group: Addr
 
 export const mldRecordBytes = ({ sources }: GroupRecord): number => 20 + 16 * (sources?.length ?? 0)
 
-/** Writes a report of version 2, checksum 0. @returns its bytes */
+/** Writes a version 2 report with checksum 0. @returns its size in bytes */
 export function emitMld2Report(
   bytes: Uint8Array,
   at: number,

@@ -13,7 +13,7 @@ export const NDP_SIZE = OPTIONS
 /** Size of an option with a hardware address. */
 export const NDP_OPTION_SIZE = 8
 
-/** In the second word of an advertisement. */
+/** Flag bits in the second word of an advertisement. */
 export const NDP_ROUTER = 0x80000000 | 0
 export const NDP_SOLICITED = 0x40000000
 export const NDP_OVERRIDE = 0x20000000
@@ -21,7 +21,7 @@ export const NDP_OVERRIDE = 0x20000000
 export const NDP_SOURCE_MAC = 1
 export const NDP_TARGET_MAC = 2
 
-/** Every packet of neighbour discovery has it, and no router would leave it so (RFC 4861 §7.1.1). */
+/** Hop limit of every neighbour discovery packet. It proves that no router forwarded the packet (RFC 4861 §7.1.1). */
 export const NDP_HOP_LIMIT = 255
 
 export const ndpFlags = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + FLAGS)
@@ -29,9 +29,9 @@ export const ndpTargetWord = (bytes: ReadonlyBytes, at: number, index: number): 
   i32(bytes, at + TARGET + 4 * index)
 
 /**
- * Where the hardware address of an option lies.
- * @param end - of the message
- * @returns 0 if there is no such option, -1 if the options make no sense
+ * Finds the offset of the MAC address in an option of the given type.
+ * @param end - end offset of the message
+ * @returns 0 if there is no such option, -1 if the options are malformed
  */
 export function findNdpMac(bytes: ReadonlyBytes, at: number, end: number, type: number): number {
   let found = 0

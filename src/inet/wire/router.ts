@@ -25,43 +25,43 @@ const OPTION_SEARCH = 31
 const PREFIX_SIZE = 32
 const ON_LINK = 0x80
 const AUTONOMOUS = 0x40
-/** Prefixes of one advertisement that are read. */
+/** Maximum prefixes read from one advertisement. */
 const PREFIXES_MAX = 16
-/** Name servers of one option that are read. */
+/** Maximum name servers read from one option. */
 const SERVERS_MAX = 4
 
 /** An IPv6 prefix of the link. */
 export interface AdvertisedPrefix {
   readonly words: AddressWords
   readonly length: number
-  /** Its addresses are neighbours. */
+  /** Whether addresses in the prefix are on the link. */
   readonly onLink: boolean
-  /** Hosts may make addresses of it. */
+  /** Whether hosts may derive addresses from the prefix. */
   readonly autonomous: boolean
-  /** How long it is good; infinity for ever. */
+  /** Valid lifetime in seconds. May be infinite. */
   readonly validSeconds: number
 }
 
 /** RFC 4191 §2.1: low, medium, high. */
 export type Preference = -1 | 0 | 1
 
-/** A prefix that the sender of an advertisement leads to. */
+/** A prefix that is reachable through the advertising router. */
 export interface AdvertisedRoute {
   readonly words: AddressWords
   readonly length: number
   readonly preference: Preference
-  /** Its lifetime; infinity for ever, 0 if it has ended. */
+  /** Lifetime in seconds. May be infinite; 0 withdraws the route. */
   readonly seconds: number
 }
 
-/** An address or a domain, and how long it is good; infinity for ever, 0 from now on no more. */
+/** An address or domain with its lifetime in seconds. The lifetime may be infinite; 0 withdraws the entry. */
 export interface TimedName {
   readonly name: string
   readonly seconds: number
 }
 
 export interface Advertisement {
-  /** How long its sender is a default router; 0 if it is none. */
+  /** The sender's lifetime as a default router, in seconds. 0 if it is not one. */
   readonly lifetimeSeconds: number
   /** The sender's preference as a default router. */
   readonly preference: Preference
@@ -75,7 +75,7 @@ export interface Advertisement {
   readonly search: readonly TimedName[]
 }
 
-/** @param end - of the message @returns null if it makes no sense */
+/** @param end - end offset of the message @returns null if the message is malformed */
 export function readAdvertisement(bytes: ReadonlyBytes, at: number, end: number): Advertisement | null {
   const prefixes: AdvertisedPrefix[] = []
   const servers: TimedName[] = []

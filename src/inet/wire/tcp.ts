@@ -1,4 +1,4 @@
-/** The TCP header (RFC 9293 §3.1): where its fields lie, how it is checked, how it is written. Options are `tcp/options.ts`'s. */
+/** Offsets, validation and writing of the TCP header (RFC 9293 §3.1). Options are handled in `tcp/options.ts`. */
 
 import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
@@ -13,7 +13,7 @@ import {
 import { zoneSum } from '../../base/zone.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 
-/** Data offset 15. */
+/** Maximum header size in bytes, for a data offset of 15. */
 export const TCP_HEADER_MAX = 60
 
 export const SOURCE_PORT = 0
@@ -25,11 +25,12 @@ export const URGENT = 18
 export type TcpDrop = 'header-truncated' | 'data-offset-short' | 'data-offset-beyond'
 
 /**
- * Checks that a whole header is there.
- * @param at - first byte of the header; @param end - one past the last contiguous byte
+ * Checks that the header is complete. Pull up 60 bytes first: a non-contiguous header is reported as `header-truncated`
+ * only if `total` is too short.
+ * @param at - first byte of the header
+ * @param end - one past the last contiguous byte
  * @param total - bytes of header and data in all blocks
- * @returns bytes of the header, 20 to 60, or why not; a header that is not contiguous is `header-truncated` only if
- * `total` is too short: pull up 60 bytes first
+ * @returns the header size, 20 to 60, or the drop reason
  */
 export function tcpHeaderBytes(
   bytes: ReadonlyBytes,

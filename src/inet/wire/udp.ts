@@ -14,11 +14,11 @@ export const DESTINATION_PORT = 2
 export type UdpHeaderDrop = 'header-truncated' | 'length-short' | 'length-beyond'
 
 /**
- * Checks the header's length field against what IP brought.
- * @param start - where the header begins
- * @param end - end of the bytes that lie contiguous behind `start`
- * @param total - bytes from `start` to the end of the IP payload, in whatever blocks
- * @returns why it is to be dropped, or null
+ * Checks the header's length field against the size of the IP payload.
+ * @param start - offset of the header
+ * @param end - end of the contiguous bytes after `start`
+ * @param total - bytes from `start` to the end of the IP payload, over all blocks
+ * @returns the drop reason, or null
  */
 export function checkUdp(
   bytes: ReadonlyBytes,
@@ -47,12 +47,12 @@ export function udpLength(bytes: ReadonlyBytes, start: number): number {
   return u16(bytes, start + UDP_LENGTH)
 }
 
-/** 0: the sender computed none. */
+/** The checksum field. 0 means that the sender computed none. */
 export function udpChecksum(bytes: ReadonlyBytes, start: number): number {
   return u16(bytes, start + UDP_CSUM_OFFSET)
 }
 
-/** Writes a header. @param checksum - what stands in the field as it leaves here */
+/** Writes a header. @param checksum - the value to store in the checksum field */
 export function emitUdp(
   to: Uint8Array,
   start: number,
@@ -68,11 +68,11 @@ export function emitUdp(
 }
 
 /**
- * The folded sum of the pseudo-header (RFC 768, RFC 8200 §8.1) for the addresses of a control block. It is
- * the same in both directions.
- * @param words - the arena's
+ * The folded sum of the pseudo-header (RFC 768, RFC 8200 §8.1) for the addresses of a control block. It is the same in
+ * both directions.
+ * @param words - the arena's words
  * @param at - index of the control block's first word
- * @param length - of header and data
+ * @param length - bytes of header and data
  */
 export function pseudoHeaderSum(words: Int32Array, at: number, length: number): number {
   let sum = IPPROTO_UDP + (length >>> 16) + (length & 0xffff)

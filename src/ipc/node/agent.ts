@@ -1,4 +1,4 @@
-/** The node's side of one client: which stream a frame is for, and what the client may do. */
+/** The node's side of one client. Dispatches frames to streams and enforces the client's limits. */
 import { StackError } from '../../base/errors.ts'
 import { linkNames } from '../../base/zone.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
@@ -41,22 +41,22 @@ export interface AgentHome extends LingerHome {
   readonly runtime: Runtime
   readonly name: string
   readonly version: string
-  /** Streams that one client may have. */
+  /** Maximum streams per client. */
   readonly streamsMax: number
   readonly listeners: SharedListeners
-  /** As its own sockets do. */
+  /** Resolves a name in the same way as the node's own sockets do. */
   readonly findName: ((name: string, family: 0 | 4 | 6) => Promise<FoundAddresses>) | undefined
-  /** @throws StackError if the client is not taken */
+  /** @throws StackError if the client is refused */
   judge(agent: IpcAgent, hello: Hello): void
   /** Shares the node's memory with a client. @throws StackError `ERR_NOT_SUPPORTED`, `ERR_NO_BUFFERS` */
   map(agent: IpcAgent): MappedNodeSide
   /** The client has received the memory's layout: the rings are in use from now on. */
   upgrade(agent: IpcAgent, side: MappedNodeSide): void
-  /** The client is gone, and all that it had. */
+  /** Called when the client and all its streams are gone. */
   gone(agent: IpcAgent, why: ChannelEnd | 'closed'): void
 }
 
-/** Cost of a client's data that may wait for TCP; beyond, nothing is read from it until some of it left. */
+/** Maximum cost of a client's data queued for TCP. Above it, reading from the client pauses. */
 const HELD_MAX = 8 * 1024 * 1024
 /**
  * The part of that for data in flight beyond the connections' first credit; the rest is for many stalled connections.
@@ -73,11 +73,11 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   /** Number of its name queries in progress. */
   private questions = 0
   private nextId = 2
-  /** The highest number that the client gave. */
+  /** The highest stream number that the client has used. */
   private lastId = 0
   private held = 0
   readonly credits = new CreditBudget(CREDITS_BYTES)
-  /** Texts wait that the client does not read: nothing more is read that is answered by one. */
+  /** The client is not reading its text replies, so requests that get one are paused. */
   private isUnheard = false
   departure: 'died' | 'cut' | 'ended' | null = null
 
@@ -116,7 +116,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     this.waiting.delete(stream)
     if (this.streams.get(id) !== stream) return
     this.streams.delete(id)
-    // Listeners may wait for a place.
+    // Listeners may have been blocked by the stream limit.
     if (this.streams.size === this.home.streamsMax - 1)
       for (const each of this.streams.values()) if (each instanceof IpcListener) each.pump()
   }

@@ -1,6 +1,7 @@
 /**
- * The program of a connection whose real program is in another process: what comes in goes to the client as far as its credit
- * reaches, the rest stays in the stream and closes the window; what the client sends waits here, within its credit, while TCP is full.
+ * The node's proxy for a connection whose program is in another process. Received data goes to the client as credit
+ * allows; the rest stays in the stream and closes the window. The client's data queues here, within its credit, while
+ * TCP is full.
  */
 import { StackError } from '../../base/errors.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
@@ -54,18 +55,18 @@ export class IpcConnection implements IpcStream {
   private readonly agent: StreamAgent
   private readonly id: number
   private readonly connection: TcpConnection
-  /** Cost of data that may go to the client. */
+  /** Remaining credit for data sent to the client. */
   private credit = FIRST_CREDIT_BYTES
-  /** Cost of data of the client's that TCP has not taken. */
+  /** Cost of the client's data that TCP has not accepted yet. */
   private underWay = 0
   private readonly giver: CreditGiver
   /** Bytes that went to the client. */
   private sent = 0
   /** Data that waits for room in TCP, with SHUTDOWN, URGENT_DATA and CLOSE in their places. */
   private readonly waiting: (Mblk | number)[] = []
-  /** The client closed it: nothing goes there any more. */
+  /** The client has closed the connection and gets no more frames. */
   private left = false
-  /** The client ended its data. */
+  /** The client has shut down its sending side. */
   private ended = false
   private over = false
   private saidBroken = false
@@ -95,7 +96,7 @@ export class IpcConnection implements IpcStream {
 
   // ---- to the client
 
-  /** Sends what waits in the stream, as far as credit and the channel go. */
+  /** Sends the stream's queued data to the client, as credit and the channel allow. */
   private pump(): void {
     const { connection, agent } = this
     while (this.credit > 0 && !this.left && !this.over) {
@@ -107,7 +108,7 @@ export class IpcConnection implements IpcStream {
     }
   }
 
-  /** @param mp - consumed @returns false if it can be neither cut nor sent */
+  /** @param mp - consumed @returns false if the message can be neither split nor sent */
   private send(mp: Mblk): boolean {
     for (let rest: Mblk | null = mp; rest !== null; rest = cutter.rest) {
       if (cutter.cut(rest) === 'no-view') {
@@ -120,7 +121,7 @@ export class IpcConnection implements IpcStream {
     return true
   }
 
-  /** Data must not be missing: the connection ends. */
+  /** Aborts the connection, because a byte stream must not lose data. */
   private giveUp(): void {
     this.agent.count('no-views')
     const error = errorText(new StackError('ERR_NO_BUFFERS', 'too many views of blocks are alive'))
@@ -165,7 +166,7 @@ export class IpcConnection implements IpcStream {
     }
   }
 
-  /** A reset follows what is sent. */
+  /** Marks the connection to be reset after its remaining data is sent. */
   private losesData(): void {
     const end = this.connection.stream.bottom.state as ConnectionEnd
     end.losesData = true
@@ -202,7 +203,7 @@ export class IpcConnection implements IpcStream {
     return true
   }
 
-  /** @returns false if TCP is full: `mp` is still ours */
+  /** @returns false if TCP is full, in which case the caller still owns `mp` */
   private put(mp: Mblk): boolean {
     try {
       return this.connection.putmsg(mp)
@@ -212,7 +213,10 @@ export class IpcConnection implements IpcStream {
     }
   }
 
-  /** `onClosed` comes only after all data was read, and a client that waits to write may never read. */
+  /**
+   * Reports a failure early. `onClosed` fires only after all data is read, and a client blocked on writing may never
+   * read.
+   */
   private sayBroken(): void {
     const { reason, error } = this.connection.stream.bottom.state as ConnectionEnd
     if (error === null || this.saidBroken) return
@@ -227,7 +231,7 @@ export class IpcConnection implements IpcStream {
     if (given > 0) this.say(CREDIT, given)
   }
 
-  /** TCP has room. */
+  /** Passes queued data and commands to TCP once it has room. */
   private work(): void {
     while (this.waiting.length > 0) {
       const next = this.waiting[0]!
@@ -251,7 +255,7 @@ export class IpcConnection implements IpcStream {
     } else if (kind === SHUTDOWN) this.shutdown()
     else {
       const mp = makePrimitive(connection.stream.runtime.arena, URGENT_REQ)
-      // Urgency is a hint: without a block for it the data goes as any other.
+      // Urgency is only a hint. If no block is free, the data is sent as ordinary data.
       if (mp !== null) putnext(connection.stream.top.other, mp)
     }
   }
@@ -269,7 +273,7 @@ export class IpcConnection implements IpcStream {
     try {
       this.connection.set(settings as object)
     } catch {
-      // The client has checked them with the same code: one that does not is none of ours.
+      // Our client validates the settings with the same code, so invalid ones mean a protocol violation.
     }
   }
 
@@ -291,7 +295,8 @@ export class IpcConnection implements IpcStream {
   abandon(): void {
     if (this.over) return
     const { departure } = this.agent
-    // Both directions are full: the peer may wait to write and never read, so a reset behind the data would not reach it.
+    // Both directions are full. The peer may be blocked writing and never read, so it would miss a reset queued after
+    // the data.
     if (!this.ended && !this.left && this.waiting.length > 0 && this.credit <= 0) return this.abort()
     if (!this.ended && !(departure === 'died' && this.giver.leavesSome(this.underWay))) this.losesData()
     if (this.ended || departure !== 'ended') this.inPlace(CLOSE)
@@ -307,7 +312,7 @@ export class IpcConnection implements IpcStream {
     return cost
   }
 
-  /** At once, with a reset. */
+  /** Aborts the connection immediately with a reset. */
   abort(): void {
     if (this.over) return
     this.connection.abort()

@@ -75,7 +75,7 @@ export class IpcDoor {
     this.enter(fd)
   }
 
-  /** @returns false if not even that can be done */
+  /** Refuses a client after accept failed. @returns false if even refusing is impossible */
   private turnAway(errno: number): boolean {
     const { runtime, shim } = this.place
     const name = errnoName(errno)
@@ -120,7 +120,7 @@ export class IpcDoor {
   }
 }
 
-/** @returns null if there is none left */
+/** @returns null if no file descriptor is left */
 function openReserve(): number | null {
   try {
     return openSync('/dev/null', 'r')

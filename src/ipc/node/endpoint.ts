@@ -1,6 +1,6 @@
 /**
- * The program of a datagram endpoint whose real program is in another process: what comes goes to the client as far as its credit
- * reaches; the rest waits in the endpoint, and UDP drops and counts what finds no room there (`receive-full`).
+ * The node's proxy for a datagram endpoint whose program is in another process. Received datagrams go to the client as
+ * credit allows. The rest queue in the endpoint, and UDP drops and counts any overflow (`receive-full`).
  */
 import { StackError } from '../../base/errors.ts'
 import type { UdpEndpoint } from '../../socket/endpoint.ts'
@@ -39,7 +39,7 @@ export class IpcEndpoint implements IpcStream {
   private readonly agent: StreamAgent
   private readonly id: number
   private readonly endpoint: UdpEndpoint
-  /** Cost of datagrams that may go to the client. */
+  /** Remaining credit for datagrams sent to the client. */
   private credit = DATAGRAM_CREDIT_BYTES
   /**
    * Cost of the client's datagrams that UDP has not taken, and of those that it took but that were not yet reported to
@@ -48,7 +48,7 @@ export class IpcEndpoint implements IpcStream {
   private underWay = 0
   private taken = 0
   private readonly waiting: Mblk[] = []
-  /** The client knows where it is bound. */
+  /** Whether the client has been sent the endpoint's local address. */
   private named: boolean
   private over = false
 
@@ -80,7 +80,7 @@ export class IpcEndpoint implements IpcStream {
     this.pump()
   }
 
-  /** The stream failed, or the stack was taken away. */
+  /** Called when the stream fails or the stack is removed. */
   private down(): void {
     if (this.over) return
     const error = this.endpoint.stream.poll().error ?? new StackError('ERR_HANGUP', 'the stack is gone')
@@ -129,7 +129,7 @@ export class IpcEndpoint implements IpcStream {
     return true
   }
 
-  /** @returns false if UDP has no room: `mp` is still ours */
+  /** @returns false if UDP has no room, in which case the caller still owns `mp` */
   private put(mp: Mblk): boolean {
     try {
       if (!this.endpoint.send(mp)) return false
@@ -148,7 +148,7 @@ export class IpcEndpoint implements IpcStream {
     this.taken = 0
   }
 
-  /** There is room below. */
+  /** Passes queued datagrams to UDP once it has room. */
   private work(): void {
     while (this.waiting.length > 0) {
       const next = this.waiting[0]!
@@ -165,7 +165,7 @@ export class IpcEndpoint implements IpcStream {
     this.endpoint.stream.ioctl(typeof command === 'string' ? command : '', argument).then(
       answer => {
         if (this.over) return
-        // Refusals of datagrams that were sent before the request go in front of its answer.
+        // Deliver errors for earlier datagrams before the reply to this request.
         this.pump()
         this.reportNames()
         this.agent.sendText(this.id, ANSWER, number, answer)

@@ -1,4 +1,4 @@
-/** A listener whose program is in another process: connections are accepted ahead of it, as many as it may have untaken. */
+/** A listener whose program is in another process. It accepts connections ahead of the program, up to a limit. */
 
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -23,10 +23,10 @@ export class IpcListener implements IpcStream, ListenerMember {
   private readonly id: number
   private readonly shared: SharedListener
   private readonly accepts: boolean
-  /** Connections that may go to the program before it takes one. */
+  /** Number of connections that may still be sent to the program before it must accept one. */
   private ahead = ACCEPT_AHEAD
 
-  /** @param accepts - false if it only keeps the listener open */
+  /** @param accepts - false to keep the listener open without receiving connections */
   constructor(agent: StreamAgent, id: number, shared: SharedListener, accepts: boolean) {
     this.agent = agent
     this.id = id
@@ -48,7 +48,7 @@ export class IpcListener implements IpcStream, ListenerMember {
     this.ahead--
     const id = agent.number()
     const { local, remote, settings } = connection
-    // Announced first: its data comes behind.
+    // Announce the connection before any of its data.
     agent.sendText(this.id, INCOMING, id, { local, remote, settings })
     agent.add(id, new IpcConnection(agent, id, connection))
   }
@@ -65,7 +65,7 @@ export class IpcListener implements IpcStream, ListenerMember {
         try {
           this.shared.listener.set(text as Partial<ConnectionSettings>)
         } catch {
-          // The client has checked them: this one is none of ours.
+          // Our client validates the settings, so invalid ones mean a protocol violation.
           return false
         }
         return true

@@ -1,6 +1,6 @@
 /**
- * The IPC port of a node: a Unix socket through which programs of other processes have this node's sockets (`putnext/ipc`). Only the
- * owner may connect; each client has its bounds, and what it does wrong ends it alone.
+ * A node's IPC port: a Unix socket through which other processes use the node's sockets (`putnext/ipc`). Only the owner
+ * may connect. Each client has its own limits, and a misbehaving client is disconnected without affecting the others.
  */
 import { rmSync } from 'node:fs'
 import { type Counters, makeCounters } from '../../base/counters.ts'
@@ -22,13 +22,13 @@ import type { Lingering } from './stream.ts'
 
 const CLIENTS_MAX = 256
 const STREAMS_MAX = 4_096
-/** How long a client may take to say hello. */
+/** Timeout in ms for a client's HELLO. */
 const HELLO_MS = 5_000
-/** Cost of what clients that are gone left to be sent in order, all together, and how long a connection may take for it. */
+/** Limit on the total cost of unsent data from departed clients, and the time that each connection may linger. */
 const LINGER_COST_MAX = 4 * 1024 * 1024
 const LINGER_TICKS = 60
 const LINGER_TICK_MS = 1_000
-/** Looks in a row at which nothing came from any program: then a node that ends listens no longer. */
+/** Consecutive checks without a frame from any program after which a stopping node no longer waits. */
 const SILENT_LOOKS = 25
 
 const COUNTERS = [
@@ -48,11 +48,11 @@ const COUNTERS = [
 
 export interface IpcPortOptions {
   readonly path: string
-  /** Descriptor of the memory that the arena is made of, for clients that map it; the caller closes it, after the port. */
+  /** Descriptor of the arena's memory, for clients that map it. The caller closes it after the port. */
   readonly memory?: number
-  /** Clients at a time, 256 by default. */
+  /** Maximum concurrent clients. Default: 256. */
   readonly clients?: number
-  /** Connections and listeners of one client, 4,096 by default. */
+  /** Maximum connections and listeners per client. Default: 4,096. */
   readonly connections?: number
 }
 
@@ -64,11 +64,11 @@ export interface IpcNode {
   readonly shim: Shim | null
   /** The shim's number of the runtime's arena. */
   readonly arenaId: number
-  /** Lets the stack go now. */
+  /** Runs the stack now. */
   run(): void
-  /** Asked while the loop looks for packets: whether something else came. */
+  /** Called while the loop polls for packets. Each returns whether other work has arrived. */
   readonly pollers: Set<() => boolean>
-  /** Finds names for programs; those of a node without it know only addresses. */
+  /** Resolves names for programs. Without it they can use only addresses. */
   readonly findName?: AgentHome['findName']
 }
 
@@ -99,7 +99,7 @@ export class IpcPort implements AgentHome {
   private readonly stream: Stream
   private readonly door: IpcDoor
   private readonly clients = new Map<IpcAgent, Client>()
-  /** The oldest first. */
+  /** Lingering connections, oldest first. */
   private readonly lingering = new Map<Lingering, { readonly cost: number; ticks: number }>()
   private lingeringCost = 0
   private lingerTimer: NodeJS.Timeout | null = null
@@ -133,8 +133,9 @@ export class IpcPort implements AgentHome {
   }
 
   /**
-   * Listens.
-   * @throws StackError `ERR_SHIM_MISSING`; `ERR_ADDR_IN_USE` a node lives there, or the file is no socket; `ERR_ACCESS`; `ERR_BAD_CONFIG` the path is too long
+   * Opens the port and starts listening.
+   * @throws StackError `ERR_SHIM_MISSING`; `ERR_ADDR_IN_USE` if a node is listening there or the file is not a socket;
+   * `ERR_ACCESS`; `ERR_BAD_CONFIG` if the path is too long
    */
   static async open(node: IpcNode, options: IpcPortOptions): Promise<IpcPort> {
     const { path } = options
@@ -236,7 +237,7 @@ export class IpcPort implements AgentHome {
     this.counters[`ended-${why}`]++
     if (why === 'malformed' || why === 'overrun')
       this.runtime.event('warn', 'ipc.client-ended', `the client of process ${agent.pid} was ended: ${why}`)
-    // It may be what calls.
+    // Close later, because this call may come from that very stream.
     setImmediate(() => client.stream.close())
   }
 
@@ -251,7 +252,10 @@ export class IpcPort implements AgentHome {
     return true
   }
 
-  /** A courtesy to the peer: it ends where it takes too long, or others need the memory. */
+  /**
+   * Aborts lingering connections that take too long, or whose memory is needed. Lingering is only a courtesy to the
+   * peer.
+   */
   private hurryLingering(): void {
     let isLow = this.runtime.arena.isLow
     for (const [connection, each] of [...this.lingering]) {
@@ -280,8 +284,9 @@ export class IpcPort implements AgentHome {
   }
 
   /**
-   * For a node that is about to end, each millisecond.
-   * @returns what programs left to be sent, what waits for them to take it, and how long to listen on: what a program has ended may be on its way here
+   * Called every millisecond while a node shuts down.
+   * @returns the work left: programs' unsent data, data they have not read, and the remaining time to wait for frames
+   * in flight
    */
   listenOn(): number {
     let left = this.lingeringCost
@@ -295,7 +300,7 @@ export class IpcPort implements AgentHome {
     return left + (this.clients.size === 0 ? 0 : Math.max(0, SILENT_LOOKS - this.silentLooks++))
   }
 
-  /** Takes no program any more, and removes the socket's file. */
+  /** Stops accepting programs and removes the socket file. */
   shut(): void {
     if (this.isShut) return
     this.isShut = true

@@ -5,14 +5,14 @@ import type { Runtime } from '../../streams/runtime.ts'
 
 /** One program's use of a listener. */
 export interface ListenerMember {
-  /** Whether it accepts one more connection now. */
+  /** Whether the member can accept another connection now. */
   readonly hasRoom: boolean
   take(connection: TcpConnection): void
   /** The stack is gone. */
   down(error: Error): void
 }
 
-/** Gives connections to its members in turn, and closes when the last one leaves. */
+/** Distributes connections to its members round-robin, and closes when the last one leaves. */
 export class SharedListener {
   readonly listener: TcpListener
   private readonly members: ListenerMember[] = []
@@ -54,7 +54,7 @@ export class SharedListener {
       try {
         connection = this.listener.accept()
       } catch {
-        // A module that is pushed on every connection refused this one.
+        // A module that is auto-pushed on every connection refused this one.
         continue
       }
       if (connection === null) return

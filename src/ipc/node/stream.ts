@@ -1,4 +1,4 @@
-/** The streams that a client has in the node, and what they ask of their client's agent. */
+/** Interfaces between a client's streams in the node and that client's agent. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { CreditBudget } from '../credit.ts'
 
@@ -6,7 +6,7 @@ import type { CreditBudget } from '../credit.ts'
 export interface IpcStream {
   /**
    * @param mp - consumed
-   * @returns false if the client may not send that
+   * @returns false if the frame violates the protocol
    */
   frame(kind: number, detail: number, mp: Mblk | null): boolean
   /** The channel has room again. */
@@ -15,38 +15,41 @@ export interface IpcStream {
   abandon(): void
 }
 
-/** A connection that its client closed in order, and of which not all went out. */
+/** A connection that its client closed gracefully and that still has unsent data. */
 export interface Lingering {
   abort(): void
 }
 
-/** Where connections of clients that are gone come to their end. */
+/** Keeps the connections of departed clients until they finish. */
 export interface LingerHome {
-  /** @returns false if there is no room for it: it is to be reset */
+  /** @returns false if there is no room, in which case the connection must be reset */
   linger(connection: Lingering, cost: number): boolean
-  /** It is over. Harmless if it did not linger. */
+  /** Called when the connection has ended. Does nothing if it was not lingering. */
   lingered(connection: Lingering): void
 }
 
 /** An agent, as its streams see it. */
 export interface StreamAgent {
   readonly home: LingerHome
-  /** How the client went: `died` by itself, `cut` in the middle of what it said, `ended` by this node. Null while it is there. */
+  /**
+   * How the client left: `died` on its own, `cut` in the middle of a frame, or `ended` by this node. Null while it is
+   * attached.
+   */
   readonly departure: 'died' | 'cut' | 'ended' | null
-  /** For its connections. */
+  /** The credit budget shared by the client's connections. */
   readonly credits: CreditBudget
   /** Whether the client may have one more stream. */
   readonly hasRoom: boolean
-  /** For a stream that the node begins. */
+  /** Allocates a number for a stream that the node opens. */
   number(): number
   add(id: number, stream: IpcStream): void
   forget(id: number, stream: IpcStream): void
   /** @param mp - consumed */
   send(stream: number, kind: number, detail: number, mp: Mblk | null): void
   sendText(stream: number, kind: number, detail: number, value: unknown): void
-  /** Whether the stream has to wait for {@link IpcStream.drained}. */
+  /** Whether the stream must wait for {@link IpcStream.drained}. */
   isFull(stream: IpcStream): boolean
   count(what: 'no-views' | 'no-buffers'): void
-  /** Data of the client's waits for TCP, or does not any more. */
+  /** Adjusts the cost of client data queued for TCP, up or down. */
   holds(cost: number): void
 }

@@ -1,4 +1,6 @@
-/** Native add-ons call the kernel directly, so their sockets are not on the node. This warns of those that can open any. */
+/**
+ * Warns about native add-ons that can open sockets. They call the kernel directly, so their sockets bypass the node.
+ */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { basename } from 'node:path'
 import { warn } from './say.ts'
@@ -8,7 +10,7 @@ const SOCKET_CALLS: ReadonlySet<string> = new Set([
 ])
 const OWN_SHIM = /^putnext.*\.node$/
 
-/** elf(5), for 64-bit little-endian files. */
+/** First bytes of a 64-bit little-endian ELF file; see elf(5). */
 const ELF_START = '\x7fELF\x02\x01'
 const HEADER = { bytes: 64, sectionsAt: 40, sectionCount: 60 }
 const SECTION = { bytes: 64, type: 4, at: 24, size: 32, link: 40 }
@@ -39,7 +41,7 @@ function loadedLibraries(): ReadonlySet<string> {
   }
 }
 
-/** @returns the names that a library takes from others; none if it cannot be read */
+/** @returns the symbols that a library imports; empty if it cannot be read */
 function importsOf(path: string): readonly string[] {
   let file: number | null = null
   try {

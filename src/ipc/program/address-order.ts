@@ -13,7 +13,7 @@ import {
 
 export interface AddressCandidate {
   readonly address: IpAddress
-  /** The own address that packets to it would have, with the length of its subnet; null without a route. */
+  /** The source address for this destination, with its prefix length. Null if there is no route. */
   readonly source: Prefix | null
 }
 
@@ -25,7 +25,7 @@ interface Policy {
 const IPV4: Policy = { precedence: 10, label: 4 }
 const OTHER_IPV6: Policy = { precedence: 40, label: 1 }
 const SITE_LOCAL = parsePrefix('fec0::/10')!
-/** The first match counts. */
+/** The policy table. The first match wins. */
 const POLICIES: readonly (readonly [Prefix, Policy])[] = [
   [parsePrefix('::1/128')!, { precedence: 50, label: 0 }],
   [parsePrefix('::/96')!, { precedence: 20, label: 3 }],
@@ -49,7 +49,10 @@ function scopeOf(address: IpAddress): number {
   return prefixContains(SITE_LOCAL, address) ? SCOPE_SITE : SCOPE_GLOBAL
 }
 
-/** Leading bits in common, at most the length of the subnet (§2.2). For IPv4 only the own subnet counts, as in the C library. */
+/**
+ * Length of the common prefix, at most the source's prefix length (§2.2). As in the C library, IPv4 counts only within
+ * the source's subnet.
+ */
 function commonBits(source: Prefix, address: IpAddress): number {
   if (prefixContains(source, address)) return source.length
   if (address.family === 4) return 0
@@ -57,7 +60,7 @@ function commonBits(source: Prefix, address: IpAddress): number {
   return 32 * i + Math.clz32(address.words[i]! ^ source.address.words[i]!)
 }
 
-/** One number for each rule; the higher one wins. */
+/** A destination's rank under each rule. Higher wins. */
 function ranksOf({ address, source }: AddressCandidate): readonly number[] {
   const { precedence, label } = policyOf(address)
   const scope = scopeOf(address)
@@ -72,7 +75,7 @@ function ranksOf({ address, source }: AddressCandidate): readonly number[] {
   ]
 }
 
-/** Destinations that no rule separates keep their order (rule 10). */
+/** Sorts destinations. Ties keep their order (rule 10). */
 export function sortDestinations<T extends AddressCandidate>(destinations: readonly T[]): T[] {
   return destinations.toSorted((a, b) => {
     const others = ranksOf(b)

@@ -25,5 +25,5 @@ export async function reply({ number, blocks }: RelayRequest, result: Promise<un
 /** @param code - an errno name */
 export const errnoError = (code: string): Error => Object.assign(new Error(code), { code })
 
-/** The node has gone: as for an interface that is down. */
+/** The error for a node that is gone, the same as for an interface that is down. */
 export const nodeDown = (): Error => errnoError('ENETDOWN')

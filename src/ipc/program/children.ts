@@ -17,7 +17,9 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
   )
   let hasWarned = false
 
-  /** An environment that names a port keeps it: that of another node, or an empty one for the host's network. */
+  /**
+   * An environment that already names a port keeps it, whether another node's or an empty one for the host's network.
+   */
   const complete = (env: Environment): Environment =>
     env['PUTNEXT_PORT'] === ''
       ? env
@@ -29,7 +31,7 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
 
   /** @returns whether the child is on this node */
   const prepare = (options: SpawnOptions): boolean => {
-    // Node reports arguments that are wrong.
+    // Leave invalid arguments for Node to report.
     if (!Array.isArray(options?.envPairs)) return false
     const env = complete(Object.fromEntries(options.envPairs.map(splitPair)))
     options.envPairs = Object.entries(env).map(([name, value]) => `${name}=${value}`)
@@ -59,7 +61,7 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
   threads.Worker = new Proxy(threads.Worker, {
     construct(Worker, [file, options]: [unknown, WorkerOptions?], target) {
       const env = options?.env ?? process.env
-      // SHARE_ENV is a symbol.
+      // `env` is not an object if it is the SHARE_ENV symbol.
       const isComplete = typeof env !== 'object' || (options?.env === undefined && isOnNode(env))
       const given = isComplete ? options : { ...options, env: complete(env) }
       return Reflect.construct(Worker, [file, given], target)

@@ -1,4 +1,7 @@
-/** The relay's part of TCP connections: each one on the node is joined to a connection within this process, whose other end the program has. */
+/**
+ * The relay's TCP connections. Each connection on the node is joined to an in-process socket pair, whose other end the
+ * program holds.
+ */
 import kernelNet from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isLoopback, isUnspecified, parseAddress } from '../../base/address.ts'
@@ -18,13 +21,16 @@ const HALF_OPEN = { allowHalfOpen: true }
 export class ConnectionRelay {
   private readonly shim = loadShim()
   private readonly all = new Map<number, FarEnd>()
-  /** Near ends of failed connections. They stay open until the program has the error, or it would see an orderly end. */
+  /**
+   * Near ends of failed connections. They stay open until the program has received the error, or it would see a clean
+   * close.
+   */
   private readonly failed = new Map<number, NearEnd>()
-  /** Connections whose other end another process has. */
+  /** Connections whose program end was passed to another process. */
   private readonly given = new WeakSet<FarEnd>()
-  /** Accepted connections count down, those that the program opens count up. */
+  /** Id of the last accepted connection. Accepted ids count down; ids of outgoing connections count up. */
   private lastAccepted = 0
-  /** In which order connections were announced to the program, from 0. */
+  /** Each connection's position in the order of announcements to the program, from 0. */
   private readonly announced = new WeakMap<FarEnd, number>()
   private announcedCount = 0
 
@@ -53,7 +59,7 @@ export class ConnectionRelay {
       return await onNode(order)
     } catch (refusal) {
       if (codeOf(refusal as Error) !== 'ECONNREFUSED' || !isThisHost(order.to.address)) throw refusal
-      // A helper that Node does not run, such as a browser or a database, listens on the kernel's loopback.
+      // Fall back to the kernel's loopback, where a non-Node helper such as a browser or database may listen.
       const helper = await this.open(new kernelNet.Socket(HALF_OPEN), order).catch(() => null)
       if (helper === null) throw refusal
       // `localhost` has two addresses. A server on the node wins over the helper, whichever of them is tried first.
@@ -96,9 +102,10 @@ export class ConnectionRelay {
       this.failed.set(id, own)
       post({ kind: 'broken', id, code: codeOf(error), isConnection: true })
     })
-    // The program has closed its end, and the peer still sends. As from the kernel, it gets what was written for it.
+    // The program closed its end while the peer is still sending. As with the kernel, the peer still gets the written
+    // data.
     own.on('error', () => {
-      // Both directions are full: the peer may wait to write and never read.
+      // Both directions are full, so the peer may be blocked writing and never read.
       if (socket.writableNeedDrain && socket.readableLength > 0) return void socket.resetAndDestroy()
       for (const part of own.rest) socket.write(part)
       socket.destroySoon()
@@ -115,7 +122,10 @@ export class ConnectionRelay {
     return ends[1]!
   }
 
-  /** Another process cannot change how this connection sends, and servers of HTTP want this. */
+  /**
+   * Marks a connection as passed to another process. Sets no-delay, which HTTP servers want and that process cannot
+   * set.
+   */
   give(id: number): void {
     const socket = this.all.get(id)
     if (socket === undefined) return
@@ -124,7 +134,7 @@ export class ConnectionRelay {
   }
 
   async reset(id: number): Promise<void> {
-    // Two turns include a poll, in which data that the program wrote before is passed on.
+    // Wait two turns, which include a poll phase, so that the program's earlier writes are forwarded.
     await nextTurn()
     await nextTurn()
     const socket = this.all.get(id)

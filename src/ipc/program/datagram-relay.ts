@@ -1,4 +1,4 @@
-/** The relay's part of UDP: the sockets on the node that stand for those of the program. */
+/** The relay's UDP sockets: one on the node for each of the program's. */
 import { DatagramSocket } from '../../socket/dgram.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, nodeDown, post } from './answers.ts'
@@ -16,13 +16,13 @@ import {
   type UdpOption,
 } from './messages.ts'
 
-/** Calls that the node answers; the others are done when they return. */
+/** Calls that wait for a reply from the node. All others complete synchronously. */
 const ANSWERED_BY_NODE: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
 
 class ProgramSocket extends DatagramSocket {
   private onAnswer: (error: Error | null) => void = () => {}
 
-  /** Resolves when the node has done it. */
+  /** Applies a setting. Resolves when the node has confirmed it. */
   change({ name, args }: Setting): Promise<void> {
     return new Promise((resolve, reject) => {
       this.onAnswer = error => (error === null ? resolve() : reject(error))
@@ -52,7 +52,7 @@ class ProgramSocket extends DatagramSocket {
     return this.stream.ioctl('udp.share')
   }
 
-  /** It closes itself when the node ends. */
+  /** False once the socket is closed, which also happens when the node ends. */
   get isOpen(): boolean {
     return !this.closed
   }
@@ -69,7 +69,7 @@ class ProgramSocket extends DatagramSocket {
 /** One socket of the program. */
 interface Bound {
   state: DatagramState
-  /** Null while the node is away. */
+  /** The socket on the node. Null while the node is down. */
   socket: ProgramSocket | null
   /** See {@link QUEUED}. */
   readonly queue: Int32Array
@@ -96,7 +96,7 @@ export class DatagramRelay {
     return port
   }
 
-  /** While the node is away a datagram is lost, as on the way. */
+  /** Sends a datagram. While the node is down it is dropped, as the network might do. */
   send(order: Send): void {
     this.socketOf(order.id)?.pass(order)
   }
@@ -150,7 +150,7 @@ export class DatagramRelay {
     this.all.delete(id)
   }
 
-  /** The node has gone, and its sockets with it. */
+  /** Called when the node has ended, along with its sockets. */
   lost(): void {
     for (const bound of this.all.values()) bound.socket = null
   }

@@ -1,10 +1,10 @@
-/** How the preload gets into a program of Node's, and how it gets lost. */
+/** Adds the preload to a Node.js program's environment, and detects commands that drop it. */
 import { basename } from 'node:path'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 
-/** Quoted, as NODE_OPTIONS takes a path with spaces. */
+/** The option that loads the preload. Quoted, so that NODE_OPTIONS accepts a path with spaces. */
 const PRELOAD_OPTION = `--require="${`${PACKAGE_ROOT}dist/ipc/program/preload.js`.replace(/["\\]/g, '\\$&')}"`
-/** Also that of another installation: two preloads in one program would disturb each other. */
+/** Matches the preload of any installation, because two preloads in one program would interfere. */
 const ANY_PRELOAD = /ipc\/program\/preload\.js/
 const SHELLS_AND_ENV = /^((ba|da|z|k|a)?sh|env)$/
 const SETS_OPTIONS = /(^|[\s;&|(])NODE_OPTIONS=/

@@ -1,7 +1,7 @@
 /**
- * Sockets in messages between processes: `child.send(message, socket)`, and `node:cluster`, which is built on it.
- * A connection has a descriptor, which Node sends; it arrives as a pipe, so its names travel in front of it. A server or a UDP socket has none:
- * its description is sent instead, and the receiver shares it on the node.
+ * Passes sockets between processes, for `child.send(message, socket)` and `node:cluster`, which builds on it. A
+ * connection has a descriptor that Node sends. It arrives as a pipe, so its addresses are sent ahead of it. A server or
+ * UDP socket has no descriptor, so a description is sent, and the receiver shares it on the node.
  */
 import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
@@ -15,11 +15,11 @@ export interface Sockets {
   readonly udp: UdpPart
 }
 
-/** Node's own fields of a process with a channel. */
+/** Node's internal fields of a process that has an IPC channel. */
 interface Peer extends EventEmitter {
   readonly connected: boolean
   readonly channel: unknown
-  /** Messages that wait until a handle is acknowledged; null if none is on its way. */
+  /** Messages queued until a handle is acknowledged. Null if no handle is in flight. */
   _handleQueue: unknown[] | null
   _send?(message: unknown, handle?: unknown, options?: unknown, callback?: unknown): boolean
 }
@@ -43,7 +43,7 @@ type Message =
   | { readonly cmd: 'NODE_HANDLE' | 'NODE_HANDLE_ACK' }
 
 const QUIETLY = { swallowErrors: true }
-/** Names of connections that came from another process, for passing them on. */
+/** Addresses of connections received from another process, kept so that they can be passed on. */
 const received = new WeakMap<object, Ends>()
 
 /** @param target - `process`, or a child that runs on the same node */
@@ -56,7 +56,7 @@ export function passHandles(target: EventEmitter, sockets: Sockets): void {
 
 function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
   const send = peer._send!.bind(peer)
-  /** Ends the hold on the server or socket that is on its way. */
+  /** Releases the hold on the server or socket in flight. */
   let onArrival: (() => void) | null = null
   const arrived = (): void => {
     onArrival?.()
@@ -84,7 +84,7 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
   }
 
   peer._send = (message, sent, options, callback) => {
-    // Node refuses other kinds of messages; and it calls again for a message that it has queued.
+    // Node refuses other message types, and calls `_send` again for a message that it queued.
     const isDue =
       peer._handleQueue === null && ['string', 'object', 'number', 'boolean'].includes(typeof message)
     const handle = isDue ? handleOf(sent) : null
@@ -103,14 +103,14 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
   peer.prependListener('internalMessage', ({ cmd }: Message) => {
     if (cmd === 'NODE_HANDLE_ACK') arrived()
   })
-  // Not 'disconnect': a listener for it keeps a child running.
+  // Do not use 'disconnect': a listener for it keeps a child running.
   peer.once('exit', arrived)
 }
 
 function receiveHandles(peer: Peer, { tcp, udp }: Sockets): void {
   let nextEnds: Ends | null = null
   let lastSocket: NodeUdpHandle | null = null
-  /** Node acknowledges the handle, and makes the program's object of it. */
+  /** Lets Node acknowledge the handle and wrap it in the program's object. */
   const handOn = (envelope: Envelope, handle: object): void =>
     void peer.emit('internalMessage', { ...envelope, cmd: 'NODE_HANDLE' }, handle)
 

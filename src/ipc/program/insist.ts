@@ -1,17 +1,17 @@
-/** For what a program had on a node that went and came back. */
+/** Retries restoring a program's sockets after its node restarts. */
 import { setTimeout as pause } from 'node:timers/promises'
 
 const AGAIN_MS = 500
 
 export interface Insistence {
-  /** Asked before each try: for as long as this holds, there is another one. */
+  /** Called before each attempt. Retries continue while it returns true. */
   readonly isWanted: () => boolean
   readonly lateMs: number
-  /** Told once, if nothing has worked for `lateMs`. */
+  /** Called once if no attempt has succeeded within `lateMs`. */
   readonly onLate: (error: Error) => void
 }
 
-/** Tries until it works. @returns null if it is not wanted any more */
+/** Retries until `attempt` succeeds. @returns null if `isWanted` turned false */
 export async function insist<T>(attempt: () => Promise<T>, options: Insistence): Promise<T | null> {
   const { isWanted, lateMs, onLate } = options
   const late = performance.now() + lateMs

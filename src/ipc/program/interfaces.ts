@@ -1,4 +1,6 @@
-/** The interfaces of a program that knows nothing of us are the links of the node: its sockets can bind to these and to no others. */
+/**
+ * Shows the node's links as the network interfaces of an unmodified program, since its sockets can bind only to those.
+ */
 import { syncBuiltinESMExports } from 'node:module'
 import os, { type NetworkInterfaceInfo } from 'node:os'
 import { formatV4Word, formatV6Words, maskWord, parsePrefix } from '../../base/address.ts'
@@ -16,7 +18,7 @@ export function leadInterfaces(link: RelayLink): void {
   syncBuiltinESMExports()
 }
 
-/** In the form of node:os. */
+/** Describes an address in the format of node:os. */
 function infoOf({ index, isLoopback, mac }: LinkAddresses, cidr: string): NetworkInterfaceInfo {
   const { address: parsed, length } = parsePrefix(cidr)!
   const address = cidr.slice(0, cidr.indexOf('/'))

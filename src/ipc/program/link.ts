@@ -5,10 +5,10 @@ import type { Answer, Answers, News, RelayData, RelayOrder, RelayQuestion, Relay
 
 /** Longest wait for an answer, in ms. The first one includes the start of the relay. */
 const ANSWER_MS = 25_000
-/** Longest wait at the end of a program until what it wrote has left, in ms. */
+/** Longest wait at exit for the program's writes to be sent, in ms. */
 const END_MS = 30_000
 
-/** Node's own class: `children.ts` replaces the exported one. */
+/** The original `Worker` class, saved because `children.ts` replaces the exported one. */
 const RelayThread = Worker
 
 interface Relay {
@@ -24,12 +24,12 @@ export class RelayLink {
   private readonly waiting = new Map<number, (answer: Answer<never>) => void>()
   private relay: Relay | null = null
   private lastId = 0
-  /** Connections that the relay has announced. */
+  /** Number of connections that the relay has announced. */
   private taken = 0
-  /** Sockets and questions that keep the program running, and have no descriptor that does. */
+  /** Number of sockets and requests that must keep the program running but have no descriptor to do so. */
   private holds = 0
 
-  /** @param lateMs - how long a node may be away before the program gets errors */
+  /** @param lateMs - how long the node may be down before the program gets errors */
   constructor(path: string, control: string | null, lateMs: number) {
     this.settings = { path, control, lateMs }
   }
@@ -43,12 +43,12 @@ export class RelayLink {
       workerData,
       transferList: [port2],
       execArgv: [],
-      // Neither this preload nor the program's own ones belong into the relay.
+      // The relay must load neither this preload nor the program's own.
       env: { ...process.env, NODE_OPTIONS: '' },
       name: 'putnext',
     })
     worker.on('message', (news: News) => this.receiveNews(news))
-    // After the listener is added, which would keep the program running.
+    // Unref after adding the listener, which would otherwise keep the program running.
     worker.unref()
     this.relay = { worker, answers: port1, answerCount }
     return this.relay
@@ -78,7 +78,7 @@ export class RelayLink {
     this.start().worker.postMessage(order)
   }
 
-  /** Blocks until the answer is there: Node expects it within a call. */
+  /** Blocks until the answer arrives, because Node expects a synchronous result. */
   ask<Q extends RelayQuestion>(question: Q, patienceMs = ANSWER_MS): Answer<Answers[Q['kind']]> {
     const { answers, answerCount } = this.start()
     const number = this.newId()
@@ -86,7 +86,7 @@ export class RelayLink {
     for (const end = performance.now() + patienceMs; ; ) {
       const count = Atomics.load(answerCount, 0)
       const answer = receiveMessageOnPort(answers)?.message
-      // An answer with another number came too late for an earlier question.
+      // Skip late answers to earlier questions.
       if (answer?.number === number) return answer
       if (
         answer === undefined &&

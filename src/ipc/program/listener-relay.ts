@@ -1,4 +1,4 @@
-/** The relay's part of TCP servers: the listeners on the node that stand for those of the program. */
+/** The relay's TCP listeners: one on the node for each of the program's servers. */
 import { OPEN_LISTENER, Server } from '../../socket/net-server.ts'
 import { TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
 import type { IpcClient } from '../interface.ts'
@@ -26,9 +26,9 @@ class ProgramServer extends Server {
 }
 
 interface Listening {
-  /** With the port that it got. */
+  /** The listen order, with the port that was actually bound. */
   order: Listen
-  /** Null while the node is away. */
+  /** The server on the node. Null while the node is down. */
   server: Server | null
 }
 
@@ -66,7 +66,7 @@ export class ListenerRelay {
     this.all.delete(id)
   }
 
-  /** The node has gone, and its listeners with it. */
+  /** Called when the node has ended, along with its listeners. */
   lost(): void {
     for (const listening of this.all.values()) listening.server = null
   }
@@ -93,7 +93,7 @@ export class ListenerRelay {
     const server = new ProgramServer(client, order)
     server.on('connection', socket => this.connections.accept(id, socket))
     return new Promise((resolve, reject) => {
-      // Once it listens, only the end of the node ends it.
+      // Once listening, the server fails only if the node ends.
       server.on('error', reject)
       server.listen({ host, port: at.port, ipv6Only: isOnly6, backlog }, () => resolve(server))
     })

@@ -25,13 +25,13 @@ export const UDP_OPTIONS = [
 ] as const
 export type UdpOption = (typeof UDP_OPTIONS)[number] | 'setRecvBufferSize' | 'setSendBufferSize'
 
-/** A call of a method of a UDP socket. */
+/** A method call on a UDP socket. */
 export interface Setting {
   readonly name: UdpOption
   readonly args: readonly (string | number)[]
 }
 
-/** All that is needed to make a UDP socket again: in another process, or after the node has restarted. */
+/** The state needed to recreate a UDP socket in another process or after a node restart. */
 export interface DatagramState {
   readonly at: AddressAndPort
   readonly family: FamilyNumber
@@ -43,7 +43,7 @@ export interface DatagramState {
 export const UDP_IPV6ONLY = 1
 export const UDP_REUSEADDR = 4
 
-/** Words of a UDP socket's shared memory: the cost of datagrams that wait for the program, and its limit. */
+/** Word offsets in a UDP socket's shared memory: the cost of datagrams queued for the program, and its limit. */
 export const QUEUED = 0
 export const QUEUED_MAX = 1
 /** The cost of a waiting datagram, in bytes. The addition also bounds the number of small ones. */
@@ -72,11 +72,11 @@ export interface Send {
   readonly kind: 'send'
   readonly id: number
   readonly data: Uint8Array
-  /** Null for the connected peer. */
+  /** Destination. Null for the connected peer. */
   readonly to: AddressAndPort | null
 }
 
-/** From the program's thread, without an answer. Each socket has a number of its own. */
+/** A one-way message from the program's thread. Each socket has a unique id. */
 export type RelayOrder =
   | Connect
   | Send
@@ -87,12 +87,12 @@ export type RelayOrder =
       readonly delayMs: number
     }
   | { readonly kind: 'typeOfService'; readonly id: number; readonly value: number }
-  /** `give`: another process has the program's end of this connection from now on. */
+  /** `give` reports that the program's end of this connection was passed to another process. */
   | { readonly kind: 'close' | 'give'; readonly id: number }
-  /** Reports the node's names, if they have changed. */
+  /** Asks the relay to report the node's names if they have changed. */
   | { readonly kind: 'renewNames' }
 
-/** From the program's thread, with an answer. */
+/** A request from the program's thread that gets an answer. */
 export type RelayQuestion =
   | Listen
   /** Answered when the node has accepted or refused the datagram. */
@@ -106,21 +106,21 @@ export type RelayQuestion =
   | { readonly kind: 'share'; readonly id: number }
   /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
-  /** For the port of this host's loopback that leads to a name server. */
+  /** Asks for a port on this host's loopback that forwards to a name server. */
   | { readonly kind: 'askServer'; readonly server: AddressAndPort }
   /** The program ends. `taken` counts the connections that it was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
 
 export interface Answers {
-  /** The port. */
+  /** The bound port. */
   readonly listen: number
   readonly send: unknown
   readonly reset: unknown
-  /** The port. */
+  /** The bound port. */
   readonly bind: number
   readonly set: unknown
-  /** The local address, which a connected socket has even if it was bound to none. */
+  /** The local address. A connected socket has one even if it was bound to the wildcard. */
   readonly join: AddressAndPort
   readonly share: DatagramState
   readonly sort: readonly string[]
@@ -134,7 +134,9 @@ export interface RelayRequest {
   readonly kind: 'question'
   readonly number: number
   readonly question: RelayQuestion
-  /** The program's thread sleeps until the answer is in `RelayData.answers`; otherwise it comes as news. */
+  /**
+   * If true, the program's thread blocks until the answer is in `RelayData.answers`. Otherwise it arrives as `News`.
+   */
   readonly blocks: boolean
 }
 
@@ -153,7 +155,9 @@ export interface LookupConfig {
 
 export const NO_NAMES: LookupConfig = { hosts: {}, dns: { servers: [], search: [] } }
 
-/** From the relay. `code` is a name as `ECONNREFUSED`; `fd` is the program's end of a connection. */
+/**
+ * A message from the relay. `code` is an errno name such as `ECONNREFUSED`; `fd` is the program's end of a connection.
+ */
 export type News =
   | {
       readonly kind: 'connected'
@@ -170,7 +174,7 @@ export type News =
       readonly local: AddressAndPort
       readonly remote: AddressAndPort
     }
-  /** An error of a socket. The program answers that of an established connection with `close`. */
+  /** A socket error. For an established connection, the program replies with `close`. */
   | { readonly kind: 'broken'; readonly id: number; readonly code: string; readonly isConnection?: true }
   | { readonly kind: 'names'; readonly names: LookupConfig }
   | ({ readonly kind: 'answer'; readonly number: number } & Answer<unknown>)
@@ -186,9 +190,9 @@ export interface RelayData {
   readonly path: string
   /** Path of the node's control port; null if that is not known. */
   readonly control: string | null
-  /** How long the node may be away before the program gets errors, in ms. */
+  /** How long the node may be down before the program gets errors, in ms. */
   readonly lateMs: number
   readonly answers: MessagePort
-  /** One word, which grows with each message in `answers`: the program's thread sleeps on it. */
+  /** A one-word counter of the messages in `answers`. The program's thread waits on it. */
   readonly answerCount: Int32Array
 }

@@ -1,6 +1,6 @@
 /**
- * The relay's part of looking up names. Node's own resolver can only use the kernel's sockets, so it asks here, on the loopback of the kernel, and each
- * question and answer passes on over the node's stack.
+ * The relay's DNS forwarder. Node's resolver can use only kernel sockets, so it queries this forwarder on the kernel's
+ * loopback, which passes queries and answers over the node's stack.
  */
 import kernelDgram from 'node:dgram'
 import kernelNet from 'node:net'
@@ -11,27 +11,27 @@ import type { IpcClient } from '../interface.ts'
 import type { AddressAndPort } from './messages.ts'
 
 const LOOPBACK = '127.0.0.1'
-/** Name servers that one program asks. */
+/** Maximum name servers per program. */
 const SERVERS_MAX = 64
-/** Sockets of the resolver that wait for answers of one server; the oldest makes room. */
+/** Maximum resolver sockets waiting for one server. The oldest is evicted. */
 const ASKERS_MAX = 64
-/** Longer than a resolver waits for an answer. */
+/** Lifetime of a waiting resolver socket in ms. Longer than a resolver's timeout. */
 const ASKER_MS = 30_000
-/** UDP and TCP have to get the same port. */
+/** Attempts to find a port that is free for both UDP and TCP. */
 const PORT_TRIES = 16
-/** RFC 1035 §4.1.1: the third byte of a message. */
+/** Offset of the flags byte in a DNS message (RFC 1035 §4.1.1). */
 const FLAGS = 2
 const IS_ANSWER = 0x80
 const IS_CUT = 0x02
 const HEADER_BYTES = 12
 
 export class NameRelay {
-  /** Null while the node is away. */
+  /** The attached client. Null while the node is down. */
   client: IpcClient | null = null
-  /** Ports of the loopback that lead to servers. */
+  /** The loopback port that forwards to each server. */
   private readonly ports = new Map<string, Promise<number>>()
 
-  /** @returns the port at which the kernel's loopback leads to this server */
+  /** @returns the kernel loopback port that forwards to this server */
   portTo(server: AddressAndPort): Promise<number> {
     const key = `${server.address} ${server.port}`
     let port = this.ports.get(key)
@@ -124,7 +124,7 @@ function isConnected(socket: DatagramSocket): boolean {
   }
 }
 
-/** An answer that has no room for anything. */
+/** Builds an empty answer with the truncated flag set. */
 function cutAnswer(question: Uint8Array): Uint8Array {
   const answer = Uint8Array.from(question)
   answer[FLAGS]! |= IS_ANSWER | IS_CUT

@@ -1,6 +1,6 @@
 /**
- * Names, for a program that knows nothing of us. Node's own resolver asks the node's name servers, by way of `name-relay.ts`; what Node has the
- * C library look up is found in the tables of the node and the host, and then by that resolver.
+ * Name resolution for an unmodified program. Node's resolver queries the node's name servers through `name-relay.ts`.
+ * Lookups that Node would pass to the C library use the hosts tables of the node and the host, and then that resolver.
  */
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -11,7 +11,7 @@ import { type AddressAndPort, type LookupConfig, NO_NAMES } from './messages.ts'
 import { bindingOf, type LookupRequest, type ResolverHandle, type ServerWords } from './node-handles.ts'
 
 const DNS_PORT = 53
-/** As the C library has it: so long for each server, and so often. */
+/** Timeout per server in ms, and number of tries, as in the C library. */
 const TIMEOUT_MS = 5_000
 const TRIES = 2
 /** libuv's error numbers for `getaddrinfo`. */
@@ -96,7 +96,7 @@ export function leadNames(link: RelayLink): void {
         family === undefined || serversOf(this).length === 0 ? [] : known(name.toLowerCase(), family)
       if (found.length === 0) {
         const wrong = apply(this)
-        // Never the host's own name servers.
+        // Fail instead of falling back to the host's own name servers.
         if (wrong !== 0 && !applied.has(this)) return wrong
         return query.call(this, request, name)
       }
@@ -107,7 +107,7 @@ export function leadNames(link: RelayLink): void {
     Object.assign(own, { [method]: ask })
   }
 
-  /** The next question knows what the node says by then. */
+  /** Requests the node's current names, so that the next lookup uses them. */
   const refresh = (): void => link.post({ kind: 'renewNames' })
 
   const ask = (resolver: ResolverHandle, name: string, family: 4 | 6): Promise<Found> =>
@@ -119,7 +119,7 @@ export function leadNames(link: RelayLink): void {
       if (status !== 0) resolve('EBADNAME')
     })
 
-  /** @returns addresses, or an error as of `getaddrinfo` */
+  /** @returns addresses, or a `getaddrinfo` error code */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
     const { servers, search } = names().dns
     if (servers.length === 0) return EAI_NONAME
@@ -164,21 +164,21 @@ export function leadNames(link: RelayLink): void {
   })
 }
 
-/** Loaded late: what the module takes over from its binding as it begins has to be ours by then. */
+/** Loads `node:dns` late, because it captures parts of its binding on load, and we must have replaced them first. */
 function newResolver(): ResolverHandle {
   const { Resolver } = createRequire(import.meta.url)('node:dns') as typeof import('node:dns')
   const made = new Resolver({ timeout: TIMEOUT_MS, tries: TRIES })
   return (made as unknown as { readonly _handle: ResolverHandle })._handle
 }
 
-/** A name with a dot is tried as it is first, any other one last. */
+/** Applies the search list. A name with a dot is tried unchanged first, any other name last. */
 function candidates(name: string, search: readonly string[]): string[] {
   if (name.endsWith('.')) return [name]
   const longer = search.map(domain => `${name}.${domain}`)
   return name.includes('.') ? [name, ...longer] : [...longer, name]
 }
 
-/** getaddrinfo(3), AI_V4MAPPED: IPv4 addresses count if there is none of IPv6, or if all are wanted. */
+/** AI_V4MAPPED of getaddrinfo(3): includes mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
 function asV6(addresses: readonly string[], isAll: boolean): string[] {
   const own = addresses.filter(address => isIP(address) === 6)
   const mapped = addresses.filter(address => isIP(address) === 4).map(address => `::ffff:${address}`)
@@ -203,7 +203,7 @@ function hostsIn(file: string, name: string): string[] {
   })
 }
 
-/** As they are before they are replaced. */
+/** Saves the original methods before they are replaced. */
 function methodsOf({
   getServers,
   setServers,

@@ -1,6 +1,6 @@
 /**
- * The relay's end of a connection within this process. A program may close its end while the peer still sends: Node then ends ours with an error, and what the program
- * had written before would be lost.
+ * The relay's end of an in-process socket pair. If a program closes its end while the peer is still sending, Node
+ * destroys ours with an error. This class keeps the unread data, which would otherwise be lost.
  */
 import { readSync } from 'node:fs'
 import { Socket } from 'node:net'

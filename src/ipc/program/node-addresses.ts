@@ -6,9 +6,9 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { IpcClient } from '../interface.ts'
 import { sortDestinations } from './address-order.ts'
 
-/** Any port: nothing is sent. */
+/** An arbitrary port, since nothing is sent to it. */
 const DISCARD_PORT = 9
-/** Most addresses of a name that are sorted; further ones follow in their order. */
+/** Maximum addresses sorted per name. Further ones follow in their original order. */
 const SORTED_MAX = 64
 
 async function askUdp(
@@ -28,7 +28,7 @@ async function askUdp(
 export const nodeLinks = (client: IpcClient): Promise<readonly LinkAddresses[]> =>
   askUdp(client, {}, 'udp.links') as Promise<readonly LinkAddresses[]>
 
-/** Connects a UDP socket, as the C library does. @returns null without a route */
+/** Finds the source address by connecting a UDP socket, as the C library does. @returns null if there is no route */
 async function sourceFor(client: IpcClient, address: string): Promise<IpAddress | null> {
   const family = address.includes(':') ? 6 : 4
   const names = await askUdp(client, { family }, 'udp.connect', { address, port: DISCARD_PORT }).catch(

@@ -9,7 +9,7 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024
 export const askNames = (control: string | null): Promise<LookupConfig | null> =>
   ask(control, 'GET', '/names') as Promise<LookupConfig | null>
 
-/** Has a node open its port for programs at `path`, as `putnext run` does. */
+/** Asks a node to open its port for programs at `path`, as `putnext run` does. */
 export const openPort = (control: string | null, path: string): Promise<unknown> =>
   ask(control, 'POST', '/programs', { path })
 

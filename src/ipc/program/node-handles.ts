@@ -3,7 +3,7 @@ import { ERRNO } from '../../host/host-error.ts'
 import type { AddressAndPort } from './messages.ts'
 
 export interface NodeHandle {
-  /** Negative without a descriptor. */
+  /** The file descriptor, or negative if there is none. */
   readonly fd: number
   close(done?: () => void): void
   ref(): void
@@ -41,7 +41,7 @@ export interface NodeTcpHandle extends NodeHandle {
   getpeername(out: NameOut): number
   setNoDelay(isOn: boolean): number
   setKeepAlive(isOn: boolean, delaySeconds: number): number
-  /** From Node 24 on. */
+  /** Available from Node 24 on. */
   setTypeOfService?(value: number): number
   getTypeOfService?(): number
   reset(done?: () => void): number
@@ -57,7 +57,7 @@ export interface NodeUdpHandle extends NodeHandle {
   bind6(address: string, port: number, flags: number): number
   getsockname(out: NameOut): number
   send(request: SendRequest, list: readonly Uint8Array[], count: number, ...to: [number, string] | []): number
-  /** @param bytes - a negative errno instead of data */
+  /** @param bytes - size of the data, or a negative errno */
   onmessage?(
     bytes: number,
     handle: NodeUdpHandle,
@@ -66,9 +66,9 @@ export interface NodeUdpHandle extends NodeHandle {
   ): void
 }
 
-/** A question of Node's resolver. */
+/** A query of Node's resolver. */
 export interface QueryRequest {
-  /** `error` is a code as `ENOTFOUND`. */
+  /** `error` is a code such as `ENOTFOUND`. */
   oncomplete(error: string | number | null, found?: string[], ttls?: number[]): void
 }
 
@@ -79,7 +79,7 @@ export type ServerWords = readonly [4 | 6, string, number]
 export interface ResolverHandle {
   queryA(request: QueryRequest, name: string): number
   queryAaaa(request: QueryRequest, name: string): number
-  /** @returns 0, or what is wrong */
+  /** @returns 0, or an error code */
   setServers(servers: readonly ServerWords[]): number
   getServers(): [string, number][]
 }
@@ -104,7 +104,7 @@ interface Cares {
 /** The arguments of `spawn`, `exec`, `fork` and their synchronous forms, as Node has normalized them. */
 export interface SpawnOptions {
   readonly args?: readonly string[]
-  /** As `NAME=VALUE`. */
+  /** Environment entries in the form `NAME=VALUE`. */
   envPairs?: readonly string[]
 }
 
@@ -142,7 +142,10 @@ export const ownerOf = (handle: object): { destroy(error: Error): void } | undef
 /** @param code - an errno name @returns its number as in libuv: negative */
 export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
 
-/** Replaces methods of a class of handles. A socket of the kernel, which a program got as a descriptor, keeps Node's methods. */
+/**
+ * Replaces methods of a handle class. A kernel socket that the program got as a descriptor keeps Node's original
+ * methods.
+ */
 export function replaceMethods<H extends NodeHandle>(
   prototype: H,
   isOfKernel: (handle: H) => boolean,

@@ -1,4 +1,4 @@
-/** The thread that a program's sockets live in: it is attached to the node, and carries their bytes there and back. */
+/** The relay thread. It attaches to the node and carries the data of the program's sockets in both directions. */
 import { parentPort, workerData } from 'node:worker_threads'
 import type { StackError } from '../../base/errors.ts'
 import { attach } from '../client.ts'
@@ -27,13 +27,13 @@ const { path, control, lateMs } = workerData as RelayData
 const NAMES_MS = 1_000
 
 class Relay {
-  /** Null while the node is away. */
+  /** The attached client. Null while the node is down. */
   private client: IpcClient | null = null
   private readonly connections = new ConnectionRelay()
   private readonly listeners = new ListenerRelay(this.connections)
   private readonly datagrams = new DatagramRelay()
   private readonly nameRelay = new NameRelay()
-  /** Null until the program asks for them. */
+  /** The node's names. Null until the program asks for them. */
   private names: LookupConfig | null = null
   private namesAt = 0
 
@@ -59,13 +59,15 @@ class Relay {
     return client
   }
 
-  /** @throws ENETDOWN while the node is away */
+  /** @throws ENETDOWN while the node is down */
   private get node(): IpcClient {
     if (this.client === null) throw nodeDown()
     return this.client
   }
 
-  /** The node has gone. Its connections fail by themselves; servers and UDP sockets get their ports again when it is back. */
+  /**
+   * Handles the node's exit. Its connections fail on their own; servers and UDP sockets are rebound when it is back.
+   */
   private async lost(old: IpcClient): Promise<void> {
     const { name } = old.node
     this.client = this.nameRelay.client = null
@@ -82,7 +84,7 @@ class Relay {
     if (isNeeded && this.client === client) say(`node ${name} is back, and this program listens again`)
   }
 
-  /** Sockets that have a port of the node. */
+  /** Ids of the sockets that are bound to a port on the node. */
   private get bound(): readonly number[] {
     return [...this.listeners.ids, ...this.datagrams.ids]
   }
@@ -169,5 +171,5 @@ class Relay {
 
 const relay = new Relay()
 await relay.start()
-// Orders that came meanwhile have waited in the port.
+// Orders sent during startup have been queued in the port.
 parentPort!.on('message', (order: RelayOrder | RelayRequest) => relay.obey(order))

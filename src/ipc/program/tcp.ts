@@ -1,6 +1,6 @@
 /**
- * TCP of a program that knows nothing of us. Node's sockets keep their handles, which get one end of a connection within the process instead of the
- * kernel's TCP; so `net`, `tls`, `http`, `http2` and all that is built on them work as ever.
+ * TCP for an unmodified program. Node's sockets keep their handles, but each gets one end of an in-process socket pair
+ * instead of a kernel TCP socket. So `net`, `tls`, `http`, `http2` and everything built on them work unchanged.
  */
 import { AsyncResource } from 'node:async_hooks'
 import { ERRNO } from '../../host/host-error.ts'
@@ -36,10 +36,10 @@ interface State {
   reservation: Reservation | null
 }
 
-/** A listener that accepts nothing. Connections wait in it while the server is on its way to another process. */
+/** A listener that accepts nothing. It queues connections while the server is being passed to another process. */
 interface Reservation {
   readonly id: number
-  /** The handle, and each message with it that was not acknowledged yet. */
+  /** Reference count: the handle plus each unacknowledged message that carries it. */
   users: number
 }
 
@@ -53,16 +53,19 @@ export interface Ends {
 export interface SharedServer {
   readonly at: AddressAndPort
   readonly isOnly6: boolean
-  /** False if the sender could not have the port: then `listen` fails in the receiver, too. */
+  /** False if the sender could not bind the port, in which case `listen` fails in the receiver too. */
   readonly isOpen: boolean
 }
 
 const DEFAULT_BACKLOG = 511
 
 export interface TcpPart {
-  /** Another process gets a connection. @returns its names; null if it is none of the node's */
+  /** Prepares to pass a connection to another process. @returns its addresses, or null if it is not on the node */
   handOver(handle: object): Ends | null
-  /** Another process gets a server. @returns null if it is none of the node's; `done` is to be called when it has arrived */
+  /**
+   * Prepares to pass a server to another process. Call `done` once it has arrived. @returns null if it is not on the
+   * node
+   */
   share(handle: object): { readonly server: SharedServer; done(): void } | null
   adopt(server: SharedServer): NodeTcpHandle
 }
@@ -190,7 +193,7 @@ export function leadTcp(link: RelayLink): TcpPart {
       return 0
     },
     reset(this: NodeTcpHandle, done?: () => void) {
-      // Waits, or the relay might see the descriptor close first and end the connection in order.
+      // Wait for the answer, or the relay might see the descriptor close first and close the connection gracefully.
       link.ask({ kind: 'reset', id: stateOf(this).id })
       this.close(done)
       return 0
@@ -198,7 +201,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     close(this: NodeTcpHandle, done?: () => void) {
       const state = states.get(this)
       if (state !== undefined && handles.delete(state.id)) {
-        // A connection ends with its descriptor.
+        // An established connection needs no order: the relay sees its descriptor close.
         if (state.isListening || state.done !== null) link.post({ kind: 'close', id: state.id })
         release(state.reservation)
         hold(state, false)
@@ -229,15 +232,15 @@ export function leadTcp(link: RelayLink): TcpPart {
   }
 
   process.on('exit', () => {
-    // So that the relay sees the end of what was written.
+    // Close the descriptors, so that the relay sees EOF after the written data.
     for (const handle of handles.values()) base.close.call(handle)
   })
 
-  /** Reports the failure of a connection when the program has read the data that came before it, or does not read. */
+  /** Reports a connection's failure once the program has read the preceding data or has stopped reading. */
   const fail = (id: number, code: string, bytesBefore: number): void => {
     const handle = handles.get(id)
     if (handle !== undefined && handle.bytesRead > bytesBefore)
-      // Two turns include a poll.
+      // Check again after two turns, which include a poll phase.
       return void setImmediate(bytes => setImmediate(fail, id, code, bytes), handle.bytesRead)
     if (handle !== undefined) ownerOf(handle)?.destroy(readError(code))
     link.post({ kind: 'close', id })
@@ -255,7 +258,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     } else if (news.kind === 'accepted') {
       const listener = handles.get(news.listener)
       if (listener?.onconnection === undefined) {
-        // The server was closed meanwhile: the kernel resets connections that were not accepted.
+        // The server was closed meanwhile. Reset the unaccepted connection, as the kernel would.
         link.ask({ kind: 'reset', id: news.id })
         return void take(undefined, news.fd)
       }
@@ -305,7 +308,7 @@ const UV_TCP_IPV6ONLY = 1
 const readError = (code: string): Error =>
   Object.assign(new Error(`read ${code}`), { errno: uvStatus(code), code, syscall: 'read' })
 
-/** As they are before they are replaced, those of the classes above too. */
+/** Saves the original methods, including inherited ones, before they are replaced. */
 function methodsOf({
   open,
   close,

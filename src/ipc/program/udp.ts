@@ -33,16 +33,16 @@ interface State {
   readonly id: number
   local: AddressAndPort | null
   remote: AddressAndPort | null
-  /** It keeps the program running while it receives. */
+  /** Whether the socket keeps the program running while it receives. */
   holds: boolean
   isRefed: boolean
   isReceiving: boolean
-  /** The handle, and each message with it that another process has not acknowledged yet. */
+  /** Reference count: the handle plus each message carrying it that another process has not acknowledged. */
   users: number
   sendBytes: number
   /** Shared with the relay: see {@link QUEUED}. */
   readonly queue: Int32Array
-  /** Datagrams that came while it did not receive; they count against the receive buffer. */
+  /** Datagrams that arrived while the socket was not receiving. They count against the receive buffer. */
   readonly unread: ReceivedDatagram[]
 }
 
@@ -55,12 +55,13 @@ export interface SharedSocket {
 
 export interface UdpPart {
   /**
-   * Another process gets a socket.
-   * @returns null if it is none of the node's; `done` is to be called when it has arrived, and returns the datagrams that came meanwhile
+   * Prepares to pass a socket to another process. Call `done` once it has arrived, to get the datagrams received
+   * meanwhile.
+   * @returns null if the socket is not on the node
    */
   share(handle: object): { readonly socket: SharedSocket; done(): readonly ReceivedDatagram[] } | null
   adopt(socket: SharedSocket): NodeUdpHandle
-  /** Gives an adopted socket the datagrams that came before it arrived. */
+  /** Delivers to an adopted socket the datagrams received during its transfer. */
   receive(handle: NodeUdpHandle, datagrams: readonly ReceivedDatagram[]): void
 }
 
@@ -73,7 +74,7 @@ const INT_MAX = 0x7fff_ffff
 const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
 /** Added to the length, it signals to Node that a datagram was sent within the call. */
 const SENT = 1
-/** How long a destination that the node accepted is not checked again, in ms; and how many are kept. */
+/** Time in ms for which a destination that the node accepted is cached, and the size of that cache. */
 const ACCEPTED_MS = 1_000
 const ACCEPTED_MAX = 4_096
 
@@ -83,7 +84,7 @@ export function leadUdp(link: RelayLink): UdpPart {
   const { close, ref, unref } = own
   const states = new WeakMap<NodeUdpHandle, State>()
   const handles = new Map<number, NodeUdpHandle>()
-  /** Until when a socket may send to an address without waiting for the node. */
+  /** Per socket and address, the time until which sends need not wait for the node. */
   const accepted = new Map<string, number>()
 
   const stateOf = (handle: NodeUdpHandle): State => {
@@ -125,7 +126,10 @@ export function leadUdp(link: RelayLink): UdpPart {
     handles.set(state.id, handle)
     return 0
   }
-  /** Node passes on any value as the port, even the callback of `bind(callback)`; its own handle reads 16 bits of a number. */
+  /**
+   * Node passes any value as the port, even the callback of `bind(callback)`. Its own handle uses the low 16 bits of a
+   * number.
+   */
   const bind = (
     handle: NodeUdpHandle,
     address: string,
@@ -140,7 +144,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     if (local !== null) Object.assign(state, { local, remote: to })
     return status
   }
-  /** Waits for the node's verdict, unless it has just accepted a datagram to this address. */
+  /** Sends a datagram and waits for the node's result, unless the node recently accepted one to this address. */
   const sendChecked = (order: Send): number => {
     const key = `${order.id} ${order.to?.address}`
     if (performance.now() < (accepted.get(key) ?? 0)) {
@@ -171,7 +175,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       link.post(order)
       return data.length + SENT
     }
-  /** As libuv does: a socket that is not bound gets a port for its group. */
+  /** Like libuv, binds an unbound socket before a multicast operation. */
   const bindForGroup = (handle: NodeUdpHandle, args: readonly (string | number)[]): number => {
     if (stateOf(handle).local !== null) return 0
     const is6 = args.some(each => String(each).includes(':'))
@@ -239,7 +243,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       const { remote } = stateOf(this)
       return remote === null ? -ERRNO.ENOTCONN : fillName(remote, out)
     },
-    /** @param bytes - 0 asks for the size @param context - gets the error */
+    /** @param bytes - new size, or 0 to query the size @param context - receives any error */
     bufferSize(bytes: number, isReceive: boolean, context: object) {
       const state = stateOf(this)
       if (bytes > INT_MAX) return refuse(context, 'EINVAL', 'invalid argument', isReceive)
@@ -315,7 +319,7 @@ export function leadUdp(link: RelayLink): UdpPart {
   }
 }
 
-/** In memory of its own: of a pooled Buffer, a message to the relay would copy the whole pool. */
+/** Concatenates into fresh memory. Posting a pooled Buffer to the relay would copy the whole pool. */
 function joined(list: readonly ArrayBufferView[]): Uint8Array {
   const data = new Uint8Array(list.reduce((sum, part) => sum + part.byteLength, 0))
   let at = 0

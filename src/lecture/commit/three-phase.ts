@@ -28,7 +28,7 @@ export const MESSAGES = [
   'ready',
   'commit',
   'abort',
-  // A new coordinator wants to know how far all are; the answers.
+  // A new coordinator's query for each site's state, followed by the possible answers.
   'how far?',
   'at idle',
   'at waiting',
@@ -54,7 +54,7 @@ export interface ThreePhaseSite {
   /** Its vote: whether its part can be done. */
   readonly isWilling: boolean
   readonly kept: ThreePhasePhase
-  /** It died in the middle: what the others agree on meanwhile, it does not know. */
+  /** Whether the site crashed mid-protocol, and so does not know what the others agreed meanwhile. */
   readonly wasDead: boolean
   readonly reached: SiteSet
   /** The coordinator that it follows. A later coordinator has a higher number. */
@@ -86,7 +86,7 @@ const stay = (site: ThreePhaseSite, sendAfterKept: readonly Envelope<ThreePhaseM
 const reply = (site: ThreePhaseSite, to: number, message: ThreePhaseMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 
-/** Site 0 begins. */
+/** Starts the protocol at site 0. */
 export function begin(site: ThreePhaseSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
   return ask({ ...site, kept: 'waiting' }, 'votes', 'conflicts?')
@@ -104,7 +104,7 @@ function decide(site: ThreePhaseSite, kept: 'committed' | 'aborted'): Result {
   return stay({ ...site, kept, task: null }, toAll(site.self, site.reached, message))
 }
 
-/** A coordinator goes on when all that it reaches have answered. */
+/** Advances a coordinator once all reachable sites have answered. */
 function goOn(site: ThreePhaseSite): Result {
   const { task, reached, count } = site
   if (task === null || (reached & ~task.answered) !== 0) return stay(site)
@@ -189,7 +189,7 @@ export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
   return ask(heir, 'phases', 'how far?')
 }
 
-/** Its program starts again. */
+/** Restarts a site after a crash. */
 export function restart(site: ThreePhaseSite): SiteStep<ThreePhaseSite, ThreePhaseMessage> {
   const next = { ...site, task: null, wasDead: true }
   // A site that has not voted can abort: no other site relies on it.

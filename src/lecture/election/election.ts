@@ -40,7 +40,7 @@ export type ElectionMessage =
       /** Null while a majority does not hear the sender, or if it has no nominee. */
       readonly nominee: number | null
       readonly hears: SiteSet
-      /** It waits for nothing in this round any more. */
+      /** The sender is no longer waiting for anything in this round. */
       readonly isOver: boolean
     }
   | { readonly kind: 'acknowledge'; readonly round: number; readonly agreed: Announcement | null }
@@ -51,9 +51,9 @@ export type ElectionMessage =
 export interface ElectionRecord {
   /** The latest round that it knows of; 0 before the first. */
   readonly round: number
-  /** In this round. */
+  /** The nomination acknowledged in this round. */
   readonly acknowledged: Nomination | null
-  /** The last announcement that it agreed to. */
+  /** The last announcement that the member agreed to. */
   readonly agreed: Announcement | null
   readonly winner: number | null
 }
@@ -104,7 +104,7 @@ export const startMember = (
   kept: { round: 0, acknowledged: null, agreed: null, winner: null },
 })
 
-/** Its program starts again: what is kept is there. */
+/** Returns a member's state after a restart, in which only `kept` survives. */
 export const restartMember = (member: ElectionMember): ElectionMember => ({
   ...{ ...member, ...newRound(member.self) },
   isResting: member.kept.round > 0,
@@ -132,7 +132,7 @@ export function nominationOf(member: ElectionMember): Nomination | null {
   return canWin && nominee !== null && has(reaches, nominee) ? { by: self, nominee } : null
 }
 
-/** Begins a round, the first one too; what was true of the one before is forgotten. */
+/** Starts a round, including the first, and discards the previous round's state. */
 export const enter = (member: ElectionMember, round: number): ElectionMember => ({
   ...keep(member, { round, acknowledged: null }),
   ...newRound(member.self),
@@ -151,7 +151,10 @@ export function sayAgain(member: ElectionMember): Result {
   return stay(member, said)
 }
 
-/** It has waited for nominations long enough, and acknowledges the best. Does nothing if there is none, or if it has done so. */
+/**
+ * Acknowledges the best nomination once the wait is over. Does nothing if there is none, or one is already
+ * acknowledged.
+ */
 export function judgeElection(member: ElectionMember): Result {
   const { self, kept, rule } = member
   const best = betterOf(rule, nominationOf(member), member.best)

@@ -6,9 +6,9 @@ import { makeWhole, readWhole, removeRest, temporaryName } from '../../store/jou
 import type { ElectionRecord } from './election.ts'
 
 export interface KeptElection extends ElectionRecord {
-  /** From 1; 0 before the first. */
+  /** Election number, starting at 1. 0 before the first. */
   readonly election: number
-  /** Checksum of the members and their rule: numbers of members mean nothing without them. */
+  /** Checksum of the member list and rule, without which member numbers are meaningless. */
   readonly group: number
 }
 
@@ -38,7 +38,7 @@ export class KeptFile {
       if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
       throw error
     })
-    // The lock comes first: a member that died right after that has promised nothing.
+    // A folder with only the lock is valid: its member died right after locking, and has promised nothing.
     if (names !== null && !names.includes(NAME) && !names.includes(LOCK))
       throw new StackError('ERR_NOT_FOUND', `${folder} is there, and has nothing of an election`, {
         hint: `if it is on a disk of its own, mount that; to begin a new member there, run "putnext kv init ${folder}"`,
@@ -49,7 +49,7 @@ export class KeptFile {
     try {
       await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
       if (names?.includes(NAME) !== true) await file.write(first)
-      // A former program may have ended before the last promise was durable under this name.
+      // A previous run may have ended before its last promise was durable under this name.
       else await disk.syncFolder(folder)
       return file
     } catch (error) {
@@ -78,7 +78,7 @@ export class KeptFile {
     return JSON.parse(body) as KeptElection
   }
 
-  /** Durable when it resolves. */
+  /** Writes the promises. They are durable when this resolves. */
   async write(kept: KeptElection): Promise<void> {
     const body = JSON.stringify(kept)
     const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)

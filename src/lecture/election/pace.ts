@@ -1,4 +1,4 @@
-/** When a member does what: the same steps as in `election.ts`, by a clock. */
+/** Drives the steps of `election.ts` with a clock. */
 import { after, between, type Duration, type Instant } from '../../base/time.ts'
 import { type Envelope, has, type SiteStep } from '../../store/commit/sites.ts'
 import {
@@ -16,16 +16,19 @@ export interface ElectionPace {
   readonly patience: Duration
 }
 
-/** Said again so often in this time: two members have to answer each other before a nomination counts. */
+/** Repeats of each message per waiting period. Two members must answer each other before a nomination counts. */
 const BEATS = 8
-/** Given up after so many times that time. */
+/** Waiting periods after which a round is abandoned. */
 const ROUND = 3
-/** Each round waits twice as long as the one before, in case messages take longer than expected, up to this many times. */
+/**
+ * Maximum backoff factor. Each round waits twice as long as the previous one, in case messages are slower than
+ * expected.
+ */
 const LONGEST = 16
 
 export interface Paced {
   readonly member: ElectionMember
-  /** When it entered its round. */
+  /** When the member entered its current round. */
   readonly since: Instant
   /** When to call {@link tick}; null for never: the election has not begun, or is over. */
   readonly pollAt: Instant | null
@@ -49,7 +52,7 @@ export const waitIn = (round: number, { patience }: ElectionPace): Duration =>
 export const boundOf = (pace: ElectionPace): Duration =>
   (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
 
-/** Begins, or goes on after a restart. */
+/** Starts a member, or resumes it after a restart. */
 export function wake({ member }: Paced, now: Instant, pace: ElectionPace): PacedStep {
   const begun = member.kept.round === 0 ? enter(member, 1) : member
   return tick(atRest(begun, now), now, pace)

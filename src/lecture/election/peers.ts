@@ -1,8 +1,10 @@
-/** The other members, as datagrams reach them. */
+/** Sends datagrams to the other members. */
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { ElectionV1Client, type Vote } from './election-types.ts'
 
-/** Too short for the client to send it again: members say again what matters. */
+/**
+ * Call timeout in ms. Too short for the RPC client to retransmit, since members repeat important messages themselves.
+ */
 const TIMEOUT_MS = 400
 
 export class ElectionPeers {
@@ -18,7 +20,7 @@ export class ElectionPeers {
     this.port = port
   }
 
-  /** It may arrive, or not. @param timeoutMs - how long it is tried */
+  /** Sends a vote without any delivery guarantee. @param timeoutMs - how long to keep trying */
   say(to: number, vote: Vote, timeoutMs = TIMEOUT_MS): void {
     if (this.isClosed) return
     this.to(to)

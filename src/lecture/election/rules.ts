@@ -1,4 +1,4 @@
-/** By what members judge nominations. All of them need the same rule, and it has to put any two nominations in an order. */
+/** Rules by which members rank nominations. All members need the same rule, and it must order any two nominations. */
 import { unreachable } from '../../base/assert.ts'
 
 /** `turn`: the next member each time, so that all take turns. */
@@ -10,10 +10,10 @@ export interface Nomination {
   readonly nominee: number
 }
 
-/** How good a nominee is: the larger, the better, and different for any two. */
+/** Scores a nominee. Higher is better, and no two nominees may tie. */
 export type Rule = (nominee: number) => number
 
-/** @param election - its number, from 1 */
+/** @param election - the election's number, starting at 1 */
 export function ruleOf(name: RuleName, count: number, election: number): Rule {
   switch (name) {
     case 'largest':
@@ -27,7 +27,7 @@ export function ruleOf(name: RuleName, count: number, election: number): Rule {
   }
 }
 
-/** Several members may nominate the same one: then the largest of them counts. */
+/** Returns the better nomination. For the same nominee, the highest-numbered nominator wins. */
 export function betterOf(rule: Rule, a: Nomination | null, b: Nomination | null): Nomination | null {
   if (a === null || b === null) return a ?? b
   const difference = rule(a.nominee) - rule(b.nominee) || a.by - b.by

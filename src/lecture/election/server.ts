@@ -35,7 +35,7 @@ import { NOBODY, readVote, writeVote } from './votes.ts'
 export interface ElectionOptions {
   readonly disk: Disk
   readonly directory: string
-  /** The node's own, one of {@link members}. */
+  /** This node's name, which must be one of {@link members}. */
   readonly name: string
   /** Names and addresses, in the same order on all nodes. */
   readonly members: Readonly<Record<string, string>>
@@ -43,20 +43,20 @@ export interface ElectionOptions {
   readonly rule?: RuleName
   /** The node's own name by default; null for no nominee. */
   readonly nominee?: string | null
-  /** Until nominations are judged, in the first round. */
+  /** Time in ms to collect nominations in the first round. */
   readonly patienceMs?: number
 }
 
 /** Most votes that may wait for the disk; further ones are dropped, as on a bad link. */
 const WAITING_MAX = 1_024
-/** After its disk refused something. */
+/** Retry delay in ms after a disk error. */
 const RETRY_MS = 1_000
 
 /** How long a starting member tries to learn the result of the last election. */
 const ASK_MS = 10_000
 
 interface State {
-  /** From 1; 0 before the first. */
+  /** Election number, starting at 1. 0 before the first. */
   readonly election: number
   readonly paced: Paced
 }
@@ -132,7 +132,7 @@ export class ElectionServer {
     else this.ask()
   }
 
-  /** Goes on where it was. @throws StackError `ERR_BAD_CONFIG` */
+  /** Restores the state saved on disk. @throws StackError `ERR_BAD_CONFIG` */
   private restored({ election, group, ...kept }: KeptElection): State {
     if (group !== this.group)
       throw new StackError(
@@ -158,7 +158,7 @@ export class ElectionServer {
 
   // ---- what happens
 
-  /** One thing after the other: each begins when what the one before promised is durable. */
+  /** Serializes state changes. Each starts only once the previous one's promises are durable. */
   private change(act: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
     this.waiting++
     const done = this.last.then(() => this.take(act))
@@ -307,7 +307,7 @@ export class ElectionServer {
     await this.file?.close()
   }
 
-  /** Ends as the death of its process does. */
+  /** Stops abruptly, as if the process had died. */
   abandon(): void {
     this.stop()
     void this.server.close()

@@ -39,7 +39,7 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
   return reports
 }
 
-/** @param names - of all members */
+/** @param names - names of all members */
 export function stepText(step: Step, names: readonly string[]): string {
   const { kind, round, who, by, members } = step
   const [self, whom] = [names[step.member]!, names[who] ?? 'nobody']
@@ -73,12 +73,12 @@ const WHAT = new Map<number, string>(
   Object.entries(StepKind).map(([name, kind]) => [kind, name.toLowerCase().replaceAll('_', '-')]),
 )
 
-/** The same for programs. */
+/** A step as a JSON document. */
 export interface StepDocument {
   readonly election: number
   readonly round: number
   readonly member: string
-  /** `nominates`, `judges`, `has-majority`: see `step_kind` of election.x. */
+  /** Kind of step, such as `nominates`, `judges` or `has-majority`; see `step_kind` in election.x. */
   readonly what: string
   readonly who?: string
   readonly by?: string

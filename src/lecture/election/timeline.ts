@@ -32,7 +32,7 @@ export class Timeline {
     return known
   }
 
-  /** Whether steps wait for another round of questions. */
+  /** Whether some steps are held back until the members are queried again. */
   get isWaiting(): boolean {
     return this.waiting.length > 0
   }

@@ -30,7 +30,7 @@ export function writeVote(message: ElectionMessage): Said {
   }
 }
 
-/** @param count - of members. @returns null for what no member says */
+/** @param count - number of members @returns null for an invalid vote */
 export function readVote(
   { kind, round, who, agreedRound, hears, isOver }: Said,
   count: number,

@@ -5,7 +5,7 @@ import type { Ending, Fallacy, Scene, SceneNode } from './scene.ts'
 
 const KEY = 'config'
 const TIMES = 10
-/** Between two changes of one person, at the most. */
+/** Maximum pause between one administrator's changes, in ms. */
 const PAUSE_MS = 400
 
 interface Config {

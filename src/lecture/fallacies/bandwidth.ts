@@ -23,7 +23,10 @@ function film(screen: RpcClient): Promise<void> {
   return screen.call(SHOW, PICTURE)
 }
 
-/** The same program with this client: what would have to wait is refused, and the next picture is a fresh one. */
+/**
+ * Client options that fix the same program: calls that would be queued are refused, so the next picture sent is a fresh
+ * one.
+ */
 const NO_QUEUE = { maxInFlight: 2, maxWaiting: 0 }
 
 async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<Ending> {

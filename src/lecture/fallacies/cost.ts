@@ -14,7 +14,7 @@ async function recordNaively(server: RpcClient, readings: Readings): Promise<voi
   for (const reading of readings) await server.call(RECORD, [reading])
 }
 
-/** One call for all. */
+/** Sends all readings in one call. */
 async function record(server: RpcClient, readings: Readings): Promise<void> {
   await server.call(RECORD, readings)
 }

@@ -1,4 +1,4 @@
-/** Each fallacy with a program that believes it, and ours. */
+/** Each fallacy, with a naive program that assumes it and our program that does not. */
 import { administrator } from './administrator.ts'
 import { bandwidth } from './bandwidth.ts'
 import { cost } from './cost.ts'

@@ -18,13 +18,16 @@ function inMemory({ sensor, celsius }: Reading): Uint8Array {
   return new Uint8Array(memory.buffer)
 }
 
-/** The same struct on a machine that has the high byte first. */
+/** Reads the same struct as a big-endian machine would. */
 function fromMemory(bytes: Uint8Array): Reading {
   const memory = new DataView(bytes.buffer, bytes.byteOffset)
   return { sensor: memory.getInt32(0), celsius: memory.getInt32(4) }
 }
 
-/** As `rpcgen` makes it of `struct reading { int sensor; int celsius; }`: the same bytes on every machine. */
+/**
+ * The codec that `rpcgen` generates for `struct reading { int sensor; int celsius; }`. Its bytes are the same on every
+ * machine.
+ */
 const xdrReading: XdrCodec<Reading> = {
   encode(xdr, { sensor, celsius }) {
     xdr.putInt('sensor', sensor)

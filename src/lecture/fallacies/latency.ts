@@ -3,7 +3,7 @@ import { connectStore } from '../../store/client/remote.ts'
 import { type Ending, type Fallacy, type Scene, secondsText } from './scene.ts'
 
 const TIMES = 40
-/** Then the customer leaves. */
+/** Time after which the customer gives up, in ms. */
 const PATIENCE_MS = 3_000
 
 const priceKey = (item: number): string => `price/${String(item).padStart(5, '0')}`
@@ -19,7 +19,7 @@ async function sumNaively(store: StoreClient, items: number): Promise<number> {
   return sum
 }
 
-/** Asks once for all. */
+/** Fetches all prices in one request. */
 async function sumAtOnce(store: StoreClient): Promise<number> {
   const { values } = await store.list('price/')
   return values.reduce((sum, { value }) => sum + numberIn(value), 0)

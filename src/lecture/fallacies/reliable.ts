@@ -12,11 +12,11 @@ async function addNaively(counter: RpcClient): Promise<void> {
     try {
       return await counter.call(ADD, 1, { timeoutMs: 300 })
     } catch {
-      // No answer, so it did not arrive: once more.
+      // The naive assumption: no reply means the call did not arrive, so send it again.
     }
 }
 
-/** One call, which its client repeats under the same number until the answer is there. */
+/** Makes one call, which the client retransmits with the same xid until it is answered. */
 function addOnce(counter: RpcClient): Promise<void> {
   return counter.call(ADD, 1, { timeoutMs: 60_000 })
 }

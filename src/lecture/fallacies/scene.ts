@@ -8,11 +8,11 @@ import type { StoreClient } from '../../store/client/client.ts'
 export const PORT = 7_300
 const PROGRAM = 0x2000_0f00
 
-/** How it went for one of the two programs. */
+/** The outcome for one of the two programs. */
 export interface Ending {
-  /** It did what it was for. */
+  /** Whether the program achieved its goal. */
   readonly isWell: boolean
-  /** Goes on with "the naive program" or "ours". */
+  /** Text that continues a sentence starting with "the naive program" or "ours". */
   readonly text: string
   readonly figures: Readonly<Record<string, number>>
 }
@@ -34,17 +34,17 @@ export interface Scene {
     readonly nowMs: number
     readonly trace: { readonly packets: number; readonly bytes: number }
   }
-  /** In the order of the event. */
+  /** The nodes, in the order that the event lists them. */
   readonly nodes: readonly SceneNode[]
   readonly addresses: readonly string[]
-  /** How often the programs do what they do; absent for the usual number. */
+  /** Number of repetitions; omitted for the default. */
   readonly times?: number
   readonly say: (text: string) => void
   readonly names: (store: StoreClient, node: SceneNode) => SceneNames
 }
 
 export interface Fallacy {
-  /** The sentence itself. */
+  /** The statement of the fallacy. */
   readonly sentence: string
   /** The behaviour of a program that believes it. */
   readonly belief: string

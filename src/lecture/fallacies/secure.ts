@@ -48,7 +48,7 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
   const forger = await RpcClient.connect(nodes[1]!, place)
   try {
     await owner.call(LOCK, undefined)
-    // The forger locks something of its own, and sees how cookies look.
+    // The forger takes a lock of its own, to see what cookies look like.
     const own = await forger.call(LOCK, undefined)
     for (let guess = 1; guess <= times; guess++)
       if (await forger.call(OPEN, own - guess)) return ending(guess, true)
@@ -60,7 +60,7 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
   }
 }
 
-/** Every other one is near to a cookie that the forger has got itself. */
+/** Guesses a cookie. Every second guess is close to the forger's own cookie. */
 function forgery(own: Uint8Array, guess: number, { runtime: { random } }: SceneNode): Uint8Array {
   if (guess % 2 === 0) return own.map(() => random.below(256))
   const [low, high] = [guess >> 1, guess >> 9]
@@ -74,7 +74,7 @@ async function ours({ nodes, addresses, times = TIMES }: Scene): Promise<Ending>
   try {
     const lock = await new Leases(owner, nodes[0]!.runtime).acquire('door')
     const own = await forger.grant({ ttlMs: 600_000, savepoint: false })
-    // The number of a lease is no secret: it stands beside each key that ends with it.
+    // A lease's number is not secret: it is listed with each key attached to the lease.
     const { lease } = (await forger.list('lease/door/')).values[0]!
     let guess = 1
     for (; guess <= times; guess++) {
@@ -82,7 +82,7 @@ async function ours({ nodes, addresses, times = TIMES }: Scene): Promise<Ending>
       await forger.put('door', 'open', { holder }).catch(() => {})
       if ((await owner.get('door')) !== null) return ending(guess, true)
     }
-    // It is the cookie that counts: the owner has the right one.
+    // Only the cookie authorizes a change, and the owner has the right one.
     await lock.store.put('door', 'shut')
     await lock.release()
     return ending(times, false)

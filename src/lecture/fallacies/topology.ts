@@ -22,7 +22,7 @@ const RETRY_MS = 100
 
 type Find = () => Promise<string | undefined>
 
-/** Runs on a node, and others find it by its name. @returns ends it */
+/** Starts the service on a node and registers its name. @returns a function that stops it */
 async function offer(scene: Scene, index: number): Promise<() => Promise<void>> {
   const [node, address] = [scene.nodes[index]!, scene.addresses[index]!]
   const server = await serveScene(
@@ -52,7 +52,7 @@ async function ask(node: SceneNode, address: string): Promise<boolean> {
   }
 }
 
-/** After half of the questions the service moves to another node. */
+/** Plays the story. Halfway through the requests, the service moves to another node. */
 async function play(scene: Scene, find: Find, attempts: number): Promise<Ending> {
   const { nodes, times = TIMES, say } = scene
   let end = await offer(scene, 2)
@@ -87,7 +87,7 @@ function naive(scene: Scene): Promise<Ending> {
   return play(scene, async () => scene.addresses[2]!, 1)
 }
 
-/** Looks for the name each time; the answer comes from a cache that the store keeps valid. */
+/** Looks up the name for each request, in a cache that the store keeps valid. */
 async function ours(scene: Scene): Promise<Ending> {
   const [node, address] = [scene.nodes[0]!, scene.addresses[1]!]
   const store = await connectStore(node, { address })

@@ -6,7 +6,7 @@ import { makeCaptureModule } from './capture.ts'
 import type { CaptureSink } from './capture-options.ts'
 
 /**
- * Opens a file for a capture; what it held is gone.
+ * Opens a file for a capture, truncating it.
  * @throws StackError `ERR_PERMISSION`, `ERR_NOT_FOUND` or `ERR_HOST`, naming the file
  */
 export function openCaptureFile(path: string): CaptureSink {
@@ -41,5 +41,5 @@ function open(path: string): number {
   }
 }
 
-/** Module "capture", with files. */
+/** The "capture" module, with support for writing files. */
 export const captureModule = makeCaptureModule(openCaptureFile)

@@ -1,6 +1,6 @@
 /**
- * Which packets a capture records: `tcp port 80`, `host 10.77.1.2 or net fd77::/16`, `not (icmp or icmp6)`. The everyday part of
- * pcap-filter(7), with its words and meaning; docs/reference/capture-filter.md has the language and where it ends.
+ * Capture filters such as `tcp port 80`, `host 10.77.1.2 or net fd77::/16` and `not (icmp or icmp6)`. Supports the
+ * common subset of pcap-filter(7); docs/reference/capture-filter.md describes the language and its limits.
  */
 import { StackError } from '../../base/errors.ts'
 import type { BorrowedMblk } from '../../streams/index.ts'
@@ -35,7 +35,7 @@ const LENGTH_MAX = 65_535
 
 type Kind = 'host' | 'net' | 'port' | 'portrange' | 'proto'
 const KINDS: readonly Kind[] = ['host', 'net', 'port', 'portrange', 'proto']
-/** Words that say of which protocol an address or a port is; alone, that it is that protocol. */
+/** Protocol qualifiers for an address or port. On its own, each matches that protocol. */
 const FAMILIES: readonly string[] = ['ip', 'ip6', 'arp', 'rarp', ...Object.keys(PROTOCOLS)]
 const WITH_PORTS = ['tcp', 'udp', 'sctp']
 const NETWORKS = ['ip', 'ip6', 'arp', 'rarp']
@@ -54,7 +54,7 @@ const KEYWORDS = new Set([
 ])
 const EXAMPLES = 'as "tcp port 80", "host 10.0.0.1 and not port 22", "src net 10.0.0.0/8"'
 
-/** Words of pcap-filter(7) that are not taken, and what to do. */
+/** Unsupported pcap-filter(7) keywords, each with an explanation. */
 const REFUSED: Readonly<Record<string, string>> = {
   ether: 'the links of a node carry IP packets without an Ethernet header',
   vlan: 'the links of a node carry IP packets without an Ethernet header',
@@ -81,7 +81,7 @@ interface Qualifiers {
 const bad = (message: string, hint: string = EXAMPLES): StackError =>
   new StackError('ERR_BAD_CONFIG', `capture: filter: ${message}`, { hint })
 
-/** @throws StackError `ERR_BAD_CONFIG`, saying at which word */
+/** @throws StackError `ERR_BAD_CONFIG` that names the offending word */
 export function parseCaptureFilter(text: string): PacketFilter {
   if (ARITHMETIC.test(text))
     throw bad(
@@ -111,7 +111,7 @@ class FilterParser {
     this.words = words
   }
 
-  /** "and" and "or" bind alike, from left to right: pcap-filter(7). */
+  /** "and" and "or" have equal precedence and associate left to right, as in pcap-filter(7). */
   expression(): Test {
     return this.joined(() => this.term())
   }
@@ -162,7 +162,7 @@ class FilterParser {
       this.last = null
       return ofFamily(family)
     }
-    // "tcp prot 80": what follows a protocol alone is an address, or a word that was mistyped.
+    // A bare protocol must be followed by an address. Anything else is a typo, as in "tcp prot 80".
     if (family !== null && side === null && kind === null && !/[\d.:(]/.test(next ?? ''))
       return this.fail(`"port" or "host"`)
     this.last = { family, side: side ?? 'either', kind: kind ?? 'host' }
@@ -170,7 +170,7 @@ class FilterParser {
     return this.values(this.last)
   }
 
-  /** `src`, `dst`, `src or dst`, `src and dst`. */
+  /** Parses a direction: `src`, `dst`, `src or dst`, or `src and dst`. */
   private side(): FilterDirection | null {
     const first = this.one(['src', 'dst'])
     if (first === null) return null
@@ -265,6 +265,6 @@ function ofFamily(family: string): Test {
   if (family === 'ip') return hasVersion(4)
   if (family === 'ip6') return hasVersion(6)
   const number = PROTOCOLS[family]
-  // A link that carries IP alone has no ARP: the word is taken, and means no packet.
+  // Accept the keyword but match nothing, since an IP-only link has no ARP.
   return number === undefined ? never : hasProtocol(number)
 }

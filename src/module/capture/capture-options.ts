@@ -7,20 +7,20 @@ export interface CaptureOptions {
   readonly file: string | null
   /** A sink given in code, instead of a file. */
   readonly sink: CaptureSink | null
-  /** Most bytes of a packet. */
+  /** Maximum bytes recorded per packet. */
   readonly snaplen: number
-  /** After so many packets, or bytes of packets, the capture ends; 0 for no limit. */
+  /** The capture ends after this many packets, or this many packet bytes. 0 means no limit. */
   readonly packets: number
   readonly bytes: number
-  /** Keep only the last so many packets and write them at the end; 0 writes all as they come. */
+  /** Keep only this many most recent packets and write them at the end. 0 writes all packets as they arrive. */
   readonly ring: number
-  /** Memory for packets that wait to be written. */
+  /** Size in bytes of the buffer for packets not yet written. */
   readonly bufferBytes: number
   readonly direction: 'in' | 'out' | 'both'
-  /** Words of pcap-filter(7), see {@link parseCaptureFilter}; empty for everything. */
+  /** Filter in pcap-filter(7) syntax; see {@link parseCaptureFilter}. Empty captures everything. */
   readonly filterText: string
   readonly filter: PacketFilter | null
-  /** For the reader of the file. */
+  /** Comment stored in the file. */
   readonly comment: string
   /** Whether Ethernet frames pass instead of IP packets. A filter then applies to the packet in each frame. */
   readonly frames: boolean
@@ -102,14 +102,14 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
 
 /** Where a capture goes. */
 export interface CaptureSink {
-  /** Wall clock when the sink was made, in microseconds since 1970-01-01 UTC: packets are timed from there. */
+  /** Wall-clock time when the sink was created, in microseconds since 1970-01-01 UTC. Packet times are based on it. */
   readonly startedAtUs: number
   /**
-   * Wall clock now, in the same unit. With it, times are right again after the machine slept or its clock was set; without
-   * it they go on from `startedAtUs`.
+   * Current wall-clock time in the same unit. It corrects packet times after a suspend or a clock change. Without it,
+   * times continue from `startedAtUs`.
    */
   wallClockUs?(): number
-  /** Takes bytes of a pcapng file; they are valid during the call only. Called outside the data path. */
+  /** Writes bytes of a pcapng file, which are valid only during the call. Called outside the data path. */
   write(bytes: Uint8Array): void
   close?(): void
 }

@@ -31,18 +31,18 @@ import {
 
 /** The counters of a capture. */
 export interface CaptureTotals {
-  /** Packets that passed and were wanted. */
+  /** Packets that matched the filter. */
   seen: number
   recorded: number
   /** Bytes of packets recorded, as they are in the file. */
   bytes: number
-  /** Wanted, and not recorded since memory was full. */
+  /** Matching packets that were not recorded because the buffer was full. */
   notRecorded: number
 }
 
 /** The longest that a packet waits before it is written. */
 const WRITE_EVERY_US = 20_000
-/** Two readings of clocks may lie a moment apart; a sleep or a clock that was set is longer. */
+/** Clock difference in µs above which a suspend or clock change is assumed, instead of jitter between two reads. */
 const PARTED_US = 1_000_000
 const COMMENTS = {
   super: new TextEncoder().encode('super-packet: the device cuts it'),
@@ -57,7 +57,7 @@ export class CaptureRecording {
   private readonly ring: CaptureRing
   private readonly timer: Timer
   private readonly framed = new FramedPacket()
-  /** Wall clock minus runtime clock, which stands still while the machine sleeps. */
+  /** Wall clock minus runtime clock. The runtime clock pauses during suspend. */
   private offsetUs: number
   private readonly fields = {
     interfaceId: 0,
@@ -72,8 +72,8 @@ export class CaptureRecording {
   private stopped = false
 
   /**
-   * @param name - of the interface in the file
-   * @param timer - made by the module, so that a failure is its own; calls {@link expire}
+   * @param name - interface name written to the file
+   * @param timer - calls {@link expire}; created by the module, so that failures are attributed to it
    */
   constructor(runtime: Runtime, options: CaptureOptions, sink: CaptureSink, name: string, timer: Timer) {
     this.runtime = runtime
@@ -87,7 +87,7 @@ export class CaptureRecording {
     this.write(interfaceBlock(name, options.snaplen, 'a joint of the plumbing of putnext', linkType))
   }
 
-  /** Takes note of a packet that passes. @param mp - borrowed */
+  /** Records a passing packet. @param mp - borrowed */
   record(mp: BorrowedMblk, out: boolean): void {
     const { options, totals, ring, fields } = this
     if (this.full || (options.direction !== 'both' && (options.direction === 'out') !== out)) return
@@ -127,7 +127,9 @@ export class CaptureRecording {
     return now + this.offsetUs
   }
 
-  /** A capture that keeps the last packets writes at its end; others soon, and at once when memory gets short. */
+  /**
+   * Schedules the next write: soon, or immediately if the buffer is filling up. A ring capture writes only at its end.
+   */
   private writeLater(): void {
     const { timer, runtime, ring } = this
     const urgent = this.full || (this.options.ring === 0 && ring.used > ring.bytes.length >> 1)
@@ -137,7 +139,7 @@ export class CaptureRecording {
       runtime.timers.arm(timer, (now + WRITE_EVERY_US) as typeof now)
   }
 
-  /** Writes what waits. @returns false when the capture has come to its end by itself */
+  /** Writes the buffered packets. @returns false if the capture has reached its limit or failed */
   expire(): boolean {
     if (!this.full) this.ring.drain(bytes => this.write(bytes))
     return !this.full
@@ -162,7 +164,7 @@ export class CaptureRecording {
     return totals
   }
 
-  /** A disk that is full ends the capture, not the module. */
+  /** Writes to the sink. A failure such as a full disk ends the capture, not the module. */
   private write(bytes: Uint8Array): void {
     try {
       this.sink.write(bytes)

@@ -1,6 +1,6 @@
 /**
- * Memory for blocks that wait to be written: made once, filled in a circle. When it is full, either the new block is
- * refused or the oldest ones give way.
+ * A preallocated ring buffer for blocks not yet written. When it is full, it either refuses new blocks or evicts the
+ * oldest.
  */
 import { assert } from '../../base/assert.ts'
 
@@ -9,15 +9,15 @@ const LENGTH_AT = 4
 
 export class CaptureRing {
   readonly bytes: Uint8Array
-  /** Blocks that give way when there are more; 0 refuses new ones when memory is short. */
+  /** Maximum blocks kept, with the oldest evicted. 0 refuses new blocks when the buffer is full. */
   private readonly keep: number
   private readonly view: DataView
   private head = 0
   private tail = 0
-  /** Where the blocks before the seam end; 0 while there is no seam. */
+  /** End of the data before the wrap-around. 0 while the data does not wrap. */
   private seam = 0
   count = 0
-  /** Blocks that gave way. */
+  /** Number of evicted blocks. */
   evicted = 0
 
   constructor(sizeBytes: number, keep: number) {
@@ -26,15 +26,15 @@ export class CaptureRing {
     this.keep = keep
   }
 
-  /** Bytes in use, of {@link size}. */
+  /** Bytes in use, out of {@link size}. */
   get used(): number {
     return this.seam === 0 ? this.tail - this.head : this.seam - this.head + this.tail
   }
 
   /**
-   * Takes room for a block, which the caller must fill at once.
+   * Reserves room for a block, which the caller must fill at once.
    * @param size - a multiple of four
-   * @returns where it goes, or -1 if it is refused
+   * @returns the block's offset, or -1 if it is refused
    */
   reserve(size: number): number {
     if (this.keep > 0) while (this.count >= this.keep) this.evict()
@@ -73,7 +73,7 @@ export class CaptureRing {
     this.seam = 0
   }
 
-  /** Hands all blocks to `write`, oldest first, in one piece or two, and is empty then. */
+  /** Passes all blocks to `write` in one or two pieces, oldest first, and empties the ring. */
   drain(write: (bytes: Uint8Array) => void): void {
     const { head, tail, seam, count } = this
     this.head = 0

@@ -9,7 +9,7 @@ export type Test = (mp: BorrowedMblk, fields: FlowFields) => boolean
 export type FilterDirection = 'src' | 'dst' | 'either' | 'both'
 type Range = readonly [first: number, last: number]
 
-/** Protocols that have a word of their own. */
+/** Protocols that have their own filter keyword. */
 export const PROTOCOLS: Readonly<Record<string, number>> = {
   icmp: 1,
   igmp: 2,
@@ -23,7 +23,7 @@ export const PROTOCOLS: Readonly<Record<string, number>> = {
   sctp: 132,
 }
 
-/** Ports by the names that people write. */
+/** Port numbers by service name. */
 const SERVICES: Readonly<Record<string, number>> = {
   ...{ echo: 7, discard: 9, chargen: 19, 'ftp-data': 20, ftp: 21, ssh: 22, telnet: 23, smtp: 25 },
   ...{ domain: 53, bootps: 67, bootpc: 68, tftp: 69, http: 80, pop3: 110, sunrpc: 111, ntp: 123 },
@@ -54,7 +54,7 @@ export function readPortRange(word: string): Range | null {
   return first <= last ? [first, last] : [last, first]
 }
 
-/** `17`, `udp`, and `\udp` as pcap-filter(7) wants it. */
+/** Parses a protocol: `17`, `udp`, or `\udp` as in pcap-filter(7). */
 export function readProtocol(word: string): number | null {
   return readNumber(word, 255) ?? named(PROTOCOLS, word.replace(/^\\/, ''))
 }
@@ -67,7 +67,7 @@ export function readFilterPrefix(word: string): IpPrefix | null {
   }
 }
 
-/** A prefix; also `10`, `192.168.1`, and an address with a mask. */
+/** Parses a network: a prefix, a short form such as `10` or `192.168.1`, or an address with a mask. */
 export function readNet(word: string, mask: string | undefined): IpPrefix | null {
   const octets = /^\d{1,3}(?:\.\d{1,3}){0,2}$/.test(word) ? word.split('.').length : 0
   const whole = octets === 0 ? word : `${word}${'.0'.repeat(4 - octets)}/${8 * octets}`
@@ -117,7 +117,7 @@ export const hasLength =
     return bytes >= least && bytes <= most
   }
 
-/** Both sides of a test, put together as was asked. */
+/** Combines the source and destination tests according to `side`. */
 function sided(side: FilterDirection, source: Test, destination: Test): Test {
   if (side === 'src') return source
   if (side === 'dst') return destination
@@ -147,6 +147,6 @@ const MULTICAST = {
   ip6: fromTo(prefixBytes('ff00::/8'), 'dst'),
 }
 
-/** @param family - null for both */
+/** @param family - null for both IPv4 and IPv6 */
 export const toMulticast = (family: 'ip' | 'ip6' | null): Test =>
   family === null ? any(MULTICAST.ip, MULTICAST.ip6) : MULTICAST[family]

@@ -1,7 +1,7 @@
 /**
- * Module "capture": writes the packets that pass a joint of the plumbing to a pcapng file. It hands every message on at
- * once, whether it records or not; what memory has no room for is counted, never delayed. A checksum that was left to
- * the link is finished in the recorded copy, if the whole packet is recorded.
+ * The "capture" module writes the packets that pass a joint of the plumbing to a pcapng file. It always forwards
+ * messages at once. If its buffer is full, a packet is counted as not recorded, never delayed. An offloaded checksum is
+ * finished in the recorded copy if the whole packet is recorded.
  */
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -19,7 +19,7 @@ import {
 import { type CaptureOptions, type CaptureSink, parseCaptureOptions } from './capture-options.ts'
 import { CaptureRecording, type CaptureTotals } from './capture-recording.ts'
 
-/** Requests on the stream: start with options (a running capture is ended first), stop; both answer with totals. */
+/** Ioctl commands. Start takes options and first ends a running capture. Both start and stop reply with the totals. */
 const IOC_START = 'capture-start'
 const IOC_STOP = 'capture-stop'
 
@@ -34,8 +34,8 @@ export interface Capture {
 export type OpenCaptureFile = (path: string) => CaptureSink
 
 /**
- * The module. With neither `file` nor `sink` in its options it waits for `capture-start`.
- * @param openFile - how files are opened; without it only sinks given in code are possible
+ * Creates the module. If its options have neither `file` nor `sink`, it waits for `capture-start`.
+ * @param openFile - opens capture files; without it, only sinks given in code work
  */
 export function makeCaptureModule(openFile: OpenCaptureFile | null = null): ModuleInfo<Capture> {
   const start = (q: Queue<Capture>, options: CaptureOptions): void => begin(q, options, openFile)
@@ -46,7 +46,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
     open: (q, options) => {
       const parsed = parseCaptureOptions(options)
       const capture: Capture = { recording: null, totals: noTotals() }
-      // The queues learn of their state only when this returns, and starting needs it.
+      // Set the state early: the queues would get it only after this returns, but starting needs it.
       q.state = capture
       start(q, parsed)
       return capture
@@ -92,7 +92,7 @@ function writePut(
   putnext(q, mp)
 }
 
-/** Begins a capture; one that runs is ended, unless the new one cannot begin. */
+/** Starts a capture. Ends the running one, unless the new one fails to start. */
 function begin(q: Queue<Capture>, options: CaptureOptions, openFile: OpenCaptureFile | null): void {
   const capture = q.state
   const { file } = options

@@ -1,4 +1,4 @@
-/** The packet in an Ethernet frame, for filters: a view of the same bytes, the header left out. */
+/** A view of the IP packet in an Ethernet frame, for filters. */
 
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import type { BorrowedMblk } from '../../streams/index.ts'

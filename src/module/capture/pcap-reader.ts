@@ -1,10 +1,12 @@
-/** Reads pcap, the older format of captures, which many tools still write: of either byte order, with micro- or nanoseconds. */
+/**
+ * Reads the older pcap format, which many tools still write. Supports both byte orders, and micro- or nanosecond times.
+ */
 import { StackError } from '../../base/errors.ts'
 
 const MAGICS = [0xa1b2c3d4, 0xa1b23c4d]
 const FILE_HEADER = 24
 const PACKET_HEADER = 16
-/** More than any tool records of one packet: a larger size is damage. */
+/** Maximum packet size in bytes. No tool records more, so a larger size means corruption. */
 const PACKET_BYTES_MAX = 262_144
 
 export interface PcapPacket {
@@ -24,14 +26,14 @@ export function isPcap(bytes: Uint8Array): boolean {
   return bytes.length >= 4 && orderOf(bytes) !== null
 }
 
-/** @returns whether the least byte comes first; null if it is no pcap file */
+/** @returns true for little-endian, false for big-endian, or null if it is not a pcap file */
 function orderOf(bytes: Uint8Array): boolean | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   if (MAGICS.includes(view.getUint32(0, true))) return true
   return MAGICS.includes(view.getUint32(0)) ? false : null
 }
 
-/** @throws StackError `ERR_PROTOCOL` if it is no pcap file, or damaged */
+/** @throws StackError `ERR_PROTOCOL` if it is not a pcap file or is corrupt */
 export function readPcap(bytes: Uint8Array): PcapFile {
   const little = isPcap(bytes) ? orderOf(bytes) : null
   if (little === null || bytes.length < FILE_HEADER)

@@ -1,4 +1,4 @@
-/** Reads what {@link pcapng.ts} writes, and other little-endian or big-endian pcapng files as far as that goes. */
+/** Reads the files that {@link pcapng.ts} writes, and the same subset of other pcapng files in either byte order. */
 import { StackError } from '../../base/errors.ts'
 import {
   PCAPNG_INTERFACE,
@@ -18,7 +18,7 @@ export interface PcapngInterface {
 
 export interface PcapngPacket {
   readonly interfaceId: number
-  /** In units of the interface's resolution. */
+  /** Timestamp in units of the interface's resolution. */
   readonly time: bigint
   readonly original: number
   readonly bytes: Uint8Array
@@ -44,11 +44,11 @@ export interface PcapngFile {
 
 export function isPcapng(bytes: Uint8Array): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  // It reads the same from both ends.
+  // The section block's type is the same in both byte orders.
   return bytes.length >= 4 && view.getUint32(0) === PCAPNG_SECTION
 }
 
-/** More than any tool writes: a larger size is damage. */
+/** Maximum block size in bytes. No tool writes more, so a larger size means corruption. */
 const BLOCK_BYTES_MAX = 16 * 1024 * 1024
 const BLOCK_HEADER = 12
 const SECTION_FIXED = 16
@@ -57,7 +57,7 @@ const PACKET_FIXED = 20
 const STATISTICS_FIXED = 12
 const decoder = new TextDecoder()
 
-/** @throws StackError `ERR_PROTOCOL` if it is no pcapng file, or damaged */
+/** @throws StackError `ERR_PROTOCOL` if it is not a pcapng file or is corrupt */
 export function readPcapng(bytes: Uint8Array): PcapngFile {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const file = {
@@ -122,7 +122,7 @@ function readBlock(
     case PCAPNG_PACKET: {
       check(body.byteLength >= PACKET_FIXED, body.byteOffset)
       const captured = u32(12)
-      // The first comparison keeps a length near 2^32 out of the second, which counts in 32 bits.
+      // The first comparison guards the second, whose 32-bit arithmetic would overflow for a length near 2^32.
       check(
         captured <= body.byteLength && PACKET_FIXED + padded(captured) <= body.byteLength,
         body.byteOffset,
@@ -156,7 +156,7 @@ function atLeast(option: DataView | undefined, bytes: number): DataView | undefi
   return option
 }
 
-/** Options by code; of several with one code, the last. */
+/** Parses options by code. If a code repeats, the last one wins. */
 function options(body: DataView, start: number, little: boolean): Map<number, DataView> {
   const found = new Map<number, DataView>()
   for (let at = start; at + 4 <= body.byteLength; ) {

@@ -30,14 +30,14 @@ export const FLAG_OUTBOUND = 2
 
 /** Fixed part of an enhanced packet block in front of the packet. */
 export const PACKET_HEADER_BYTES = 28
-/** epb_flags, end of options, total length again. */
+/** Size in bytes of the trailer: epb_flags, end of options, and the repeated total length. */
 const PACKET_TRAILER_BYTES = 8 + 4 + 4
 
 const encoder = new TextEncoder()
 
 export const padded = (length: number): number => (length + 3) & ~3
 
-/** Bytes of an enhanced packet block. @param commentBytes - of its comment, 0 for none */
+/** Size in bytes of an enhanced packet block. @param commentBytes - size of its comment, 0 for none */
 export function packetBlockBytes(captured: number, commentBytes = 0): number {
   const comment = commentBytes === 0 ? 0 : 4 + padded(commentBytes)
   return PACKET_HEADER_BYTES + padded(captured) + comment + PACKET_TRAILER_BYTES
@@ -57,7 +57,7 @@ function put32(to: Uint8Array, at: number, value: number): number {
   return at + 4
 }
 
-/** 64 bits of which the lower 53 may be used. */
+/** Writes a 64-bit field. The value must fit in 53 bits. */
 function put64(to: Uint8Array, at: number, value: number): number {
   put32(to, at, (value % 2 ** 32) | 0)
   return put32(to, at + 4, Math.floor(value / 2 ** 32))
@@ -81,14 +81,14 @@ export interface PacketFields {
   readonly original: number
   /** {@link FLAG_INBOUND} or {@link FLAG_OUTBOUND} */
   readonly flags: number
-  /** UTF-8, or null. */
+  /** The packet's comment as UTF-8, or null. */
   readonly comment: Uint8Array | null
 }
 
 /**
- * Writes an enhanced packet block around the place where its packet goes: `at + PACKET_HEADER_BYTES`, `captured` bytes.
+ * Writes an enhanced packet block, leaving `captured` bytes at `at + PACKET_HEADER_BYTES` for the packet.
  * @param at - a multiple of four; {@link packetBlockBytes} bytes must be free from there
- * @returns where the block ends
+ * @returns the block's end offset
  */
 export function putPacketBlock(to: Uint8Array, at: number, fields: PacketFields): number {
   const { captured, comment } = fields
@@ -110,7 +110,7 @@ export function putPacketBlock(to: Uint8Array, at: number, fields: PacketFields)
   return put32(to, end, size)
 }
 
-/** A block of a kind that is rare, from its body and options. */
+/** Builds an infrequent block from its type, body and options. */
 function block(
   type: number,
   body: Uint8Array,
@@ -129,7 +129,7 @@ function block(
   return to
 }
 
-/** @param comment - for the reader of the file; empty for none */
+/** @param comment - comment stored in the file; empty for none */
 export function sectionBlock(comment = ''): Uint8Array {
   const body = new Uint8Array(16)
   put32(body, 0, PCAPNG_MAGIC)
@@ -144,7 +144,7 @@ export function sectionBlock(comment = ''): Uint8Array {
   )
 }
 
-/** @param snaplen - most bytes of a packet */
+/** @param snaplen - maximum bytes recorded per packet */
 export function interfaceBlock(
   name: string,
   snaplen: number,

@@ -1,4 +1,4 @@
-/** The packets of one direction that wait for their time, ordered by it. Its entries are made once and used again. */
+/** The delay queue of one direction, ordered by due time. Its entries are pooled. */
 import { assert } from '../../base/assert.ts'
 import type { Instant } from '../../base/time.ts'
 import { type Holder, type Mblk, messageBytes } from '../../streams/index.ts'
@@ -23,22 +23,22 @@ export class ImpairLine implements Holder {
     this.holderName = holderName
   }
 
-  /** When the first is due, or null. */
+  /** When the first packet is due, or null. */
   get firstDue(): Instant | null {
     return this.first === null ? null : this.first.due
   }
 
-  /** Priority band of the first, 0 if there is none. */
+  /** Priority band of the first packet, or 0 if the queue is empty. */
   get firstBand(): number {
     return this.first?.mp?.band ?? 0
   }
 
-  /** When the last is due; a packet that must not overtake is due no earlier. */
+  /** When the last packet is due. A packet that must not overtake it cannot be due earlier. */
   get lastDue(): Instant | null {
     return this.last === null ? null : this.last.due
   }
 
-  /** Keeps a packet, behind those that are due earlier or at the same time. @param mp - consumed */
+  /** Queues a packet after all those due earlier or at the same time. @param mp - consumed */
   add(mp: Mblk, due: Instant): void {
     const entry = this.free ?? { mp: null, due, bytes: 0, previous: null, next: null }
     this.free = entry.next
@@ -59,7 +59,7 @@ export class ImpairLine implements Holder {
     this.bytes += entry.bytes
   }
 
-  /** Takes the first out. @returns an owned packet */
+  /** Dequeues the first packet. @returns an owned packet */
   shift(): Mblk {
     const entry = this.first
     assert(entry !== null && entry.mp !== null, 'impair: nothing waits')

@@ -7,22 +7,22 @@ import { formatMac, type MacAddress, parseMac } from '../../base/mac.ts'
 /** Impairments of one direction. Probabilities are from 0 to 1, times in microseconds. */
 export interface ImpairSettings {
   readonly delay: number
-  /** Each packet's delay varies by so much, more or less, evenly distributed. */
+  /** Each packet's delay varies uniformly by up to this much in either direction. */
   readonly jitter: number
   /** Whether a packet with a short delay may overtake one with a long delay. */
   readonly jitterReorder: boolean
   readonly loss: number
   readonly duplicate: number
-  /** The packet is held back until {@link gap} others have passed it, for 50 ms at the most. */
+  /** Probability that a packet is held back until {@link gap} others have passed it, for at most 50 ms. */
   readonly reorder: number
   readonly gap: number
-  /** One bit of the packet is turned round. */
+  /** Probability that one bit of a packet is flipped. */
   readonly corrupt: number
-  /** Bits a second, 0 for no limit. */
+  /** Rate limit in bits per second. 0 means no limit. */
   readonly rate: number
-  /** Bytes that may go at once before the rate counts; a packet always may. */
+  /** Burst size in bytes before the rate limit applies. A single packet always fits. */
   readonly burst: number
-  /** Packets, and bytes, that may wait for their time; what comes on top is dropped and counted. */
+  /** Limits on the packets and bytes in the delay queue. Excess packets are dropped and counted. */
   readonly limit: number
   readonly limitBytes: number
   readonly partition: boolean
@@ -33,7 +33,7 @@ export interface ImpairOptions {
   readonly in: ImpairSettings
   /** The direction for settings that name none. */
   readonly direction: 'in' | 'out' | 'both'
-  /** Only packets to (out) or from (in) these are impaired; all if there are none. */
+  /** Impair only packets to (out) or from (in) these prefixes. Empty matches all. */
   readonly match: readonly IpPrefix[]
   /** Only incoming Ethernet frames from these senders are impaired; all if the list is empty. */
   readonly from: readonly MacAddress[]
@@ -74,13 +74,13 @@ const RATES: Units = { bit: 1, kbit: 1e3, mbit: 1e6, gbit: 1e9 }
 const SIZES: Units = { b: 1, kb: 1e3, kib: 1024, mb: 1e6, mib: 1024 * 1024 }
 
 type Units = Readonly<Record<string, number>>
-/** Turns what is written into a setting; undefined if it cannot be. */
+/** Parses a written value into a setting. Returns undefined if it is invalid. */
 type Reader = (value: unknown) => number | boolean | undefined
 
 const inRange = (value: number, least: number, most: number): number | undefined =>
   value >= least && value <= most ? value : undefined
 
-/** A number with a unit; a bare number is in `bare` units, text needs one. */
+/** Parses a number with a unit. A plain number is in `bare` units; a string must include its unit. */
 const quantity =
   (units: Units, bare: number, most: number): Reader =>
   value => {
@@ -114,7 +114,7 @@ const flag: Reader = value =>
 const time = quantity(TIMES, 1_000, TIME_MAX_US)
 const size = quantity({ '': 1, ...SIZES }, 1, 2 ** 31)
 
-/** Each key of {@link ImpairSettings}: how it is read, and what to write when that fails. */
+/** For each key of {@link ImpairSettings}: its parser, and the expected format for error messages. */
 const READERS: Readonly<Record<keyof ImpairSettings, readonly [Reader, string]>> = {
   delay: [time, 'a time such as 10ms, up to an hour'],
   jitter: [time, 'a time such as 2ms, up to an hour'],
@@ -143,7 +143,7 @@ function asRecord(key: string, value: unknown): Readonly<Record<string, unknown>
   throw bad(key, value, 'a set of settings')
 }
 
-/** The settings among the keys of `record`; `others` are not looked at. */
+/** Reads the settings from `record`, ignoring the keys in `others`. */
 function readSettings(
   path: string,
   record: Readonly<Record<string, unknown>>,
@@ -190,10 +190,10 @@ function readFrom(value: unknown): MacAddress[] {
 }
 
 /**
- * Reads options as a configuration or a command line has them.
- * @param value - keys of {@link ImpairSettings} for the directions that `direction` names (both by default), the
- * same keys under `out` and `in` for one direction, `match`, `from`, `seed`, and `reset: true` to forget `base`
- * @param base - what keys that are not given stay at
+ * Parses options from a configuration or a command line.
+ * @param value - keys of {@link ImpairSettings} for the directions that `direction` names (both by default), the same
+ * keys under `out` and `in` for one direction, `match`, `from`, `seed`, and `reset: true` to ignore `base`
+ * @param base - values for omitted keys
  * @throws StackError `ERR_BAD_CONFIG`, naming the key
  */
 export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_DEFAULTS): ImpairOptions {
@@ -245,7 +245,10 @@ const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = 
   rate: bits => `${bits}bit`,
 }
 
-/** Settings as they are written, where numbers get the unit that they have without one: 0.3 is 30%, as a loss, and 10 is 10ms, as a delay. */
+/**
+ * Adds the implied unit to plain numbers in written settings: a loss of 0.3 becomes 30%, and a delay of 10 becomes
+ * 10ms.
+ */
 export function withUnits(written: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const unitOf = (key: string, value: unknown): unknown => {
     const name = key as keyof ImpairSettings
@@ -266,7 +269,7 @@ function describeSettings(settings: ImpairSettings): Record<string, unknown> {
   )
 }
 
-/** Options that {@link parseImpairOptions} reads back to the same, as a JSON value. */
+/** Converts options to a JSON value that {@link parseImpairOptions} reads back unchanged. */
 export function describeImpairOptions(options: ImpairOptions): Record<string, unknown> {
   return {
     direction: options.direction,

@@ -1,6 +1,6 @@
 /**
- * One direction of an impaired link: what becomes of a packet, and when. Packets that are late wait on a line that is
- * bounded; those whose time has come go through the module's queue, so that flow control reaches the line too.
+ * One direction of an impaired link. Delayed packets wait in a bounded delay queue. Due packets go through the module's
+ * queue, so flow control applies to the delay queue too.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { Prng, type Random } from '../../base/prng.ts'
@@ -21,7 +21,7 @@ import { corruptPacket } from '../impair-packet.ts'
 import { ImpairLine } from './impair-line.ts'
 import { type ImpairSettings, isHarmless } from './impair-options.ts'
 
-/** How long a packet that is to be overtaken waits for others to do so. */
+/** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
 const US_BITS = 8_000_000
 
@@ -48,7 +48,7 @@ export class ImpairSide {
   private random: Random
   private harmless = true
   private settings: ImpairSettings
-  /** When the link, at its rate, will have sent what it was given. */
+  /** When the rate-limited link will have finished sending its backlog. */
   private sentAt = 0
   private held: Mblk | null = null
   private heldLeft = 0
@@ -62,7 +62,7 @@ export class ImpairSide {
     this.random = new Prng(seed)
   }
 
-  /** Nothing is done to packets, and none waits to be done with: they pass as through any module. */
+  /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
   get idle(): boolean {
     return this.harmless && this.line.packets === 0 && this.held === null
   }
@@ -71,7 +71,7 @@ export class ImpairSide {
     this.random = new Prng(seed)
   }
 
-  /** New settings, for packets to come. A partition drops what is on the way; a link that has become quick delivers it. */
+  /** Applies new settings to future packets. A partition drops the queued packets; removing the delay delivers them. */
   change(settings: ImpairSettings, now: Instant): void {
     this.settings = settings
     this.harmless = isHarmless(settings)
@@ -80,7 +80,7 @@ export class ImpairSide {
     this.sentAt = Math.min(this.sentAt, now)
   }
 
-  /** Takes a packet in. @param mp - consumed: M_DATA */
+  /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
     const { settings, random, counters } = this
     counters.packets++
@@ -95,7 +95,8 @@ export class ImpairSide {
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
-    // Its receiver would cut it into packets with good checksums, and so never see the damage: it counts as found.
+    // Drop a super-packet as if the damage were detected. Its receiver would split it into packets with valid
+    // checksums.
     if ((mp.offload & OFFLOAD_GSO) !== 0) return this.drop(mp, 'dropped-corrupt-super')
     const broken = corruptPacket(mp, this.random)
     if (broken === null) {
@@ -128,13 +129,13 @@ export class ImpairSide {
     }
     due += settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
-    // The delay is rounded, not the time: the host's clock has fractions of a microsecond.
+    // Round the delay, not the due time, because the host's clock has fractional microseconds.
     due = now + Math.max(0, Math.round(due - now))
     const last = this.line.lastDue
     return instant(last !== null && last > due && !settings.jitterReorder ? last : due)
   }
 
-  /** Lets a packet go whose time has come, unless it is chosen to be overtaken. */
+  /** Releases a due packet, unless it is chosen for reordering. */
   private release(mp: Mblk, now: Instant): void {
     const { settings } = this
     const chosen = settings.reorder > 0 && this.random.unit() < settings.reorder
@@ -158,7 +159,7 @@ export class ImpairSide {
     pass(this.q, mp)
   }
 
-  /** Lets go what is due, or everything, as far as there is room. */
+  /** Releases due packets, or all packets if `all` is set, while the queue has room. */
   expire(now: Instant, all = false): void {
     const { line } = this
     for (let due = line.firstDue; due !== null && (all || due <= now); due = line.firstDue) {
@@ -176,7 +177,7 @@ export class ImpairSide {
     return first === null || this.heldUntil < first ? this.heldUntil : first
   }
 
-  /** Frees what waits. @returns how many packets */
+  /** Frees all queued packets. @returns the number freed */
   discard(): number {
     let count = 0
     for (; this.line.packets > 0; count++) freemsg(this.line.shift())
@@ -186,7 +187,10 @@ export class ImpairSide {
     return count + 1
   }
 
-  /** The module goes: what waits is let go at once, in order, as far as the next module takes it; the rest is freed. */
+  /**
+   * Called when the module is removed. Forwards queued packets in order while the next module has room, and frees the
+   * rest.
+   */
   finish(): void {
     const { q, line } = this
     while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) putnext(q, line.shift())
@@ -204,7 +208,7 @@ export class ImpairSide {
   }
 }
 
-/** Hands a message on, or queues it when it has to wait. @param mp - consumed */
+/** Forwards a message, or queues it if the next module is full. @param mp - consumed */
 export function pass(q: AnyQueue, mp: Mblk): void {
   if (q.first !== null || !bcanputnext(q, mp.band)) putq(q, mp)
   else putnext(q, mp)

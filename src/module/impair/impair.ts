@@ -1,11 +1,11 @@
 /**
- * Module "impair": makes any link a bad one. Delay, jitter, loss, duplication, reordering, corruption, a rate with a
- * bounded queue, partition, for either direction or both, for all packets or for those of certain remote addresses.
- * Random numbers come from a seed, so that the same packets at the same times meet the same fate.
+ * The "impair" module degrades a link with delay, jitter, loss, duplication, reordering, corruption, a rate limit with
+ * a bounded queue, or a partition. It applies to either direction or both, and to all packets or only certain remote
+ * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
- * A super-packet is one packet to this module. While something acts on single packets that go out, impair takes TSO and
- * USO out of the link's capabilities, so that IP sends them one by one; super-packets that come in are lost, doubled or
- * delayed as a whole, and one that should be corrupted is dropped, as its receiver would do.
+ * A super-packet counts as one packet. While a per-packet impairment applies to outgoing packets, the module hides TSO
+ * and USO from the link's capabilities, so that IP sends them singly. Incoming super-packets are dropped, duplicated or
+ * delayed as a whole. One chosen for corruption is dropped, as its receiver would do.
  */
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -53,7 +53,7 @@ import {
 } from './impair-options.ts'
 import { ImpairSide, pass } from './impair-side.ts'
 
-/** Request with partial options, or none; answered with what holds now. */
+/** Ioctl command that takes optional partial options and replies with the current ones. */
 const IOC_IMPAIR = 'impair'
 
 export class Impair {
@@ -87,7 +87,7 @@ export class Impair {
     this.arm()
   }
 
-  /** One timer for all packets, at the earliest time that any of them is due. */
+  /** Arms the single timer for the earliest due packet. */
   arm(): void {
     if (this.closed) return
     const out = this.out.pollAt()
@@ -115,7 +115,7 @@ export class Impair {
     if (mp !== null) putnext(this.q, mp)
   }
 
-  /** Capability bits that are not to be used while the link is bad in this way. */
+  /** Link capability bits to hide while the current impairments are active. */
   get masked(): number {
     const { out, in: into } = this.options
     const single = actsPerPacket(out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0
@@ -145,8 +145,8 @@ export const impairModule: ModuleInfo<Impair> = {
 }
 
 /**
- * M_DATA is a packet on a link only: above a multiplexor it is what a program reads and writes, and a byte stream without some
- * of its bytes would look whole.
+ * Refuses to be pushed above a multiplexor. There M_DATA is a program's byte stream, in which dropped bytes would go
+ * unnoticed.
  */
 function mustBeLink({ stream }: Queue<Impair>): void {
   const { name, lower } = stream.bottom.info as AnyDriver
@@ -178,7 +178,7 @@ function service(q: Queue<Impair>): void {
   impair.arm()
 }
 
-/** Everything but packets passes as it is; impair itself knows one request and the words of a link about itself. */
+/** Passes non-data messages on. Also handles flushes, the impair ioctl and the link's capability reports. */
 function putOther(q: Queue<Impair>, mp: Mblk): void {
   const impair = q.state
   if (mp.type === M_FLUSH) flush(q, mp)

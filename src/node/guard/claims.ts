@@ -1,10 +1,10 @@
 /**
- * How a node that starts gets a device or an address back from the guard of a dead one. Each has two abstract Unix sockets
- * in the device's network namespace: the node alone holds the first, so it shows whether the node lives; its guard also
- * holds the second, and ends when a node connects to it. No file is left behind, whichever way they end.
+ * How a starting node reclaims a device or an address from a dead node's guard. Each has two abstract Unix sockets in
+ * the device's network namespace. Only the node holds the first, so it shows whether the node is alive. The guard also
+ * holds the second, and exits when a node connects to it. Neither leaves a file behind.
  *
- * The guard hands its devices over. If they went and were made anew, a client that is trying to reconnect would find no
- * route in between, and many give up then.
+ * The guard hands its devices over. If they were recreated instead, a reconnecting client would briefly find no route,
+ * and many clients then give up.
  */
 import { constants } from 'node:os'
 import type { Shim } from '../../host/shim.ts'
@@ -18,14 +18,14 @@ const PAUSE_MS = 2
 type DeviceHeir = (link: PlannedLink, fd: number) => void
 
 export interface GuardClaim {
-  /** The socket for the guard. */
+  /** The listening socket that the guard inherits. */
   readonly listener: number
   release(): void
 }
 
 /**
- * Ends the guard that has `name`, and blocks until it is gone.
- * @returns null if a living node has the name, or it cannot be had for another reason; opening the device reports those
+ * Ends the guard that holds `name`, and blocks until it is gone.
+ * @returns null if a live node holds the name or it is otherwise unavailable; opening the device reports those errors
  */
 export function claim(shim: Shim, namespace: string, name: string, heir: DeviceHeir): GuardClaim | null {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
@@ -60,7 +60,7 @@ function takeFromGuard(shim: Shim, namespace: string, name: string, heir: Device
 }
 
 function receiveDevices(shim: Shim, request: number, heir: DeviceHeir): void {
-  // Any user can listen on an abstract name.
+  // Check the peer's user, because any user can listen on an abstract name.
   const peer = new Int32Array(2)
   if (shim.unixPeer(request, peer) < 0 || peer[1] !== process.geteuid!()) return
   const memory = shim.receiveDescriptor(request)

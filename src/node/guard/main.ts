@@ -15,16 +15,16 @@ import {
 import { type GuardPlan, MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, readConnections, readPlan } from './plan.ts'
 import { Responder } from './responder.ts'
 
-/** When SYNs are sent, in ms from the start. Linux answers one in 500 ms for each connection. */
+/** Times at which SYNs are sent, in ms from the start. Linux answers only one per connection every 500 ms. */
 const ROUNDS_MS = [0, 600, 1_800, 4_200, 9_000, 18_600]
-/** SYNs between two looks at the devices, and packets that one look reads. */
+/** SYNs sent between two polls of the devices, and packets read per poll. */
 const PROBES = 64
 const READS = 256
-/** How long a guard that is to end waits for peers that have not answered, from its start, in ms. */
+/** Time in ms, from its start, that a guard asked to exit still waits for peers that have not answered. */
 const GRACE_MS = 1_000
 const TICK_MS = 1_000
 
-/** By this a TUN device says that it was removed; Node has no name for it. */
+/** The errno that a removed TUN device returns. Node has no name for it. */
 const EBADFD = 77
 const VLAN_ID = 0xfff
 
@@ -50,7 +50,7 @@ function poll(fd: number, ready: () => void): number {
 class Guard {
   private readonly plan: GuardPlan
   private readonly devices: readonly number[]
-  /** By the index of the link, as long as its device is there. */
+  /** Ports by link index, for devices that still exist. */
   private readonly ports = new Map<number, number>()
   private readonly responder: Responder
   private isLeaving = false
@@ -103,7 +103,7 @@ class Guard {
         if (desc[DESC_RX_ERRNO] === EBADFD) this.close(link)
         return
       }
-      // A host of another VLAN may have the same address.
+      // Ignore frames from other VLANs, where a host may have the same address.
       if ((desc[TAG]! & VLAN_ID) === 0) this.responder.input(link, buffer.subarray(headerBytes, desc[SIZE]))
     }
   }
@@ -113,7 +113,9 @@ class Guard {
     this.advance()
   }
 
-  /** A node that starts wants a device or an address: it gets the plan and all devices. Other users' processes are not obeyed. */
+  /**
+   * Hands the plan and all devices to a starting node that claims a device or address. Ignores other users' processes.
+   */
   private asked(listener: number): void {
     const fd = shim.unixAccept(listener)
     if (fd < 0) return
@@ -164,7 +166,7 @@ class Guard {
     }
     const isDone = (this.isLeaving || responder.replaced) && (responder.hasResetAll || this.isGraceOver)
     if (!isDone && this.ports.size > 0) return
-    // The devices go before the claims: a node that gets a claim must find the device's name free.
+    // Close the devices before the claims, so that a node that gets a claim finds the device's name free.
     for (const link of this.ports.keys()) this.close(link)
     process.exit(0)
   }

@@ -1,8 +1,8 @@
 /**
  * A node's side of its guard, the process that resets the node's connections if the node is killed.
  *
- * The descriptors of the devices wait for the guard in a mailbox, a Unix socket of which the node has both ends. They keep
- * the devices alive when the node dies; while it lives it can take them back at once, without asking the guard.
+ * The devices' descriptors are parked for the guard in a mailbox, a Unix socket pair held by the node. They keep the
+ * devices alive if the node dies. A live node can take them back at once, without involving the guard.
  */
 import { resolve } from 'node:path'
 import { zoneNumber } from '../../base/zone.ts'
@@ -23,7 +23,7 @@ import { SharedConnections } from './shared-connections.ts'
 
 const STAY_MS = 15 * 60_000
 
-/** The guard's packets pass no module. Any other than these may be a cipher or a filter, which they must not go around. */
+/** Modules that the guard's packets may safely bypass. Any other module could be a cipher or a filter. */
 const TRANSPARENT = ['ether', 'bypass', 'impair', 'capture', 'null']
 
 interface GuardedNode {
@@ -37,7 +37,7 @@ interface GuardedNode {
 /** Resources that a node holds once one of its links is guarded. */
 interface Post {
   readonly memory: SharedMemory
-  /** The end to send to, and the end to receive from. */
+  /** The mailbox's sending and receiving descriptors. */
   readonly mailbox: Int32Array
   readonly connections: SharedConnections
   readonly view: () => StackView
@@ -55,9 +55,9 @@ const deviceOf = ({ stream }: NodeLink): Tun => stream.bottom.state as Tun
 export class NodeGuard {
   private readonly node: GuardedNode
   private readonly shim: Shim
-  /** By the name of the link. */
+  /** Claims by link name. */
   private readonly claims = new Map<string, GuardClaim[]>()
-  /** Devices that a guard has handed back for links that open later, by their `deviceSetup`. */
+  /** Devices handed back by a guard for links not yet opened, keyed by `deviceSetup`. */
   private readonly inherited = new Map<string, number>()
   private readonly stopListening: () => void
   private post: Post | null = null
@@ -75,8 +75,8 @@ export class NodeGuard {
   }
 
   /**
-   * Before a link opens: ends the guard of a dead node that has its device or its address.
-   * @returns the descriptor of the link's device, if a guard had it; the caller owns it
+   * Ends any dead node's guard that holds a link's device or address. Call it before opening the link.
+   * @returns the descriptor of the link's device if a guard had it; the caller owns it
    */
   claim(link: LinkConfig): number | undefined {
     const { shim, node, inherited } = this
@@ -96,7 +96,7 @@ export class NodeGuard {
     return descriptor
   }
 
-  /** Before a link closes, when the node no longer lists it. */
+  /** Releases a link's claims. Call it after the node has removed the link from its list, and before closing it. */
   release(link: string): void {
     const claims = this.claims.get(link) ?? []
     this.claims.delete(link)
@@ -111,10 +111,13 @@ export class NodeGuard {
     }).unref()
   }
 
-  /** Gives the guard the node's links, addresses and routes as they are now. A node runs without a guard if it must. */
+  /**
+   * Sends the node's current links, addresses and routes to the guard. If no guard is possible, the node runs without
+   * one.
+   */
   update(stayMs = this.node.config.guard ?? STAY_MS): void {
     if (this.isOver || stayMs === false || this.node.config.kind === 'switch') return
-    // A guard without a claim could not be ended by the next node.
+    // Guard only claimed links, because without a claim the next node could not end the guard.
     const links = [...this.node.links.values()].filter(
       link =>
         this.claims.get(link.config.name)?.length &&
@@ -164,7 +167,7 @@ export class NodeGuard {
     for (const fd of descriptors) orThrow(shim.sendDescriptor(mailbox[0]!, fd), 'hand a device to the guard')
   }
 
-  /** The program ends by itself without closing the node: the guard resets what is open, and does not stay. */
+  /** Handles a program that exits without closing the node. The guard resets open connections and then exits. */
   exits(): void {
     if (this.post?.connections.size === 0) void this.dismiss()
     else this.update(0)
@@ -182,7 +185,9 @@ export class NodeGuard {
     await post.guard.dismiss()
   }
 
-  /** The node ends in order. The devices are the node's alone when this returns; it resolves when the guard is gone. */
+  /**
+   * Ends the guard on a clean shutdown. On return, only the node holds the devices. Resolves once the guard has exited.
+   */
   close(): Promise<void> {
     const gone = this.dismiss()
     this.stopListening()
@@ -224,5 +229,5 @@ function planOf(
   }
 }
 
-/** The guard has another working directory. */
+/** Makes a path absolute, because the guard has a different working directory. */
 const absolute = (path: string): string => (path === '' ? '' : resolve(path))

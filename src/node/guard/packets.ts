@@ -1,6 +1,6 @@
 /**
- * The few packets that a guard reads and writes. It does without the stack's own code, which needs an arena and takes
- * several times as long to load, while peers wait.
+ * The few packets that a guard reads and writes. It avoids the stack's own code, which needs an arena and takes several
+ * times as long to load while peers are waiting.
  */
 import { fold, sumBytes } from '../../base/checksum.ts'
 import {
@@ -48,7 +48,10 @@ export interface IpPacket {
   readonly whole: Buffer
 }
 
-/** Checksums are not verified: devices leave those of this host unfinished. @returns null if malformed, or a later fragment */
+/**
+ * Parses an IP packet without verifying checksums, which devices leave unfinished for local traffic.
+ * @returns null if the packet is malformed or a non-first fragment
+ */
 export function readIp(bytes: Buffer): IpPacket | null {
   const version = bytes.length < 20 ? 0 : bytes[0]! >> 4
   if (version === 4) {
@@ -101,7 +104,7 @@ export function tcpPacket(from: Address, to: Address, { ports, seq, ack, flags }
   return ipPacket(from, to, IPPROTO_TCP, segment)
 }
 
-/** Bytes of a datagram that its error quotes: with them the error has 576 (RFC 1812 §4.3.2.3). */
+/** Bytes of a datagram quoted in an ICMP error, which make the error 576 bytes long (RFC 1812 §4.3.2.3). */
 const QUOTED_BYTES = 548
 
 export function portUnreachable({ source, destination, whole }: IpPacket): Buffer {
@@ -134,7 +137,8 @@ function arpFrame(operation: number, from: Station, to: Station): Buffer {
 }
 
 function ndpFrame(type: number, target: Address, from: Station, to: Station): Buffer {
-  // An advertisement is solicited and overrides; the option holds the sender's hardware address (RFC 4861 §4.3, §4.4).
+  // Advertisements set the Solicited and Override flags. The option holds the sender's MAC address (RFC 4861 §4.3,
+  // §4.4).
   const [flags, option] = type === NDP_SOLICITATION ? [0, '0101'] : [0x60, '0201']
   const header = Buffer.from([type, 0, 0, 0, flags, 0, 0, 0])
   const message = Buffer.concat([header, bytesOf(target), Buffer.from(option + from.mac, 'hex')])

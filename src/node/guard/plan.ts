@@ -4,7 +4,7 @@
  * store.
  */
 
-/** An IP address as 128 bits, IPv4 mapped. */
+/** An IP address as a 128-bit number. IPv4 is v4-mapped. */
 export type Address = bigint
 
 export interface PlannedLink {
@@ -12,13 +12,15 @@ export interface PlannedLink {
   readonly mac: string | null
   /** Size of the virtio header before each packet. */
   readonly headerBytes: number
-  /** A packet socket, not a TUN or TAP device. */
+  /** Whether the device is a packet socket instead of a TUN or TAP device. */
   readonly isSocket: boolean
-  /** A next node whose link has the same `deviceSetup` takes the device over; null if none can. */
+  /**
+   * The link's `deviceSetup`. A later node with the same value takes over the device. Null if it cannot be taken over.
+   */
   readonly setup: string | null
   /** Path of the device's network namespace; '' for the node's own. */
   readonly namespace: string
-  /** Stands in the second word of link-local addresses in the table of connections. */
+  /** Zone number, as stored in the second word of link-local addresses in the connection table. */
   readonly zone: number
 }
 
@@ -26,7 +28,7 @@ export interface PlannedAddress {
   readonly address: Address
   /** Index in {@link GuardPlan.links}; -1 for a link that is not guarded. */
   readonly link: number
-  /** Other nodes serve it too, or will take it over. */
+  /** Whether other nodes also serve the address, or will take it over. */
   readonly shared: boolean
 }
 
@@ -39,10 +41,10 @@ export interface GuardRoute {
 }
 
 export interface GuardPlan {
-  /** In the order of their descriptors in the mailbox; the descriptors of the claims follow. */
+  /** Links in the order of their descriptors in the mailbox. The claims' descriptors follow. */
   readonly links: readonly PlannedLink[]
   readonly addresses: readonly PlannedAddress[]
-  /** Best first. */
+  /** Routes, best first. */
   readonly routes: readonly GuardRoute[]
   /** How long new connections are refused, in ms. */
   readonly stayMs: number
@@ -61,7 +63,7 @@ export interface GuardedConnection {
 export const MAILBOX_FD = 3
 export const MEMORY_FD = 4
 
-/** As many as TCP has by default. Peers of further connections are reset when they send. */
+/** Capacity of the table, equal to TCP's default limit. Peers of further connections are reset only when they send. */
 export const CONNECTIONS_MAX = 262_144
 
 // Words of the header.
@@ -76,14 +78,14 @@ const HEADER_BYTES = 16
 const PLAN_BYTES = 512 * 1024
 export const TABLE_WORD = (HEADER_BYTES + 2 * PLAN_BYTES) / 4
 
-// Words of a slot: the local address, the remote address, then these.
-/** 0 in a free slot. */
+// Word offsets in a slot. The local and remote addresses come first.
+/** The connection's ports, or 0 in a free slot. */
 export const SLOT_PORTS = 8
-/** For the node alone: the next slot of a chain. */
+/** The next slot in the hash chain. Used only by the node. */
 export const SLOT_NEXT = 9
 export const SLOT_WORDS = 10
 
-/** Pages that are never written take no memory. */
+/** Size of the shared memory in bytes. Pages that are never written use no memory. */
 export const MEMORY_BYTES = 4 * (TABLE_WORD + CONNECTIONS_MAX * SLOT_WORDS)
 
 export const wordsOf = (memory: Uint8Array): Int32Array =>
@@ -91,7 +93,7 @@ export const wordsOf = (memory: Uint8Array): Int32Array =>
 
 const isLinkLocalWord = (word: number | undefined): boolean => word === (0xfe800000 | 0)
 
-/** The address of four words of the stack's, without its zone. */
+/** Converts an address from the stack's four words, dropping its zone. */
 export function addressAt(words: ArrayLike<number>, at = 0): Address {
   let address = 0n
   for (let i = 0; i < 4; i++) {
@@ -103,7 +105,7 @@ export function addressAt(words: ArrayLike<number>, at = 0): Address {
 
 const ADDRESS_KEYS = ['address', 'prefix', 'via']
 
-/** @returns false if it is too large; the former plan stays then */
+/** @returns false if the plan is too large, in which case the previous one stays */
 export function writePlan(memory: Uint8Array, plan: GuardPlan): boolean {
   const text = JSON.stringify(plan, (_, value) => (typeof value === 'bigint' ? String(value) : value))
   const words = wordsOf(memory)
@@ -116,7 +118,7 @@ export function writePlan(memory: Uint8Array, plan: GuardPlan): boolean {
   return true
 }
 
-/** @returns null if none was written */
+/** @returns null if no plan was written */
 export function readPlan(memory: Uint8Array): GuardPlan | null {
   const words = wordsOf(memory)
   const copy = words[CURRENT]!

@@ -1,9 +1,9 @@
 /**
  * Answers for a dead node as a kernel does for a dead process. A core without I/O.
  *
- * Every segment gets a reset (RFC 9293 §3.10.7.1). A peer that only waits sends none, and accepts a reset only with the
- * exact sequence number, which the node would have to share per packet. So it is sent a SYN: it answers with an ACK that
- * has the number, and that gets the reset (RFC 9293 §3.5.1, RFC 5961 §4).
+ * Every segment gets a reset (RFC 9293 §3.10.7.1). An idle peer sends no segments, and accepts a reset only with the
+ * exact sequence number, which the node would have to publish per packet. So the guard sends it a SYN. The peer replies
+ * with an ACK that contains the number, and that ACK gets the reset (RFC 9293 §3.5.1, RFC 5961 §4).
  */
 
 import {
@@ -40,14 +40,14 @@ import {
 } from './packets.ts'
 import type { Address, GuardedConnection, GuardPlan, PlannedAddress } from './plan.ts'
 
-/** ICMP errors between two calls of {@link Responder.refill}. */
+/** Maximum ICMP errors between two calls of {@link Responder.refill}. */
 export const ERRORS_MAX = 1_000
 
 /** The neighbour by which some peers are reached. */
 interface Hop {
   readonly link: number
   readonly address: Address
-  /** Null until it has answered; '' on a link without frames. */
+  /** The neighbour's MAC address. Null until it is resolved; '' on a link without frames. */
   mac: string | null
   /** Peers whose SYN waits for `mac`. */
   waiting: Peer[]
@@ -61,17 +61,17 @@ interface Peer extends GuardedConnection {
 const keyOf = (local: Address, remote: Address, ports: number): string => `${local} ${remote} ${ports}`
 
 export class Responder {
-  /** Another host has one of the addresses, or is about to take it: the node may be back, somewhere else. */
+  /** Another host has or is claiming one of the node's addresses, so the node may have restarted elsewhere. */
   replaced = false
   private readonly plan: GuardPlan
   private readonly send: (link: number, bytes: Buffer) => void
   private readonly addresses = new Map<Address, PlannedAddress[]>()
   private readonly hops = new Map<string, Hop>()
-  /** Connections that their peers may still have. */
+  /** Connections that may still be open at the peer. */
   private readonly open = new Map<string, Peer>()
   /** The open connections whose peer has not answered a SYN. */
   private readonly silent = new Set<Peer>()
-  /** Links on which the node was used as a router: its neighbours must find it dead, and choose another. */
+  /** Links on which the node was used as a router. Neighbours there must detect it as dead and pick another. */
   private readonly routing = new Set<number>()
   private due: Peer[] = []
   private errorsLeft = ERRORS_MAX
@@ -98,7 +98,7 @@ export class Responder {
     }
   }
 
-  /** Whether every peer has been sent a reset that it accepts, unless that was lost. */
+  /** Whether a valid reset has been sent to every peer. It may still have been lost. */
   get hasResetAll(): boolean {
     return this.silent.size === 0
   }
@@ -122,13 +122,16 @@ export class Responder {
     return this.hops.get(key)!
   }
 
-  /** Makes a SYN due for each connection that is not known to be gone. */
+  /** Schedules a SYN for each connection not known to be closed. */
   beginRound(): void {
     for (const hop of this.hops.values()) hop.waiting = []
     this.due = [...this.open.values()]
   }
 
-  /** Sends some of the SYNs that are due: a device holds only so many answers. @returns whether more are due */
+  /**
+   * Sends up to `count` due SYNs, since a device buffers only a limited number of replies. @returns whether more are
+   * due
+   */
   probe(count: number): boolean {
     for (const peer of this.due.splice(-count)) {
       const { hop, local, remote, ports } = peer
@@ -147,7 +150,7 @@ export class Responder {
   }
 
   private askFor({ link, address }: Hop, local: Address): void {
-    // A request from a shared address would draw that address back from its new owner.
+    // A request sent from a shared address would steal that address back from its new owner.
     const usable = this.plan.addresses.filter(own => !own.shared && isV4(own.address) === isV4(address))
     const from = (usable.find(own => own.link === link) ?? usable.find(own => own.address === local))?.address
     if (from !== undefined && !this.replaced)
@@ -193,7 +196,8 @@ export class Responder {
   private neighbourIn(link: number, sender: Station, wanted: Address | null): void {
     const isOwn = (address: Address | null): address is Address =>
       address !== null && (this.addresses.get(address) ?? []).some(own => own.link === link && !own.shared)
-    // A request without a sender is a probe for duplicates (RFC 5227, RFC 4862). An answer would cost that host its address.
+    // A request without a sender address is a duplicate address probe (RFC 5227, RFC 4862). Answering would make that
+    // host give up the address.
     if (isOwn(isUnspecified(sender.address) ? wanted : sender.address)) this.replaced = true
     const hop = this.hops.get(`${link} ${sender.address}`)
     if (hop !== undefined) {
@@ -208,7 +212,7 @@ export class Responder {
     if (packet === null || !isUnicast(packet.source) || !isUnicast(packet.destination)) return
     const [own] = this.addresses.get(packet.destination) ?? []
     if (own === undefined) return void this.routing.add(link)
-    // New clients of a shared address try again, and reach the node that takes it over.
+    // Do not refuse new clients of a shared address: they will retry and reach the node that takes it over.
     const refuses = !own.shared && !this.replaced
     if (packet.protocol === IPPROTO_TCP) this.tcpIn(link, from, packet, refuses)
     else if (packet.protocol === IPPROTO_UDP && refuses && this.errorsLeft > 0) {
@@ -225,7 +229,7 @@ export class Responder {
     const key = keyOf(destination, source, ports)
     const peer = this.open.get(key)
     if (peer !== undefined) {
-      // A segment from before the SYN may acknowledge less than the peer has by now.
+      // A segment sent before our SYN may carry an outdated acknowledgment number, so its reset may not be accepted.
       if (peer.probed || (flags & RST) !== 0) this.silent.delete(peer)
       if ((flags & (RST | SYN)) !== 0 && !this.silent.has(peer)) this.open.delete(key)
     }
@@ -235,7 +239,7 @@ export class Responder {
       (flags & ACK) !== 0
         ? { ports, seq: payload.readInt32BE(8), ack: 0, flags: RST }
         : { ports, seq: 0, ack: payload.readInt32BE(4) + length, flags: RST | ACK }
-    // With direct return the segment came from a balancer, and the answer has to go around that.
+    // With direct return, the segment came through a balancer, which the reply must bypass.
     const way = peer?.hop.mac ? peer.hop : { link, mac: from }
     this.sendIp(way.link, way.mac!, tcpPacket(destination, source, reset))
   }

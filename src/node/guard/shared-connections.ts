@@ -14,7 +14,10 @@ import {
 
 const BUCKETS = 65_536
 
-/** Slots are named by the index of their first word, so 0 is none. A hash finds them: a `Tcb` has no room for the number. */
+/**
+ * Slots are identified by their first word's index, so 0 means none. They are found by hash, since a `Tcb` has no room
+ * for the index.
+ */
 export class SharedConnections implements ConnectionMirror {
   size = 0
   private readonly words: Int32Array
@@ -22,7 +25,7 @@ export class SharedConnections implements ConnectionMirror {
   private readonly buckets = new Int32Array(BUCKETS)
   private firstFree = 0
 
-  /** @param seed - random and secret, so that no peer can aim at one bucket */
+  /** @param seed - random and secret, so that no peer can target one bucket */
   constructor(memory: Uint8Array, seed: number) {
     this.words = wordsOf(memory)
     this.hash = new TupleHash(seed)

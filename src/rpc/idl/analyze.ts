@@ -1,4 +1,4 @@
-/** From the text of an interface file to its meaning, or to what is wrong with it. Nothing here reads files. */
+/** Analyzes the text of an interface file into an interface or a list of problems. Reads no files. */
 
 import type { Definition } from './ast.ts'
 import type { LexerOptions } from './directives.ts'
@@ -10,13 +10,16 @@ import { resolveInterface } from './resolve-interface.ts'
 import { type Problem, Problems, sourceFile } from './source.ts'
 
 export interface InterfaceText {
-  /** As it is shown in messages. */
+  /** File name shown in messages. */
   readonly name: string
   readonly text: string
 }
 
 interface AnalyzeOptions extends LexerOptions {
-  /** How values look in TypeScript where no comment says otherwise: a hyper is a bigint, a string UTF-8, an opaque copied. */
+  /**
+   * TypeScript representation of values, unless a comment overrides it. Default: a hyper is a bigint, a string is
+   * UTF-8, an opaque is copied.
+   */
   readonly style?: Partial<ValueStyle>
 }
 
@@ -29,7 +32,7 @@ interface Analysis {
   readonly errorCount: number
 }
 
-/** @param files - read as if they were one, the first first */
+/** @param files - read in order, as if concatenated */
 export function analyze(files: readonly InterfaceText[], options: AnalyzeOptions = {}): Analysis {
   const problems = new Problems()
   const style = { hyper: 'bigint', string: 'utf8', opaque: 'bytes', ...options.style } as const

@@ -1,5 +1,5 @@
 /**
- * An interface file as it is written: names are not looked up yet, expressions not computed.
+ * Syntax tree of an interface file: names are not resolved yet, and expressions not evaluated.
  *
  * @see RFC 4506 §6.3 and RFC 5531 §12.2 for the grammar
  */
@@ -62,13 +62,13 @@ export interface Declaration {
 
 export interface EnumMember {
   readonly name: Identifier
-  /** `null`: one more than the member before. */
+  /** Explicit value; `null` means the previous member's value plus one. */
   readonly value: Expression | null
   readonly doc: string | null
 }
 
 export interface UnionArm {
-  /** `default` is the arm without. */
+  /** Case labels; empty for the `default` arm. */
   readonly cases: readonly Expression[]
   readonly isDefault: boolean
   /** `null` for `void`. */

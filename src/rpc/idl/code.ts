@@ -1,7 +1,7 @@
-/** Pieces of TypeScript, laid out as the project's formatter would. */
+/** Builds fragments of TypeScript, formatted as the project's formatter would. */
 export const WIDTH = 110
 
-/** A TSDoc comment; none for no text. */
+/** Returns a TSDoc comment, or '' if there is no text. */
 export function tsdoc(doc: string | null, indent = ''): string {
   if (doc === null || doc.trim() === '') return ''
   const lines = doc.replaceAll('*/', '* /').split('\n')
@@ -10,7 +10,7 @@ export function tsdoc(doc: string | null, indent = ''): string {
   return `${indent}/**\n${lines.map(line => `${indent} * ${line}`.trimEnd()).join('\n')}\n${indent} */\n`
 }
 
-/** `head(a, b)tail`, or an argument a line if it is too long. */
+/** Formats `head(a, b)tail`, with one argument per line if it is too long. */
 export function call(head: string, args: readonly string[], tail = '', indent = ''): string {
   return bracketed(head, '(', args, ')', tail, indent)
 }
@@ -30,7 +30,7 @@ function bracketed(
   return `${indent}${head}${open}\n${lines}${indent}${close}${tail}`
 }
 
-/** `head{ a, b }tail`, or a property a line. */
+/** Formats `head{ a, b }tail`, with one property per line if it is too long. */
 export function object(head: string, properties: readonly string[], tail = '', indent = ''): string {
   return bracketed(head, '{', properties, '}', tail, indent)
 }
@@ -58,7 +58,10 @@ export function namesLine(word: 'import' | 'export', from: string, names: Iterab
   return `${object(onlyTypes ? `${word} type ` : `${word} `, items, ` from '${from}'`)}\n`
 }
 
-/** The order that the formatter keeps imports in: letters before their small ones, runs of digits as numbers. */
+/**
+ * Compares in the formatter's import order: uppercase before lowercase of the same letter, and runs of digits
+ * numerically.
+ */
 export function order(a: string, b: string): number {
   const [x, y] = [parts(a), parts(b)]
   for (let at = 0; at < Math.min(x.length, y.length); at++) {
@@ -77,7 +80,7 @@ function parts(text: string): string[] {
   return text.match(/\d+|\D/g) ?? []
 }
 
-/** A text as a string of TypeScript. */
+/** Returns `text` as a TypeScript string literal. */
 export function quoted(text: string): string {
   const inner = JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"')
   return inner.includes("'") && !inner.includes('"')

@@ -1,4 +1,4 @@
-/** The expressions of `#if`: numbers, names of `#define`, `defined`, and the operators of C but for assignment. */
+/** Evaluates `#if` expressions: numbers, `#define` names, `defined`, and C's operators except assignment. */
 
 type Macros = ReadonlyMap<string, string>
 
@@ -50,8 +50,8 @@ const UNARY: Readonly<Record<string, (a: number) => number>> = {
 }
 
 /**
- * @param macros - names with the text of their definition
- * @returns the value, or `null` if this is no expression that is known here
+ * @param macros - the definition text of each macro name
+ * @returns the value, or `null` if the expression is invalid or unsupported
  */
 export function evaluateCondition(text: string, macros: Macros): number | null {
   const words = wordsOf(text)
@@ -73,7 +73,7 @@ function wordsOf(text: string): string[] | null {
   return words
 }
 
-/** Recursive descent; what cannot be read becomes NaN, which no operator takes away. */
+/** Recursive descent evaluator. Invalid input yields NaN, which every operator propagates. */
 class ConditionReader {
   readonly #words: readonly string[]
   readonly #macros: Macros
@@ -88,7 +88,7 @@ class ConditionReader {
     return this.#at === this.#words.length
   }
 
-  /** With `a ? b : c`. */
+  /** Evaluates a full expression, including `a ? b : c`. */
   whole(nesting: number): number {
     const value = this.binary(0, nesting)
     if (this.#words[this.#at] !== '?') return value
@@ -134,7 +134,7 @@ class ConditionReader {
     return /^[A-Za-z_]/.test(name) ? Number(this.#macros.has(name)) : Number.NaN
   }
 
-  /** A name that is not defined is 0, as in C; one that is, is its number or the number of what it names. */
+  /** Returns a macro's numeric value, following macros that name other macros. An undefined name is 0, as in C. */
   #macro(name: string): number {
     for (let hops = 0; hops < MAX_NESTING; hops++) {
       const text = this.#macros.get(name)?.trim()

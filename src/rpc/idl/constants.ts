@@ -8,21 +8,21 @@ type Value = bigint | string
 interface Entry {
   readonly name: Identifier
   readonly compute: () => Value | null
-  /** `undefined` before it was asked for, `computing` while it is. */
+  /** `undefined` until first requested; `computing` during evaluation. */
   value: Value | null | undefined | 'computing'
   readonly passedThrough: boolean
 }
 
-/** Beyond this no number of XDR is, and big numbers take time. */
+/** Bound on values: no XDR number is larger, and big numbers are slow to compute. */
 const LIMIT = 1n << 70n
-/** Chains of constants by other constants, which evaluation follows by recursion. */
+/** Maximum length of a chain of constants defined by other constants. Evaluation is recursive. */
 const MAX_CHAIN = 1_000
 
 /** All names with a value; each is computed when it is first asked for, so the order in the file does not matter. */
 export class Constants {
   readonly #problems: Problems
   readonly #entries = new Map<string, Entry>()
-  /** Declared, and not computed yet. */
+  /** Enum members that are declared but not evaluated yet. */
   #members: string[] = []
   #others: string[] = []
   #chain = 0
@@ -69,7 +69,7 @@ export class Constants {
     for (const name of names) if (!this.#entries.get(name)!.passedThrough) this.valueOf(name)
   }
 
-  /** The value of what C knows, without a word if it has none that can be known here. */
+  /** Returns the value of a name defined for C, without reporting a problem if it cannot be evaluated. */
   quietValueOf(name: string): Value | null {
     this.#isQuiet = true
     const value = this.valueOf(name)
@@ -133,7 +133,7 @@ export class Constants {
     return null
   }
 
-  /** The members of an enum with their numbers; those that are wrong are left out. */
+  /** Returns an enum's members with their values, omitting invalid ones. */
   members(members: readonly EnumMember[]): IdlEnumMember[] {
     return members.flatMap(({ name, doc }) => {
       const value = this.valueOf(name.text)
@@ -216,10 +216,10 @@ function operate(operator: string, a: bigint, b: bigint): bigint | null {
   }
 }
 
-/** Names that are looked through for one that was meant. */
+/** Maximum number of names searched for a spelling suggestion. */
 const MAX_CANDIDATES = 2_000
 
-/** A name that differs by case, by one character or by two that changed places, so that it was probably meant. */
+/** Suggests the name that was probably meant: one that differs by case, one character, or two swapped characters. */
 export function nearest(name: string, candidates: readonly string[]): string | null {
   const few = candidates.slice(0, MAX_CANDIDATES)
   const lower = name.toLowerCase()

@@ -14,10 +14,10 @@ import { ParseFailure, shown, type TokenReader } from './token-reader.ts'
 import { docBefore, docBehind } from './tokens.ts'
 import { parsePrimitive } from './type-syntax.ts'
 
-/** Types may stand in types; deeper than this they cannot be read by people either. */
+/** Maximum nesting depth of types. Deeper types would be unreadable anyway. */
 const MAX_NESTING = 40
 
-/** Runs `one` until a `}` or the end; what fails is skipped. */
+/** Calls `one` until a `}` or the end of input, skipping statements that fail to parse. */
 export function statements(reader: TokenReader, one: () => void): void {
   while (!reader.isAtEnd && !reader.is('}')) {
     try {
@@ -45,10 +45,10 @@ export function parseParameter(reader: TokenReader, purpose: string, named: bool
   let isOptional = type.kind !== 'void' && reader.accept('*')
   const name =
     named && type.kind !== 'void' && reader.peek().kind === 'identifier' ? reader.name(purpose) : null
-  // rpcgen takes the star on either side of an argument's name.
+  // rpcgen accepts the `*` on either side of an argument's name.
   if (name !== null && !isOptional) isOptional = reader.accept('*')
   if (type.kind === 'void') return { type, name, shape: 'plain', bound: null, doc: null }
-  // A string without `<>` is one without a bound here, as in rpcgen.
+  // Here a string without `<>` is unbounded, as in rpcgen.
   const isBare = type.kind === 'string' && !reader.is('<') && !isOptional
   const shape = isBare ? { shape: 'variable' as const, bound: null } : shapeOf(reader, type, isOptional, name)
   return { type, name, ...shape, doc: null }
@@ -101,7 +101,7 @@ function parseType(reader: TokenReader, purpose: string, nesting: number): TypeS
   }
 }
 
-/** `struct name`, as in C, or a type that is written where it is used (RFC 4506 §6.3). */
+/** Parses `struct name`, as in C, or an inline type definition (RFC 4506 §6.3). */
 function tagged(reader: TokenReader, kind: 'enum' | 'struct' | 'union', nesting: number): TypeSyntax {
   const { place } = reader.take()
   if (!reader.is('{') && !reader.is('switch'))

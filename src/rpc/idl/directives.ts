@@ -1,4 +1,4 @@
-/** The lines that begin with `#`, and what `%#define` lines let C know. */
+/** Handles preprocessor directives (`#` lines), and the `%#define` lines that are passed through to C. */
 
 import { evaluateCondition } from './conditions.ts'
 import { Scanner, type SpecialLine } from './scanner.ts'
@@ -17,7 +17,7 @@ const PREDEFINED: Readonly<Record<string, string>> = {
   __STDC__: '1',
 }
 
-/** `name value` of a `#define`; a bracket right behind the name makes it a function. */
+/** Matches the `name value` of a `#define`. A `(` directly after the name makes it a function-like macro. */
 const DEFINE = /^(\s*define\s+)([A-Za-z_]\w*)(\(?)(.*)$/s
 
 export class Directives {
@@ -25,14 +25,14 @@ export class Directives {
   readonly #problems: Problems
   readonly #read: (file: SourceFile) => void
   readonly #include: NonNullable<LexerOptions['include']>
-  /** For `#if`. */
+  /** Macro definitions, for evaluating `#if`. */
   readonly #macros = new Map<string, string>()
-  /** For names that stand for other words than a constant. */
+  /** Replacement tokens of macros that are not constants. */
   readonly #replacements = new Map<string, readonly Token[]>()
   #depth = 0
   #includedFiles = 0
 
-  /** @param read - has the words of a file that is included follow here */
+  /** @param read - inserts an included file's tokens at the current position */
   constructor(problems: Problems, options: LexerOptions, read: (file: SourceFile) => void) {
     this.#problems = problems
     this.#read = read
@@ -62,7 +62,10 @@ export class Directives {
     return this.#macros.has(name)
   }
 
-  /** A line that C gets; what it defines as a number is known to us too, since C's side would know it. */
+  /**
+   * Handles a line passed through to C. Numeric constants that it defines are recorded too, since the C code would see
+   * them.
+   */
   passedThrough({ file, offset, text }: SpecialLine): void {
     const match = /^\s*#/.exec(text)
     const define = match === null ? null : DEFINE.exec(text.slice(match[0].length))
@@ -98,13 +101,13 @@ export class Directives {
     else if (!passedThrough) this.#replacements.set(name, body)
   }
 
-  /** @returns `null` for what is not of this language's words */
+  /** @returns `null` if the text has tokens that are not in the interface language */
   #tokensOf(file: SourceFile, from: number, to: number, text: string): Token[] | null {
     const tokens: Token[] = []
     let strange = false
     const scanner = new Scanner(file, { error: () => (strange = true) } as never, from, to)
     while (!scanner.isAtEnd) scanner.takeToken({ push: token => void tokens.push(token) }, true)
-    // A line that continues has backslashes in the file, which the blanked text has not.
+    // A continued line has backslashes in the file, but not in the blanked text.
     if (strange && text.trim() !== '')
       return tokens.length > 0 && file.text.slice(from, to).includes('\\') ? tokens : null
     return tokens
@@ -144,7 +147,7 @@ export class Directives {
   }
 }
 
-/** Numbers, strings and names with operators between them are a constant; a type's words are not. */
+/** Whether a macro body looks like a constant (numbers, strings and names joined by operators) rather than a type. */
 function looksLikeValue(body: readonly Token[]): boolean {
   const [first] = body
   if (first!.kind === 'string') return body.length === 1
@@ -212,7 +215,7 @@ class Conditions {
     }
   }
 
-  /** @returns true if that was a line of this kind */
+  /** @returns true if the line was a conditional directive */
   #conditional(line: SpecialLine, word: string, rest: string): boolean {
     switch (word) {
       case 'if':
@@ -284,18 +287,18 @@ class Conditions {
 }
 
 export interface Included {
-  /** As it is shown in messages. */
+  /** File name shown in messages. */
   readonly name: string
   readonly text: string
 }
 
 export interface LexerOptions {
   /**
-   * Reads what `#include "name"` means.
-   * @param from - the name of the file that includes
+   * Reads the file for `#include "name"`.
+   * @param from - name of the including file
    * @returns `null` if there is no such file
    */
   readonly include?: (name: string, from: string) => Included | null
-  /** As if by `#define` before the first line. */
+  /** Predefined macros, as if by `#define` before the first line. */
   readonly defines?: Readonly<Record<string, string>>
 }

@@ -7,7 +7,7 @@ import type { ValueStyle } from './model.ts'
 const TAG = /@(number|bigint|view|bytes|latin1|utf8|idempotent)\b[ \t]*/g
 
 interface TaggedDoc {
-  /** Without the tags. */
+  /** The comment text without the tags. */
   readonly doc: string | null
   readonly tags: ReadonlySet<string>
 }

@@ -25,11 +25,11 @@ export function armOf({ arms }: Union, value: number): ResolvedArm | null {
   return chosen ?? arms.find(({ isDefault }) => isDefault) ?? null
 }
 
-/** Made once for an interface: a type's codec is made once, so that a type may hold itself. */
+/** The codecs of one interface. Each type's codec is created once, so that types can be recursive. */
 export class DynamicCodecs {
   readonly #named = new Map<NamedType, Codec>()
 
-  /** Several parameters are one tuple, one after the other on the wire. */
+  /** Returns the codec for a procedure's arguments. Several parameters form a tuple, encoded in order. */
   argument(parameters: readonly IdlField[]): Codec {
     if (parameters.length === 0) return xdr.void
     if (parameters.length === 1) return this.of(parameters[0]!.type)

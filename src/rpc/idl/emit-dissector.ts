@@ -1,6 +1,6 @@
 /**
- * A dissector for Wireshark and tshark, in Lua: tables that describe the interface, and in front of them what reads
- * messages by these tables (`dissector-lua.ts`).
+ * Emits a Lua dissector for Wireshark and tshark: the generic table-driven reader (`dissector-lua.ts`), followed by
+ * tables that describe the interface.
  */
 
 import { DISSECTOR_LUA } from './dissector-lua.ts'

@@ -8,7 +8,7 @@ import type { FileScope } from './scope.ts'
 interface Version {
   readonly program: IdlProgram
   readonly version: ResolvedVersion
-  /** `NfsV3` */
+  /** The version's TypeScript name, such as `NfsV3`. */
   readonly form: string
   /** `version 3 of NFS_PROGRAM` */
   readonly title: string
@@ -101,7 +101,7 @@ function service({ program, version, form, title, table, methods }: Version, sco
   )
 }
 
-/** The runtime answers what does nothing: procedure 0 without arguments and results. */
+/** Whether this is the NULL procedure (number 0, no arguments or results), which the runtime answers itself. */
 function isNull({ number, parameters, result }: ResolvedProcedure): boolean {
   return number === 0 && parameters.length === 0 && result.kind === 'void'
 }

@@ -78,7 +78,7 @@ function unionType(name: string, body: UnionBody, scope: FileScope): string {
     const properties = [`readonly ${forms.get(body.discriminant.name)}: ${arm.type}`]
     if (arm.field !== null)
       properties.push(`readonly ${forms.get(arm.field.name)}: ${scope.typeText(arm.field.type)}`)
-    // A number cannot leave some values out, so that such an arm says what it lacks.
+    // TypeScript cannot exclude values from `number`, so the default arm declares the fields it lacks.
     if (arm === text.rest)
       for (const other of hidden)
         if (other !== arm.field?.name) properties.push(`readonly ${forms.get(other)}?: never`)
@@ -99,7 +99,7 @@ function layOut(name: string, arms: readonly (readonly string[])[]): string {
   return `export type ${name} = {\n${arms[0]!.map(one => `  ${longProperty(one, '  ')}\n`).join('')}}\n`
 }
 
-/** A discriminant with many values has one a line. */
+/** Wraps a long discriminant property, one value per line. */
 function longProperty(property: string, indent = '      '): string {
   if (indent.length + property.length <= WIDTH) return property
   const [head = '', type = ''] = property.split(/: (.*)/s)

@@ -1,4 +1,4 @@
-/** Expressions of constants: RFC 4506 has numbers and names, files in use have sums and shifts too. */
+/** Parses constant expressions. RFC 4506 allows only numbers and names, but real files also use sums and shifts. */
 import type { Expression } from './ast.ts'
 import type { SourceSpan } from './source.ts'
 import { shown, type TokenReader } from './token-reader.ts'
@@ -15,7 +15,7 @@ export function parseExpression(reader: TokenReader, level = 0, nesting = 0): Ex
   let left = parseExpression(reader, level + 1, nesting)
   for (let terms = 0; operators.some(operator => reader.is(operator)); terms++) {
     const { text, place } = reader.take()
-    // Evaluation goes as deep as there are terms.
+    // Evaluation recurses once per term.
     if (terms > MAX_NESTING) reader.fail(place, 'this expression is too long')
     const right = parseExpression(reader, level + 1, nesting)
     left = { kind: 'binary', operator: text, left, right, place: from(left.place, right.place) }

@@ -1,4 +1,4 @@
-/** All files that are made of one interface. The same text and options give the same files, to the byte. */
+/** Generates all files for one interface. The same text and options give byte-identical output. */
 import { assigned, namesLine } from './code.ts'
 import { emitDissector } from './emit-dissector.ts'
 import { emitStubs } from './emit-stubs.ts'
@@ -7,19 +7,19 @@ import { type IdlInterface, type NamedType, typesIn, type WireType } from './mod
 import { FileScope, type Specifiers } from './scope.ts'
 
 interface GenerateOptions {
-  /** The interface file's name without a directory: part of the files' names and of their first lines. */
+  /** Base name of the interface file. Used in the names and first lines of the generated files. */
   readonly file: string
-  /** How files name each other: as TypeScript that runs as it is (`.ts`), or is compiled first (`.js`). */
+  /** Extension in imports between generated files: `.ts` if they run directly, `.js` if they are compiled first. */
   readonly imports?: '.ts' | '.js'
-  /** Where the runtime is found; `putnext/xdr` and `putnext/rpc` without it. */
+  /** Module specifiers of the runtime. Default: `putnext/xdr` and `putnext/rpc`. */
   readonly specifiers?: Partial<Specifiers>
   /** Only `F-types.ts`, which has everything, without the files that export parts of it again. */
   readonly oneFile?: boolean
-  /** Also a dissector for Wireshark, in Lua. */
+  /** Whether to also generate a Wireshark dissector, in Lua. */
   readonly wireshark?: boolean
 }
 
-/** Files by name, in the order in which they build on each other. */
+/** Returns the generated files by name, in dependency order. */
 export function generate(found: IdlInterface, options: GenerateOptions): ReadonlyMap<string, string> {
   const from = withoutUnused(found)
   const scope = new FileScope(from)
@@ -61,7 +61,7 @@ function enumValues(type: NamedType, { names }: FileScope): string {
   )
 }
 
-/** `bootparam_prot.x` is `bootparam-prot`. */
+/** Turns `bootparam_prot.x` into `bootparam-prot`. */
 export function baseName(file: string): string {
   const base = file
     .replace(/\.[^.]*$/, '')
@@ -83,7 +83,7 @@ function withoutUnused(found: IdlInterface): IdlInterface {
     for (const { procedures } of versions)
       for (const { parameters, result } of procedures)
         [...parameters.map(({ type }) => type), result].forEach(within)
-  // A set gives what is added while it is gone through, too.
+  // Iterating a Set also visits elements added during the iteration.
   for (const type of used) for (const part of typesIn(type.body)) within(part)
   return {
     ...found,

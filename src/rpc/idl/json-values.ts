@@ -38,8 +38,8 @@ const NOT_FINITE = new Map([
 ])
 
 /**
- * The arguments of a procedure: nothing for none, the value of the only one, or an array of them.
- * @throws StackError `ERR_BAD_ARGUMENT` with the place
+ * Converts a procedure's arguments from JSON: nothing for no parameter, a value for one, an array for several.
+ * @throws StackError `ERR_BAD_ARGUMENT` with the path of the bad value
  */
 export function argumentFromJson(parameters: readonly IdlField[], json: unknown): unknown {
   if (parameters.length === 0) {
@@ -57,7 +57,7 @@ function severalArguments(json: unknown, count: number): readonly unknown[] {
   return wrong('args', Array.isArray(json) ? `${wanted}, not of ${json.length}` : wanted)
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` with the place */
+/** @throws StackError `ERR_BAD_ARGUMENT` with the path of the bad value */
 export function valueFromJson(type: WireType, json: unknown, place: string, depth = 0): unknown {
   if (depth > DEPTH_MAX) wrong(place, `nested deeper than ${DEPTH_MAX}`)
   const real = behindNames(type)
@@ -170,7 +170,7 @@ function opaqueFromJson({ isFixed, size }: Opaque, json: unknown, place: string)
   return bytes
 }
 
-/** In whole bytes, with its padding or without. */
+/** Whether `text` is base64 that encodes whole bytes, with or without padding. */
 function isBase64(text: string): boolean {
   const digits = text.replace(/={1,2}$/, '').length
   return (

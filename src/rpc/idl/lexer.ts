@@ -1,8 +1,8 @@
 /**
- * An interface file as tokens. Lines that begin with `#` are followed as the C preprocessor would, as far as interface
- * files need it; lines that begin with `%` belong to C and are passed over.
+ * Tokenizes an interface file. `#` lines are handled as by the C preprocessor, as far as interface files need; `%`
+ * lines are meant for C and are skipped.
  *
- * @see RFC 4506 §6.2 for the words, and rpcgen(1) for what stands around them
+ * @see RFC 4506 §6.2 for the tokens, and rpcgen(1) for the preprocessing
  */
 
 import { Directives, type LexerOptions } from './directives.ts'
@@ -10,7 +10,7 @@ import { Scanner } from './scanner.ts'
 import type { Problems, SourceFile } from './source.ts'
 import type { MacroConstant, Token } from './tokens.ts'
 
-/** Bounds on what files, inclusions and macros may grow to. */
+/** Limits on the size of the input after includes and macro expansion. */
 const MAX_TOKENS = 500_000
 const MAX_MACRO_DEPTH = 16
 
@@ -30,7 +30,7 @@ class Lexing {
     this.directives = new Directives(problems, options, file => lexFile(this, file))
   }
 
-  /** Adds a token, or what it stands for. */
+  /** Adds a token, or its macro expansion. */
   push(token: Token, depth = 0): void {
     if (this.tokens.length >= MAX_TOKENS) {
       if (this.tokens.length === MAX_TOKENS) {

@@ -1,4 +1,4 @@
-/** An interface with everything looked up: what the emitters write from. */
+/** A fully resolved interface: the input of the emitters. */
 import type { Primitive } from './ast.ts'
 import type { SourceSpan } from './source.ts'
 
@@ -42,7 +42,7 @@ export interface IdlEnumMember {
 }
 
 export interface ResolvedArm {
-  /** Numbers of the discriminant, with the names they were written by if they were. */
+  /** Discriminant values of this arm, each with its name if it was written as one. */
   readonly cases: readonly { readonly value: number; readonly name: string | null }[]
   readonly isDefault: boolean
   /** `null` for void. */
@@ -64,7 +64,10 @@ export interface NamedType {
   readonly isPredeclared: boolean
   /** Set once, when all names are known. */
   body: TypeBody
-  /** A struct whose last field leads to the next one of its kind, and which is only met so: an array in TypeScript. */
+  /**
+   * Whether this struct is a linked-list node: its last field points to the next node, and it has no other use. Becomes
+   * an array in TypeScript.
+   */
   isListEntry: boolean
 }
 
@@ -104,7 +107,7 @@ export interface IdlInterface {
   readonly programs: readonly IdlProgram[]
 }
 
-/** The type behind typedefs of nothing but a name. */
+/** Follows plain typedef aliases to the underlying type. */
 export function behindNames(type: WireType): WireType {
   for (let hops = 0; type.kind === 'named' && type.type.body.kind === 'alias' && hops < 1_000; hops++)
     type = type.type.body.type

@@ -1,9 +1,9 @@
 /**
- * Names of the file as names of TypeScript: types `PascalCase`, fields and procedures `camelCase`, constants and members
- * as they are. Where two would become one, both stay as they are written.
+ * Maps names in the interface file to TypeScript names: `PascalCase` for types, `camelCase` for fields and procedures;
+ * constants and enum members are unchanged. If two names would collide, both keep their original spelling.
  */
 
-/** Words that cannot stand where a type's or a constant's name is declared, or that would hide what generated code uses. */
+/** Words that cannot name a type or constant, or that would shadow a name used by generated code. */
 const RESERVED: ReadonlySet<string> = new Set(
   (
     'abstract any arguments as async await bigint boolean break case catch class const continue debugger declare default delete do ' +
@@ -20,7 +20,7 @@ const RESERVED: ReadonlySet<string> = new Set(
 
 function words(name: string): string[] {
   const parts = name.split('_').filter(part => part !== '')
-  // SHOUTED names have no words but those between underscores.
+  // ALL-CAPS names are split only at underscores.
   return /[a-z]/.test(name) ? parts : parts.map(part => part.toLowerCase())
 }
 
@@ -31,18 +31,21 @@ export function pascalCase(name: string): string {
   return usable(joined, name)
 }
 
-/** `dir_attributes` is `dirAttributes`, `CREATE3args` is `create3args`: a property may be called anything but what sets a prototype, or makes a promise of a value. */
+/**
+ * Converts to a property name: `dir_attributes` to `dirAttributes`, `CREATE3args` to `create3args`. Avoids names that
+ * would set the prototype or make the value a thenable.
+ */
 export function propertyCase(name: string): string {
   const made = camelWords(name)
   return /^[A-Za-z]/.test(made) && made !== 'then' ? made : `${name}_`
 }
 
-/** Members of an enum stay as they are written, save the one word that is no key of an object literal but sets its prototype. */
+/** Keeps an enum member's name, except `__proto__`, which would set the prototype in an object literal. */
 export function memberName(name: string): string {
   return name === '__proto__' ? `${name}_` : name
 }
 
-/** The same as {@link propertyCase} for a method, since a class has a constructor. */
+/** Like {@link propertyCase}, for a method: also avoids `constructor`. */
 function methodCase(name: string): string {
   const made = propertyCase(name)
   return made === 'constructor' ? `${made}_` : made
@@ -60,7 +63,7 @@ function usable(made: string, original: string): string {
   return RESERVED.has(name) ? `${name}_` : name
 }
 
-/** @returns for each name its form; where two have the same, or one that is taken, the name itself */
+/** @returns the converted form of each name; the original name if its form collides with another or is taken */
 export function formsOf(
   names: readonly string[],
   form: (name: string) => string,
@@ -78,7 +81,7 @@ export function formsOf(
   )
 }
 
-/** Procedures without the prefix that all of them have, or that says no more than "procedure". */
+/** Returns method names for procedures, without a prefix that all share or that only means "procedure". */
 export function procedureForms(names: readonly string[]): ReadonlyMap<string, string> {
   const prefix = sharedPrefix(names)
   const short = names.map(name => name.slice(prefix.length))
@@ -97,7 +100,7 @@ function sharedPrefix(names: readonly string[]): string {
   )
 }
 
-/** `NFS_PROGRAM` in its version 3 is `NfsV3`. */
+/** Returns a version's name: version 3 of `NFS_PROGRAM` is `NfsV3`. */
 export function versionForm(program: string, version: number): string {
   const short = program.replace(/_?(PROGRAM|PROG|program|prog)$/, '')
   return `${pascalCase(short === '' ? program : short)}V${version}`

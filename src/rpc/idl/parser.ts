@@ -1,5 +1,5 @@
 /**
- * Tokens into definitions. A mistake costs the statement that it stands in; the rest is read all the same.
+ * Parses tokens into definitions. A syntax error discards only its own statement; parsing continues after it.
  *
  * @see RFC 4506 §6.3 and RFC 5531 §12.2 for the grammar
  */

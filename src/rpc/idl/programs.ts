@@ -9,7 +9,10 @@ type ProgramDefinition = Extract<Definition, { kind: 'program' }>
 export function resolvePrograms(definitions: readonly Definition[], resolver: IdlResolver): IdlProgram[] {
   const found = definitions.filter((one): one is ProgramDefinition => one.kind === 'program')
   const programs = new Map<string, IdlProgram & { readonly versions: ResolvedVersion[] }>()
-  /** A program may be declared in parts, each with versions of its own; in C each version stands by itself. */
+  /**
+   * Version numbers by program. A program may be declared in parts, each with its own versions; in C each version is
+   * independent.
+   */
   const numbers = new Map<number, Numbers>()
   for (const { name, number, versions, doc } of found) {
     const value = resolver.constants.number(number, 'a program number', 0n, MAX_SIZE)
@@ -86,7 +89,7 @@ function resolveParameters({ parameters, name, doc }: Procedure, resolver: IdlRe
   return fields
 }
 
-/** Numbers of one kind, each once. */
+/** Checks that the numbers of one kind are unique. */
 class Numbers {
   readonly #seen = new Set<number>()
   readonly #resolver: IdlResolver

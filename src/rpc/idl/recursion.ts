@@ -26,7 +26,7 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
     tooDeep,
   )
   if (problems.errorCount > 0) return
-  // TypeScript and the codecs need something with fields between a typedef and itself.
+  // A typedef may refer to itself only through a type with fields: TypeScript and the codecs require it.
   const byAlias = (body: TypeBody) =>
     body.kind === 'alias' ? [named(body.type)].flatMap(type => type ?? []) : []
   reportCycles(

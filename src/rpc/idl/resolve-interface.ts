@@ -7,7 +7,7 @@ import { checkRecursion, markLists } from './recursion.ts'
 import { IdlResolver, type ResolveOptions } from './resolve.ts'
 import type { Problems } from './source.ts'
 
-/** @param predeclared - definitions that a file may replace, and that are written only if they are used */
+/** @param predeclared - built-in definitions that a file may override; emitted only if used */
 export function resolveInterface(
   definitions: readonly Definition[],
   predeclared: readonly Definition[],

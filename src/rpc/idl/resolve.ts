@@ -44,7 +44,7 @@ export class IdlResolver {
     }
   }
 
-  /** C has a #define for each name of a program, so that lines of the file may use them as numbers. */
+  /** Declares a program's names as constants. C has a #define for each, so the file may use them as numbers. */
   #declareProgram({ name, number, versions }: Extract<Definition, { kind: 'program' }>): void {
     this.constants.declare(name, number, true)
     for (const version of versions) {
@@ -56,7 +56,7 @@ export class IdlResolver {
   #declareConstant(declared: Declared): void {
     const { name, value, passedThrough, isMacro } = declared.definition
     const before = this.#constants.get(name.text)?.definition
-    // C lets the same #define stand twice, and headers are full of it; a const becomes one.
+    // C allows the same #define twice, and headers often repeat them. A const also becomes a #define in C.
     if (isMacro && before?.isMacro === true && !passedThrough) return
     if (before !== undefined && isSameLiteral(before.value, value)) return
     if (this.constants.declare(name, value, passedThrough || declared.isPredeclared))
@@ -68,7 +68,7 @@ export class IdlResolver {
     isPredeclared: boolean,
   ): void {
     const { name, type, shape } = declaration
-    // `typedef struct x x;` is a habit of C and says nothing here.
+    // `typedef struct x x;` is a C idiom and has no effect here.
     if (type.kind === 'named' && shape === 'plain' && type.name.text === name!.text) return
     if (type.kind === 'inline' && shape === 'plain')
       return this.#declareBody(name!, type.body, doc, isPredeclared)
@@ -86,7 +86,7 @@ export class IdlResolver {
     if (type !== null && body.kind === 'union') this.#unions.add(type)
   }
 
-  /** Members of enums that stand within other types are constants like all others. */
+  /** Declares the members of enums nested in other types as ordinary constants. */
   #declareInline(owner: string, body: BodySyntax): void {
     if (body.kind === 'enum') return
     const parts =
@@ -179,7 +179,7 @@ export class IdlResolver {
   ): WireType {
     if (type.kind === 'primitive') return { kind: 'primitive', primitive: type.primitive, style }
     if (type.kind === 'named') return this.#lookUp(type.name)
-    // A typedef's array of an inline type, say: its element has no name of its own.
+    // An inline type with no name of its own, such as the element of a typedef's array.
     const name =
       declared === null ? { text: `${owner}_value`, place: type.place } : inlineName(owner, declared)
     if (!this.types.has(name.text)) {

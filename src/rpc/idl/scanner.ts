@@ -1,4 +1,4 @@
-/** Words of one text of the interface language (RFC 4506 §6.2), and the lines between them that are not of it. */
+/** Scans one text into tokens of the interface language (RFC 4506 §6.2), and the `#` and `%` lines between them. */
 import type { Problems, SourceFile } from './source.ts'
 import { type Comment, commentText, type Token, type TokenKind } from './tokens.ts'
 
@@ -8,9 +8,9 @@ export interface SpecialLine {
   readonly file: SourceFile
   /** Offset of the sign. */
   readonly offset: number
-  /** Behind the sign; lines that a backslash joins are one, comments are blanks of the same length. */
+  /** Text after the sign. Continuation lines are joined, and comments are replaced by the same number of spaces. */
   readonly text: string
-  /** A comment that stands in the line. */
+  /** The comment on this line, if any. */
   readonly doc: string | null
 }
 
@@ -18,7 +18,7 @@ const SPACE = /[ \t\r\n\f\v]+/y
 const WORD = /[A-Za-z_][A-Za-z0-9_]*/y
 const NUMBER = /[0-9][A-Za-z0-9_]*/y
 const SPECIAL_LINE = /[ \t]*([#%])((?:\\\r?\n|[^\n])*)/y
-/** `'a'`, `'\n'`, `'\0'`: the number of a character. */
+/** Matches a character constant: `'a'`, `'\n'`, `'\0'`. */
 const CHARACTER = /'(?:[^'\\\n]|\\[^\n]+?)'/y
 const PUNCTUATION = /<<|>>|[{}()[\]<>=,;:*+\-/~|&]/y
 
@@ -37,7 +37,7 @@ export class Scanner {
   #lineOfLast = -1
   #isLineStart = true
   #comments: Comment[] = []
-  /** The next one that was not counted. */
+  /** Offset of the next newline not yet counted. */
   #newline: number
 
   constructor(file: SourceFile, problems: Problems, from = 0, to = file.text.length) {
@@ -52,7 +52,7 @@ export class Scanner {
     return this.#at >= this.#text.length
   }
 
-  /** Takes the line that begins here, if it is not the interface language's. */
+  /** Consumes the line that begins here if it is a `#` or `%` line. */
   takeSpecialLine(): SpecialLine | null {
     if (!this.#isLineStart) return null
     SPECIAL_LINE.lastIndex = this.#at
@@ -61,7 +61,7 @@ export class Scanner {
     const whole = match[0]
     const raw = match[2]!
     const offset = this.#at + whole.indexOf(match[1]!)
-    // A comment that begins in a directive may end lines later; the one of a line that C gets is C's business.
+    // A comment that begins in a directive may span several lines. Comments in `%` lines are left to C.
     const open = match[1] === '#' ? openComment(raw) : -1
     const size = open === -1 ? whole.length : offset + 1 + open - this.#at
     const line = {
@@ -76,7 +76,7 @@ export class Scanner {
     return line
   }
 
-  /** Takes blanks, a comment or a token; what is not `active` is passed over, and nothing in it is wrong. */
+  /** Consumes whitespace, a comment or a token. If not `active`, skips it and reports no errors. */
   takeToken(to: TokenSink, active: boolean): void {
     const start = this.#at
     if (this.#match(SPACE) !== null) {
@@ -115,7 +115,10 @@ export class Scanner {
     return { kind, text, place, line: this.#line, comments }
   }
 
-  /** A string ends on its line; one without an end is the single quotation mark, which is then strange. */
+  /**
+   * Scans a string, which must end on its line. For an unterminated string, the quotation mark alone becomes an invalid
+   * token.
+   */
   #string(): string | null {
     if (this.#text[this.#at] !== '"') return null
     const match = /"((?:[^"\\\n]|\\.)*)"/y
@@ -172,7 +175,7 @@ export class Scanner {
     this.#at = to
   }
 
-  /** Looked for once each, or a long line would be looked through at every word of it. */
+  /** Finds the next newline. Called once per newline, so that a long line is not rescanned for every token. */
   #newlineFrom(at: number): number {
     const found = this.#text.indexOf('\n', at)
     return found === -1 ? Number.POSITIVE_INFINITY : found
@@ -189,7 +192,7 @@ function shown(character: string): string {
   return code > 0x20 && code < 0x7f ? character : `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
 }
 
-/** Where a comment begins in a line that does not end there; -1 if none. */
+/** Returns the offset of a comment that begins in this line but does not end in it; -1 if none. */
 function openComment(line: string): number {
   const closed = line.replace(/\/\*.*?\*\//g, comment => ' '.repeat(comment.length)).replace(/\/\/.*/, '')
   return closed.indexOf('/*')

@@ -3,7 +3,7 @@
  * the line's text are looked up only when a problem is shown.
  */
 
-/** From this offset on the file pretends to be another: `# 12 "other.x"`. */
+/** A line marker such as `# 12 "other.x"`: positions from this offset on are reported as in that file. */
 interface LineMark {
   readonly offset: number
   /** The number of the line that begins at `offset`. */
@@ -14,7 +14,7 @@ interface LineMark {
 export interface SourceFile {
   readonly name: string
   readonly text: string
-  /** In the order of their offsets; the lexer adds them as it meets them. */
+  /** Line markers in order of offset, added by the lexer. */
   readonly marks: LineMark[]
 }
 
@@ -34,7 +34,7 @@ export interface Problem {
   readonly place: SourceSpan
 }
 
-/** A place as people count: both from 1, a tab is one column. */
+/** A position for display: line and column count from 1, and a tab is one column. */
 interface Location {
   readonly file: string
   readonly line: number
@@ -42,7 +42,7 @@ interface Location {
   readonly text: string
 }
 
-/** @param text - with the byte-order mark that editors on Windows write, or without */
+/** @param text - may start with a byte-order mark, as editors on Windows write */
 export function sourceFile(name: string, text: string): SourceFile {
   return { name, text: text.replace(/^\uFEFF/, ''), marks: [] }
 }
@@ -64,7 +64,7 @@ function countLines(text: string, from: number, to: number): number {
   return lines
 }
 
-/** A longer line is shown around the place only. */
+/** Maximum columns shown of a source line. A longer line is cropped around the problem. */
 const SHOWN_COLUMNS = 100
 
 /** `F.x:3:5: error: ...`, the line, a caret under the place, and the hint. */
@@ -72,7 +72,7 @@ export function formatProblem({ severity, message, hint, place }: Problem): stri
   const { file, line, column, text } = locate(place)
   const skipped = column > SHOWN_COLUMNS ? column - SHOWN_COLUMNS / 2 : 0
   const shown = text.slice(skipped, skipped + SHOWN_COLUMNS)
-  // Tabs stay tabs, so that the caret stands where a terminal puts the character.
+  // Keep tabs, so that the caret lines up with the character in a terminal.
   const indent = shown.slice(0, column - 1 - skipped).replace(/[^\t]/g, ' ')
   const tail = '~'.repeat(Math.max(0, Math.min(place.length, shown.length - indent.length) - 1))
   const lines = [`${file}:${line}:${column}: ${severity}: ${message}`, `  ${shown}`, `  ${indent}^${tail}`]
@@ -83,7 +83,7 @@ export function formatProblem({ severity, message, hint, place }: Problem): stri
 /** Most errors reported in one run: later ones mostly follow from the first ones. */
 export const MAX_ERRORS = 50
 
-/** Gathers what is said about one run's files, each place's errors once. */
+/** Collects the problems of one run, with each position's errors reported once. */
 export class Problems {
   readonly list: Problem[] = []
   #errors = 0

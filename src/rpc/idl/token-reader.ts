@@ -1,4 +1,4 @@
-/** The parser's hand on the tokens: looking ahead, expecting, and getting on after a mistake. */
+/** The parser's token cursor: lookahead, expected tokens, and error recovery. */
 import type { Identifier } from './ast.ts'
 import { KEYWORDS } from './ast.ts'
 import type { Problems, SourceSpan } from './source.ts'
@@ -37,14 +37,14 @@ export class TokenReader {
     return token.text === text && (token.kind === 'identifier' || token.kind === 'punctuation')
   }
 
-  /** Takes the word if it is the next one. */
+  /** Consumes the next token if it is `text`. */
   accept(text: string): boolean {
     const found = this.is(text)
     if (found) this.#at++
     return found
   }
 
-  /** @param purpose - what the word is for: `behind a definition` */
+  /** @param purpose - context for the error message, such as `behind a definition` */
   expect(text: string, purpose: string): Token {
     if (this.is(text)) return this.take()
     // Report a token missing at the end of a line there, not at the beginning of the next line.
@@ -54,7 +54,7 @@ export class TokenReader {
     const place = atEnd
       ? { file: before.place.file, offset: before.place.offset + before.place.length, length: 1 }
       : next.place
-    // A statement that lacks only its end costs nothing but this message.
+    // If only the `;` is missing, report it and keep the statement.
     if (atEnd && text === ';') {
       this.problems.error(place, `";" is missing ${purpose}`)
       return next
@@ -79,7 +79,7 @@ export class TokenReader {
     throw new ParseFailure()
   }
 
-  /** Goes on behind the next `;`, or in front of a `}` that nothing here opened. Takes at least one word. */
+  /** Skips past the next `;`, or up to an unmatched `}`. Consumes at least one token. */
   skipStatement(): void {
     for (let depth = 0; !this.isAtEnd; ) {
       if (depth === 0 && this.is('}')) return

@@ -2,11 +2,11 @@
 import type { SourceSpan } from './source.ts'
 
 export interface Comment {
-  /** Without the comment signs and the stars at the beginnings of lines. */
+  /** Text without the comment delimiters and the leading stars of its lines. */
   readonly text: string
-  /** It begins on the line where the token before it stands, so it speaks about that one. */
+  /** Whether the comment begins on the previous token's line, and so describes that token. */
   readonly trailing: boolean
-  /** Lines of the file, from 0. */
+  /** Line numbers in the file, from 0. */
   readonly firstLine: number
   readonly lastLine: number
 }
@@ -15,7 +15,7 @@ export type TokenKind = 'identifier' | 'number' | 'string' | 'punctuation' | 'en
 
 export interface Token {
   readonly kind: TokenKind
-  /** As written; a string without its quotes. */
+  /** The token's source text; for a string, without the quotes. */
   readonly text: string
   readonly place: SourceSpan
   readonly line: number
@@ -34,7 +34,7 @@ export interface MacroConstant {
   readonly passedThrough: boolean
 }
 
-/** The comment signs taken off, and the indentation that all lines share. */
+/** Strips a comment's delimiters and common indentation. */
 export function commentText(raw: string): string {
   const inner = raw.startsWith('//') ? raw.slice(2) : raw.slice(2).replace(/\*\/$/, '')
   const lines = inner.split(/\r?\n/).map(line => line.replace(/^[ \t]*\*+(?=[ \t]|$)[ \t]?/, '').trimEnd())
@@ -47,7 +47,9 @@ export function commentText(raw: string): string {
     .join('\n')
 }
 
-/** The comment that speaks about what begins with this token: the last ones before it, without an empty line between. */
+/**
+ * Returns the doc comment for the declaration starting at `token`: the comments directly above it, up to a blank line.
+ */
 export function docBefore(token: Token): string | null {
   const own: string[] = []
   let line = token.line
@@ -60,7 +62,7 @@ export function docBefore(token: Token): string | null {
   return text === '' ? null : text
 }
 
-/** The comment behind a declaration, on its line; found at the token that follows. */
+/** Returns a declaration's trailing comment, which is attached to the next token. */
 export function docBehind(next: Token): string | null {
   const text = next.comments
     .filter(comment => comment.trailing)

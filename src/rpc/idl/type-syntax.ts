@@ -1,8 +1,8 @@
-/** The words that name a type, and what they mean on the wire. */
+/** Parses primitive type names and maps them to wire types. */
 import type { Primitive, TypeSyntax } from './ast.ts'
 import type { TokenReader } from './token-reader.ts'
 
-/** Names that C's headers have and rpcgen knows. */
+/** Type names from C headers that rpcgen accepts. */
 const NAMED: Readonly<Record<string, Primitive>> = {
   bool: 'bool',
   bool_t: 'bool',
@@ -35,7 +35,7 @@ const NAMED: Readonly<Record<string, Primitive>> = {
 
 const INTEGER_WORDS = new Set(['unsigned', 'signed', 'int', 'long', 'short', 'char', 'hyper'])
 
-/** `unsigned`, `long int`, `unsigned hyper`, `u_int`, ...; `null` if no such type stands here. */
+/** Parses `unsigned`, `long int`, `unsigned hyper`, `u_int`, ...; returns `null` if no such type comes next. */
 export function parsePrimitive(reader: TokenReader): TypeSyntax | null {
   const { text, place, kind } = reader.peek()
   if (kind !== 'identifier') return null

@@ -1,4 +1,4 @@
-/** All names of one interface in TypeScript, looked up by what they name. */
+/** Looks up the TypeScript name of each item in one interface. */
 import {
   behindNames,
   type IdlField,
@@ -30,7 +30,7 @@ export class TypeScriptNames {
     return name.endsWith('Xdr') ? name : `${name}Xdr`
   }
 
-  /** The set of an enum's numbers. */
+  /** Returns the name of the set of an enum's values. */
   values(type: NamedType): string {
     return this.codec(type).replace(/Xdr$/, 'Values')
   }
@@ -83,7 +83,7 @@ function primitiveText({ primitive, style }: Extract<WireType, { kind: 'primitiv
   }
 }
 
-/** The entry, if this is the beginning of a linked list. */
+/** Returns the node type if `type` is the head of a linked list. */
 export function listEntryOf(type: WireType): NamedType | null {
   return type.kind === 'optional' && type.of.kind === 'named' && type.of.type.isListEntry
     ? type.of.type
@@ -95,7 +95,7 @@ export function visibleFields(fields: readonly IdlField[], isListEntry: boolean)
   return isListEntry ? fields.slice(0, -1) : fields
 }
 
-/** The enum behind a discriminant; `null` if it is none. */
+/** Returns a discriminant's enum type; `null` if it is not an enum. */
 export function enumBehind(type: WireType): NamedType | null {
   const real = behindNames(type)
   return real.kind === 'named' && real.type.body.kind === 'enum' ? real.type : null

@@ -15,9 +15,12 @@ interface ArmText {
 
 interface UnionText {
   readonly arms: readonly ArmText[]
-  /** The last one, for all other values. */
+  /** The last arm, which covers all other values. */
   readonly rest: ArmText | null
-  /** A number, of which TypeScript cannot take some values away: `rest` has all. */
+  /**
+   * Whether the discriminant is a number. TypeScript cannot exclude values from `number`, so `rest` includes all of
+   * them.
+   */
   readonly isNumber: boolean
 }
 

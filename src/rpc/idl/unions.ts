@@ -1,4 +1,4 @@
-/** Unions: which number of the discriminant leads to which arm (RFC 4506 §4.15). */
+/** Resolves unions: maps each discriminant value to its arm (RFC 4506 §4.15). */
 import type { BodySyntax, Declaration, UnionArm } from './ast.ts'
 import type { Constants } from './constants.ts'
 import { readTags } from './doc-tags.ts'
@@ -15,7 +15,7 @@ interface Surroundings {
 interface Range {
   readonly min: bigint
   readonly max: bigint
-  /** The numbers that an enum has; `null` for others. */
+  /** The values of an enum discriminant; `null` for other types. */
   readonly members: ReadonlySet<number> | null
 }
 
@@ -38,7 +38,10 @@ export function resolveUnion(
   return { kind: 'union', discriminant, arms: besides(discriminant, arms) }
 }
 
-/** An arm may be called as the discriminant is (RFC 5531 §9, `rejected_reply`): in C it is in another struct, here in the same object. */
+/**
+ * Renames an arm that has the discriminant's name (RFC 5531 §9, `rejected_reply`). C puts the two in different structs;
+ * here they share one object.
+ */
 function besides(discriminant: IdlField, arms: readonly ResolvedArm[]): readonly ResolvedArm[] {
   const taken = new Set(arms.map(({ field }) => field?.name))
   let name = `${discriminant.name}_`

@@ -1,4 +1,4 @@
-/** Where a call of our server came from and where it came to: only its channel knows. */
+/** Gets the source and destination addresses of a server's call from its channel. */
 import { fromWords, type IpAddress, parseAddress } from '../../base/address.ts'
 import { remoteOf } from '../../socket/endpoint.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
@@ -17,7 +17,7 @@ const NOWHERE: RpcbindCaller = {
   credentials: null,
 }
 
-/** @param context - of a call that a server of ours has in hand */
+/** @param context - context of a call that one of our servers is handling */
 export function callOrigin(context: RpcContext): RpcbindCaller {
   if (!(context instanceof ServerCall)) return NOWHERE
   const credentials = context.principal.sys
@@ -35,7 +35,7 @@ export function callOrigin(context: RpcContext): RpcbindCaller {
   return { netid: netidOf('tcp', remote.family), isLocal: isFromHere(remote, local), local, credentials }
 }
 
-/** @returns null for a broadcast or multicast, which no address of ours is known by */
+/** @returns the destination address; null for a broadcast or multicast, which is not an address of ours */
 function localOf(envelope: BorrowedMblk): IpAddress | null {
   const { words } = envelope.dblk.arena
   const at = envelope.rptr >> 2

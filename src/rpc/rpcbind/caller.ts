@@ -11,15 +11,15 @@ export interface RpcbindCaller {
    * as a source from outside.
    */
   readonly isLocal: boolean
-  /** Where the call came to; null if that is not known, or no address that answers. */
+  /** Destination address of the call; null if it is unknown or cannot be replied from. */
   readonly local: IpAddress | null
   /** The identity that the caller claims. */
   readonly credentials: SysCredentials | null
 }
 
 /**
- * Whether a call comes from the machine that it came to: from loopback, or from the address that it was sent to.
- * @param local - null if it is not known
+ * Whether a call comes from this machine: from loopback, or from the address it was sent to.
+ * @param local - the destination address; null if unknown
  */
 export function isFromHere(remote: IpAddress, local: IpAddress | null): boolean {
   return isLoopback(remote) || (local !== null && sameAddress(remote, local))

@@ -1,4 +1,4 @@
-/** rpcbind as its callers see it: where a program is, and entries of one's own (RFC 1833). */
+/** rpcbind client: looks up programs, and sets and unsets entries (RFC 1833). */
 
 import { parseAddress, rezoned } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
@@ -24,19 +24,22 @@ import { RPCBIND_PORT } from './well-known.ts'
 
 const TIMEOUT_MS = 5_000
 
-/** Which rpcbind is asked, and how. */
+/** Which rpcbind to query, and how. */
 export interface RpcbindClientOptions {
   /** Address of the machine that is queried. */
   readonly address: string
-  /** 111 by default. */
+  /** rpcbind's port. Default: 111. */
   readonly port?: number
-  /** For each question, 5,000 by default. */
+  /** Timeout for each query, in ms. Default: 5,000. */
   readonly timeoutMs?: number
   /** The caller's credentials; they determine the owner of an entry. */
   readonly credentials?: OpaqueAuth
 }
 
-/** Asks an rpcbind, and makes entries of one's own there: `RpcRegistration` does. To find one port, `rpcbindLookup` is enough. */
+/**
+ * Queries an rpcbind and registers entries with it, as `RpcRegistration` does. To find a single port, use
+ * `rpcbindLookup`.
+ */
 export class RpcbindClient implements RegistrationTarget {
   private readonly host: SocketHost
   private readonly options: RpcbindClientOptions
@@ -60,9 +63,10 @@ export class RpcbindClient implements RegistrationTarget {
   }
 
   /**
-   * Where a program is reached by a transport, over the family of addresses that rpcbind itself is asked by.
-   * @param isExact - of that version alone; otherwise another one's address may be the answer, which then says PROG_MISMATCH
-   * @returns null if it is not there
+   * Finds a program's address for a transport, in the address family used to reach rpcbind.
+   * @param isExact - match only this version; otherwise the result may be another version's address, where calls get
+   * PROG_MISMATCH
+   * @returns null if the program is not registered
    * @throws RpcError
    */
   async find(
@@ -126,7 +130,7 @@ export class RpcbindClient implements RegistrationTarget {
     }))
   }
 
-  /** The addresses of a version on all transports (version 4). */
+  /** Returns a program version's addresses on all transports. Uses rpcbind version 4. */
   async addresses(program: number, version: number): Promise<readonly RpcbEntry[]> {
     const asked: Rpcb = { prog: program, vers: version, netid: '', address: this.hint, owner: '' }
     const list = await (await this.caller('tcp')).call(rpcbindV4Procedures.getaddrlist, asked)
@@ -138,7 +142,7 @@ export class RpcbindClient implements RegistrationTarget {
     return (await this.caller('tcp')).call(rpcbindV4Procedures.getstat, undefined)
   }
 
-  /** @param leaseSeconds - for an rpcbind of ours; others keep an entry until it is unset */
+  /** @param leaseSeconds - honoured only by Putnext's rpcbind; others keep an entry until it is unset */
   async set(entry: RegistrationEntry, leaseSeconds: number | null = null): Promise<boolean> {
     const { program, version, netid, address } = entry
     const caller = await this.caller('tcp')
@@ -167,7 +171,7 @@ export class RpcbindClient implements RegistrationTarget {
     return done.value
   }
 
-  /** Twice is harmless. */
+  /** Closes the client. Idempotent. */
   close(): void {
     for (const client of this.clients.values())
       client.then(
@@ -177,7 +181,7 @@ export class RpcbindClient implements RegistrationTarget {
     this.clients.clear()
   }
 
-  /** RFC 1833 §2.2.1: what is reached by a transport is asked by that transport. */
+  /** RFC 1833 §2.2.1: an address for a transport must be queried over that transport. */
   private caller(transport: NetidTransport): Promise<RpcClient> {
     let client = this.clients.get(transport)
     if (client === undefined) {
@@ -198,8 +202,8 @@ export class RpcbindClient implements RegistrationTarget {
 }
 
 /**
- * Asks by version 4, then 3, then 2, as far as the server does not know the one before.
- * @returns the first answer, and by which version it came
+ * Tries rpcbind version 4, then 3, then 2, until the server supports one.
+ * @returns the first answer, and the version that gave it
  */
 async function newestFirst<T>(
   questions: readonly (() => Promise<T>)[],

@@ -1,6 +1,6 @@
 /**
- * How long an entry stays, in a place where a caller may say it and no other rpcbind minds: SET has a field for the owner that each
- * server fills in by itself (RFC 1833 §2.2.1). Ours reads `lease=60` there, in seconds.
+ * Encodes an entry's lease in the owner field of SET. Other rpcbind servers ignore that field and fill it in themselves
+ * (RFC 1833 §2.2.1). Ours reads `lease=60` from it, in seconds.
  */
 
 const LEASE_SECONDS_MIN = 5
@@ -12,7 +12,7 @@ export function leaseText(leaseSeconds: number): string {
   return `putnext lease=${Math.min(LEASE_SECONDS_MAX, Math.max(LEASE_SECONDS_MIN, Math.ceil(leaseSeconds)))}`
 }
 
-/** @returns seconds, or null for an entry that stays until it is taken away */
+/** @returns seconds, or null for an entry that stays until it is unset */
 export function leaseOf(owner: string): number | null {
   const match = FORM.exec(owner)
   if (match === null) return null

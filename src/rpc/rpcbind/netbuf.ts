@@ -1,6 +1,6 @@
 /**
- * `netbuf`: an address as a machine's own programs have it (RFC 1833 leaves the form to the machine). C programs expect the socket
- * addresses of Linux: the family in the machine's byte order, here little-endian, then port and address in the network's.
+ * `netbuf`: an address in a machine's native format, which RFC 1833 leaves open. C programs expect Linux socket
+ * addresses: the family in host byte order (here little-endian), then port and address in network byte order.
  */
 import { fromV4Word, fromWords, type IpAddress } from '../../base/address.ts'
 import type { Netbuf } from './rpcbind-types.ts'
@@ -10,7 +10,7 @@ const AF_INET = 2
 const AF_INET6 = 10
 const SOCKADDR_IN_BYTES = 16
 const SOCKADDR_IN6_BYTES = 28
-/** Family, port, flow. */
+/** Offset of the address, after the family, the port and (for IPv6) the flow info. */
 const ADDRESS_4 = 4
 const ADDRESS_6 = 8
 
@@ -28,7 +28,7 @@ export function netbufOf({ address, port }: SocketAddress): Netbuf {
 /** The netbuf that means "no such address" in a reply. */
 export const NO_NETBUF: Netbuf = { maxlen: 0, bytes: new Uint8Array(0) }
 
-/** @returns null if it is no socket address of IPv4 or IPv6; the family may have either byte order */
+/** @returns null if this is not an IPv4 or IPv6 socket address; the family may be in either byte order */
 export function readNetbuf({ bytes }: Netbuf): SocketAddress | null {
   if (bytes.length < SOCKADDR_IN_BYTES) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

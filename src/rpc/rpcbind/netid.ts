@@ -9,7 +9,7 @@ export interface Netid {
   readonly family: 4 | 6
   /** IP protocol number, by which the port mapper names transports: 6 or 17. */
   readonly protocol: number
-  /** `nc_semantics`: 1 for datagrams, 3 for connections that end in order. */
+  /** `nc_semantics`: 1 for datagrams, 3 for connections with orderly release. */
   readonly semantics: number
   /** `nc_protofmly` */
   readonly familyName: 'inet' | 'inet6'
@@ -30,7 +30,7 @@ export const NETIDS: readonly Netid[] = [
   netid('tcp6', 'tcp', 6),
 ]
 
-/** @returns null for a transport that this stack has not, as `local` */
+/** @returns null for a transport that this stack does not support, such as `local` */
 export function netidNamed(name: string): Netid | null {
   return NETIDS.find(one => one.name === name) ?? null
 }

@@ -1,6 +1,7 @@
 /**
- * A server's entries with an rpcbind: made when it begins, made again as long as it lives, taken away when it ends. So they outlive
- * a restart of rpcbind, and where rpcbind knows leases (ours does) they do not outlive the server.
+ * Registers a server with an rpcbind: sets its entries at start, renews them while it runs, and unsets them when it
+ * closes. The entries thus survive a restart of rpcbind. If rpcbind supports leases (ours does), they do not outlive
+ * the server.
  */
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V4 } from '../../base/address.ts'
@@ -15,11 +16,11 @@ import { formatUniversal } from './universal-address.ts'
 
 export type RegistrationEntry = Omit<RpcbindEntry, 'owner'>
 
-/** An rpcbind that entries can be made in: of this process, or one that is called. */
+/** An rpcbind to register with, either in this process or reached by RPC. */
 export interface RegistrationTarget {
-  /** @returns whether the entry is there now */
+  /** @returns whether the entry is now registered */
   set(entry: RegistrationEntry, leaseSeconds: number | null): Promise<boolean>
-  /** @returns whether there was one, and it is gone */
+  /** @returns whether an entry existed and was removed */
   unset(program: number, version: number, netid: string): Promise<boolean>
 }
 
@@ -30,9 +31,9 @@ export interface RegisteredServer {
 
 /** Options of {@link RpcRegistration.start}. */
 export interface RegistrationOptions {
-  /** How long entries stay without being renewed, 60 seconds by default; they are renewed three times as often. */
+  /** Lifetime of entries without renewal, in seconds. Default: 60. They are renewed three times per lease. */
   readonly leaseSeconds?: number
-  /** Where callers reach the server, if that is not the machine that rpcbind is on. */
+  /** Address at which callers reach the server, if it is not on rpcbind's machine. */
   readonly address?: string
   /** Called when an entry could not be renewed; the renewal is retried. Exceptions from it are ignored. */
   readonly onTrouble?: (error: StackError) => void
@@ -41,7 +42,7 @@ export interface RegistrationOptions {
 const LEASE_SECONDS = 60
 const RENEWALS = 3
 
-/** The entries of a server: each version on each transport. `::` takes IPv4 too, and is two entries. */
+/** Returns a server's entries, one per version and transport. `::` also accepts IPv4, so it yields two entries. */
 export function entriesOf(
   { services }: RegisteredServer,
   places: readonly RpcListening[],
@@ -64,9 +65,9 @@ function addressesOf(text: string): IpAddress[] {
   return address.family === 6 && isUnspecified(address) ? [address, UNSPECIFIED_V4] : [address]
 }
 
-/** The entries of a server at an rpcbind, renewed until {@link close} takes them away. */
+/** A server's entries in an rpcbind, renewed until {@link close} removes them. */
 export class RpcRegistration {
-  /** Each version, on each transport and family. */
+  /** One entry per version, transport and address family. */
   readonly entries: readonly RegistrationEntry[]
   private readonly runtime: Runtime
   private readonly target: RegistrationTarget

@@ -13,7 +13,7 @@ export interface RpcbindEntry {
   readonly program: number
   readonly version: number
   readonly netid: string
-  /** Universal. */
+  /** Universal address. */
   readonly address: string
   readonly owner: string
 }
@@ -29,7 +29,7 @@ export const NOBODY = 'unknown'
 
 export const REGISTRATIONS_MAX = 1_024
 
-/** Why an entry cannot be made or taken away, and what happened to those that were; names of counters. */
+/** Counter names: why setting or unsetting an entry failed, and what happened to the entries that were set. */
 const COUNTERS = [
   'set',
   'renewed',
@@ -43,12 +43,12 @@ const COUNTERS = [
 export class Registrations {
   readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
   private readonly maxEntries: number
-  /** By program; never an empty list. */
+  /** Entries by program number. No list is empty. */
   private readonly programs = new Map<number, Entry[]>()
   /** Entries that cannot be removed: rpcbind's own. */
   private readonly permanent = new Set<Entry>()
   private count = 0
-  /** The earliest end of a lease, or earlier than that. */
+  /** Lower bound on the earliest lease expiry. */
   private nextEnd: Instant | null = null
 
   constructor(maxEntries = REGISTRATIONS_MAX) {
@@ -59,7 +59,7 @@ export class Registrations {
     return this.count
   }
 
-  /** Makes an entry that stays as long as the table. */
+  /** Adds an entry that lasts as long as the table. */
   setPermanent(registration: RpcbindEntry): void {
     const entry: Entry = { ...registration, expiresAt: null }
     this.add(entry)
@@ -67,9 +67,9 @@ export class Registrations {
   }
 
   /**
-   * Makes an entry, or renews the same one.
-   * @param lease - how long it stays without being renewed; null: until it is taken away
-   * @returns whether it is there now: false if it is another one's, or has another address, or the table is full
+   * Adds an entry, or renews an identical one.
+   * @param lease - lifetime without renewal; null for until it is unset
+   * @returns false if the existing entry has another owner or address, or the table is full
    */
   set(registration: RpcbindEntry, lease: Duration | null, now: Instant): boolean {
     this.expire(now)
@@ -109,7 +109,7 @@ export class Registrations {
     return own.length > 0
   }
 
-  /** The entry of exactly that version. */
+  /** Returns the entry for exactly the given version. */
   find(program: number, version: number, netid: string, now: Instant): RpcbindEntry | null {
     this.expire(now)
     return this.exactly(program, version, netid)

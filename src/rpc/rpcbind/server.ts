@@ -1,7 +1,7 @@
 /**
- * rpcbind as a server of a stack: port 111 by TCP and UDP, IPv4 and IPv6, versions 2 (the port mapper), 3 and 4.
+ * The rpcbind server: port 111 over TCP and UDP, IPv4 and IPv6, versions 2 (the port mapper), 3 and 4.
  *
- * Servers of the same process register by {@link RpcbindServer.here}, without a call; others of the same machine by SET.
+ * Servers in the same process register directly through {@link RpcbindServer.here}; others on the same machine use SET.
  */
 
 import { UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../../base/address.ts'
@@ -18,24 +18,24 @@ import { RpcbindServices } from './services.ts'
 import { formatUniversal } from './universal-address.ts'
 import { RPCBIND_PORT, RPCBIND_PROGRAM } from './well-known.ts'
 
-/** Connections at the same time: a call or two each, soon done. */
+/** Maximum concurrent connections. Each is short-lived and makes only a call or two. */
 const CONNECTIONS_MAX = 256
 
 /** Options of {@link RpcbindServer.start}. */
 export interface RpcbindServerOptions {
-  /** 111 by default. */
+  /** Port to listen on. Default: 111. */
   readonly port?: number
-  /** `::` by default, which takes IPv4 too. */
+  /** Address to listen on. Default: `::`, which also accepts IPv4. */
   readonly address?: string
   /** Callers from which SET and UNSET are accepted: those on this machine (the default), or all. */
   readonly changes?: 'local' | 'anyone'
-  /** Sends lists to datagrams from elsewhere, too, whose source may be forged. */
+  /** Whether to send lists in reply to remote datagrams, whose source may be forged. */
   readonly amplifies?: boolean
-  /** Entries that it keeps, 1,024 by default. */
+  /** Maximum number of entries. Default: 1,024. */
   readonly maxEntries?: number
   /** Seconds since 1970, for GETTIME; the host's clock by default. */
   readonly unixSeconds?: () => number
-  /** Bounds of the server, where they are to be others. */
+  /** Overrides for the RPC server's limits and hooks. */
   readonly server?: Pick<RpcServerOptions, 'maxConnections' | 'stallMs' | 'trace' | 'onError' | 'secretWord'>
 }
 
@@ -43,15 +43,14 @@ export interface RpcbindServerOptions {
  * An rpcbind server: gives callers the addresses of programs. A node runs one with `services: [rpcbind]` in its file.
  */
 export class RpcbindServer {
-  /** The entries. */
   readonly table: Registrations
   /** The services for versions 2, 3 and 4. */
   readonly services: RpcbindServices
   /** The underlying RPC server, with its counters. */
   readonly server: RpcServer
-  /** For servers of this process: what they register belongs to the superuser. */
+  /** Registration target for servers in this process. Their entries belong to the superuser. */
   readonly here: RegistrationTarget
-  /** Where it listens. */
+  /** Addresses that the server listens on. */
   readonly places: readonly RpcListening[]
 
   private constructor(
@@ -68,7 +67,7 @@ export class RpcbindServer {
     this.places = places
   }
 
-  /** @throws StackError `ERR_ADDR_IN_USE` if something else has the port */
+  /** @throws StackError `ERR_ADDR_IN_USE` if the port is in use */
   static async start(host: SocketHost, options: RpcbindServerOptions = {}): Promise<RpcbindServer> {
     const { port = RPCBIND_PORT, address = '::', unixSeconds } = options
     const { clock, wallMs } = host.runtime
@@ -101,13 +100,13 @@ export class RpcbindServer {
     return { ...this.services.counters, ...this.table.counters }
   }
 
-  /** Ends it at once: what is asked is not answered any more. */
+  /** Closes the server immediately. Pending calls get no reply. */
   close(): Promise<void> {
     return this.server.close()
   }
 }
 
-/** rpcbind is a program as any other, and says so; the port mapper is one of IPv4 alone. */
+/** Registers rpcbind itself, like any other program. The port mapper (version 2) is IPv4 only. */
 function enterOwn(table: Registrations, transport: 'tcp' | 'udp', port: number): void {
   for (const { name, family } of NETIDS.filter(netid => netid.transport === transport)) {
     const address = formatUniversal({ address: family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6, port })

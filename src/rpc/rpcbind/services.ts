@@ -36,9 +36,9 @@ import { formatUniversal, mergedAddress, parseUniversal, type SocketAddress } fr
 const COUNTERS = [
   /** SET or UNSET from another machine. */
   'refused-not-local',
-  /** SET of what is no address of a transport of ours. */
+  /** SET with an address that is not valid for a supported transport. */
   'refused-bad-address',
-  /** A list asked for by a datagram from elsewhere. */
+  /** A list requested by a datagram from another machine. */
   'refused-amplification',
   /** CALLIT, BCAST or INDIRECT. */
   'refused-forwarding',
@@ -55,7 +55,7 @@ export interface RpcbindServiceOptions {
   readonly unixSeconds: () => number
   /** Callers from which SET and UNSET are accepted: those on this machine (the default), or all. */
   readonly changes?: 'local' | 'anyone'
-  /** Also answers with lists to datagrams from elsewhere. */
+  /** Whether to send lists in reply to datagrams from other machines. */
   readonly amplifies?: boolean
 }
 
@@ -100,7 +100,7 @@ export class RpcbindServices {
     return {
       set: (map, context) => this.set(2, fromPmap(map), context),
       unset: (map, context) => {
-        // Each transport by itself: an entry of IPv6 is not the port mapper's.
+        // Unset each transport separately: the port mapper must not remove IPv6 entries.
         const found = ['udp', 'tcp'].map(netid =>
           this.unset(2, { prog: map.prog, vers: map.vers, netid }, context),
         )
@@ -210,7 +210,7 @@ export class RpcbindServices {
 
   // ---- questions
 
-  /** RFC 1833 §2.2.1: the transport is the one that the call came by, whatever the argument says. */
+  /** RFC 1833 §2.2.1: uses the transport on which the call arrived, and ignores the one in the argument. */
   private lookUp(version: 3 | 4, map: Rpcb, context: RpcContext, isExact: boolean): string {
     const { table, now, callerOf } = this.options
     const caller = callerOf(context)
@@ -228,7 +228,7 @@ export class RpcbindServices {
     const found = table.list(now(), prog, vers).flatMap((entry): RpcbEntryList[] => {
       const netid = netidNamed(entry.netid)
       const address = merged(entry, caller)
-      // "All addresses" of the family that the caller did not come by is nowhere that it could call.
+      // Skip a wildcard address of the other family: the caller could not connect to it.
       if (netid === null || isWildcard(address)) return []
       return [{ entry: entryOf(address, netid) }]
     })
@@ -274,7 +274,7 @@ function toRpcb({ program, version, netid, address, owner }: RpcbindEntry): Rpcb
   return { prog: program, vers: version, netid, address, owner }
 }
 
-/** @returns null for what the port mapper has no words for */
+/** @returns null for an entry that the port mapper protocol cannot express */
 function toPmap({ program, version, netid, address }: RpcbindEntry): Pmap | null {
   const known = netidNamed(netid)
   const parsed = parseUniversal(address)
@@ -282,7 +282,10 @@ function toPmap({ program, version, netid, address }: RpcbindEntry): Pmap | null
   return { prog: program, vers: version, protocol: known.protocol, port: parsed.port }
 }
 
-/** A port of all addresses; with a netid or an address that does not exist if the port mapper's words are wrong. */
+/**
+ * Converts a port mapping to an entry with the wildcard address. An invalid protocol or port gives an empty netid or
+ * address.
+ */
 function fromPmap({ prog, vers, protocol, port }: Pmap): Rpcb {
   const all: SocketAddress = { address: UNSPECIFIED_V4, port }
   const netid = netidOfProtocol(protocol)?.name ?? ''

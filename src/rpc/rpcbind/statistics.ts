@@ -7,7 +7,7 @@ import { RPCB_STAT_PROCEDURES, type RpcbStat, type RpcbStatByvers } from './rpcb
 export type ProtocolVersion = 2 | 3 | 4
 
 const FIRST_VERSION = 2
-/** Programs that each version keeps figures of. */
+/** Maximum programs with statistics, per protocol version. */
 const STATISTICS_MAX = 64
 
 interface Lookups {
@@ -42,7 +42,7 @@ export class RpcbindStatistics {
     this.of(version)[what]++
   }
 
-  /** An address was asked for. */
+  /** Counts an address lookup. */
   looked(version: ProtocolVersion, prog: number, vers: number, netid: string, isFound: boolean): void {
     const { addresses } = this.of(version)
     let lookups = addresses.find(one => one.prog === prog && one.vers === vers && one.netid === netid)
@@ -54,7 +54,7 @@ export class RpcbindStatistics {
     lookups[isFound ? 'success' : 'failure']++
   }
 
-  /** Versions 2, 3 and 4. */
+  /** Returns the statistics of protocol versions 2, 3 and 4. */
   byVersion(): RpcbStatByvers {
     return this.versions.map(({ calls, set, unset, addresses }): RpcbStat => {
       return { calls: [...calls], set, unset, addresses: [...addresses], remoteCalls: [] }

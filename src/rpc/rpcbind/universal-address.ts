@@ -9,7 +9,7 @@ export interface SocketAddress {
   readonly port: number
 }
 
-/** The longest: an IPv6 address of 45 characters and a port of eight. */
+/** Maximum length: 45 characters for an IPv6 address, plus 8 for the port. */
 const UNIVERSAL_CHARACTERS_MAX = 53
 
 const FORM = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
@@ -25,7 +25,7 @@ export function parseUniversal(text: string): SocketAddress | null {
   return { address, port: high * 256 + low }
 }
 
-/** Without a zone: the names of this machine's links mean nothing to others. */
+/** Formats without the zone: this machine's link names mean nothing to other machines. */
 export function formatUniversal({ address, port }: SocketAddress): string {
   return `${formatAddress(rezoned(address, null))}.${port >>> 8}.${port & 255}`
 }

@@ -3,7 +3,7 @@
 export const RPCBIND_PORT = 111
 export const RPCBIND_PROGRAM = 100_000
 
-/** By number; the first name is the usual one. */
+/** Well-known programs, by number. The first name is the usual one. */
 const PROGRAMS: readonly (readonly [number: number, ...names: string[]])[] = [
   [RPCBIND_PROGRAM, 'rpcbind', 'portmapper', 'portmap', 'sunrpc'],
   [100_001, 'rstatd', 'rstat'],
@@ -25,7 +25,7 @@ export function programName(program: number): string | null {
   return PROGRAMS.find(([number]) => number === program)?.[1] ?? null
 }
 
-/** @returns null if no program is called so */
+/** @returns null if no program has this name */
 export function programNumber(name: string): number | null {
   return PROGRAMS.find(([, ...names]) => names.includes(name))?.[0] ?? null
 }

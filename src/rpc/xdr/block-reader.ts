@@ -1,4 +1,4 @@
-/** Bytes from the blocks of a message, wherever they are divided: what a decoder of XDR stands on. */
+/** Reads bytes from a message's blocks, across block boundaries. The base of the XDR decoder. */
 import { unfilled } from '../../base/unfilled.ts'
 import { dupb, freemsg } from '../../streams/mblk/alloc.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
@@ -9,15 +9,15 @@ import { M_DATA } from '../../streams/mblk/types.ts'
 /** Up to this size V8 keeps an array's bytes in its own heap: a copy costs less there than a view. */
 const SMALL_BYTES = 64
 
-/** Every procedure takes bytes that are there: the caller has looked at {@link left}. */
+/** Methods do not check bounds: the caller must check {@link left} first. */
 export class BlockReader {
   protected block: BorrowedMblk | null = null
   protected bytes: Uint8Array = new Uint8Array(0)
-  /** Next byte and one past the last of the block in hand; bytes of the blocks behind it. */
+  /** Read position and end of the current block, and the number of bytes in later blocks. */
   protected at = 0
   protected end = 0
   private behind = 0
-  /** Memory that is read stays as it is: longer values may be views of it. */
+  /** Whether the source memory stays unchanged, so that longer values may be views of it. */
   protected lends = false
   /** Where the bytes of the last {@link run} begin. */
   protected runAt = 0
@@ -40,7 +40,7 @@ export class BlockReader {
     this.behind -= block.wptr - block.rptr
   }
 
-  /** Makes the block in hand one that has bytes. */
+  /** Advances to the next block with unread bytes, if the current one has none. */
   private more(): void {
     while (this.at >= this.end) this.open(this.block!.cont!)
   }
@@ -50,14 +50,14 @@ export class BlockReader {
     return this.bytes[this.at++]!
   }
 
-  /** Four bytes that lie in more than one block, or in the next. */
+  /** Reads a 4-byte word that is not wholly in the current block. */
   protected dividedWord(): number {
     let value = 0
     for (let i = 0; i < 4; i++) value = (value << 8) | this.byte()
     return value
   }
 
-  /** @returns memory that has the bytes in one piece from {@link runAt} on: where they lie, if they do, or a copy */
+  /** @returns memory with the bytes contiguous from {@link runAt}: the block itself if possible, otherwise a copy */
   protected run(length: number): Uint8Array {
     const at = this.at
     if (at + length > this.end) {
@@ -69,7 +69,7 @@ export class BlockReader {
     return this.bytes
   }
 
-  /** @returns a copy, counted at the place `edge`; or a view of what is lent */
+  /** @returns a copy (counted under `edge`), or a view if the memory is lent */
   protected gather(length: number): Uint8Array {
     if (this.lends && length > SMALL_BYTES && this.at + length <= this.end) {
       const { bytes, at } = this
@@ -88,7 +88,7 @@ export class BlockReader {
     return into
   }
 
-  /** @returns views of the blocks with the bytes, owned by the caller; null if too many are alive */
+  /** @returns views of the blocks that hold the bytes, owned by the caller; null if too many views exist */
   protected share(length: number): Mblk | null {
     let head: Mblk | null = null
     let tail: Mblk | null = null
@@ -111,7 +111,7 @@ export class BlockReader {
   }
 }
 
-/** A part of a block as plain data, without what it said of the packet it came in. */
+/** Trims a block to a range of plain data, and clears its packet metadata. */
 function asData(mp: Mblk, rptr: number, wptr: number): void {
   mp.rptr = rptr
   mp.wptr = wptr

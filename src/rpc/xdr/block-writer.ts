@@ -1,4 +1,4 @@
-/** Bytes into the blocks of a message, one after the other: what an encoder of XDR stands on. */
+/** Appends bytes to a message's blocks. The base of the XDR encoder. */
 import { assert } from '../../base/assert.ts'
 import { allocb, dupb, esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
@@ -7,19 +7,19 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
 import { type OpaqueSource, XdrOpaque } from './opaque.ts'
 
-/** Lent memory and views below this are copied: that is cheaper than a block of their own. */
+/** Lent memory and views smaller than this, in bytes, are copied: that is cheaper than a separate block. */
 export const LINK_BYTES = 1_024
 
 export abstract class BlockWriter {
   readonly arena: Arena
-  /** The arena's memory, for writing what {@link claim} gave. */
+  /** View of the arena's memory, for writing at the index that {@link claim} returned. */
   readonly view: DataView
   private head: Mblk | null = null
   private tail: Mblk | null = null
-  /** Next byte to be written, and one past the last that may be, in the arena; both 0 behind a linked block. */
+  /** Write position and limit in the arena; both 0 after a linked block. */
   private at = 0
   private limit = 0
-  /** Bytes of the blocks in front of the one in hand, and where that begins. */
+  /** Bytes in the blocks before the current one, and the start of the current block. */
   private before = 0
   private begin = 0
 
@@ -29,10 +29,10 @@ export abstract class BlockWriter {
     this.view = new DataView(buffer, byteOffset, byteLength)
   }
 
-  /** Frees what was begun, and throws: no block is left. */
+  /** Frees the unfinished message and throws, because no block is left. */
   protected abstract refuseBuffers(): never
 
-  /** Begins a message of its own; one that was not finished is freed. */
+  /** Starts a new message, freeing any unfinished one. */
   protected begins(headroom: number): void {
     this.abort()
     this.nextBlock(4, headroom)
@@ -48,7 +48,7 @@ export abstract class BlockWriter {
     return head
   }
 
-  /** Frees what was begun. Harmless if nothing was. */
+  /** Frees the unfinished message, if any. */
   abort(): void {
     const head = this.head
     this.head = null
@@ -66,7 +66,7 @@ export abstract class BlockWriter {
   }
 
   /**
-   * Room in one piece, for headers of a fixed size: the caller writes every byte of it through {@link view}.
+   * Reserves contiguous space, for fixed-size headers. The caller must write every byte of it through {@link view}.
    * @returns index of the first byte in the arena's memory
    */
   claim(size: number): number {
@@ -82,7 +82,7 @@ export abstract class BlockWriter {
     else this.copyIn(value, 0, value.length)
     let at = -value.length & 3
     if (at === 0) return
-    // One word at the most, so it may lie in two blocks: byte by byte.
+    // Padding is less than a word but may span two blocks, so write it byte by byte.
     for (; at > 0; at--) this.view.setInt8(this.claim(1), 0)
   }
 
@@ -122,7 +122,7 @@ export abstract class BlockWriter {
     }
   }
 
-  /** Appends a block that is not to be written. */
+  /** Appends a read-only block. */
   private link(block: Mblk): void {
     this.closeBlock()
     block.type = M_DATA

@@ -1,4 +1,4 @@
-/** Values to bytes and back, for what is stored. */
+/** Converts values to XDR bytes and back, for storage. */
 import { unfilled } from '../../base/unfilled.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
@@ -9,7 +9,7 @@ import { XdrDecoder } from './decoder.ts'
 import { XdrEncoder } from './encoder.ts'
 import { decodeMessage, encodeMessage } from './message.ts'
 
-/** Untouched memory costs nothing. */
+/** Arena size. Generous, since untouched memory costs nothing. */
 const ARENA_BYTES = 32 * 1024 * 1024
 
 /** Shared by all instances: nothing stays in it between two calls. */
@@ -30,7 +30,7 @@ export class XdrBytes {
   }
 
   /**
-   * @param bytes - stay as they are: longer opaque values are views of them
+   * @param bytes - must not change afterwards: longer opaque values are views of them
    * @throws XdrError if the bytes are not exactly one value of the type
    */
   decode<T>(of: XdrCodec<T>, bytes: Uint8Array): T {

@@ -37,7 +37,7 @@ export const xdrUhyper: XdrCodec<bigint> = builtIn(
   (xdr, name) => xdr.uhyper(name),
 )
 
-/** A signed hyper as a number: refused, both ways, beyond 2^53 - 1. */
+/** A signed hyper as a number. Values beyond 2^53 - 1 are rejected when encoding and decoding. */
 export const xdrHyperNumber: XdrCodec<number> = builtIn(
   (xdr, name, value) => xdr.putHyperNumber(name, value),
   (xdr, name) => xdr.hyperNumber(name),

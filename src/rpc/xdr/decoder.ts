@@ -14,25 +14,30 @@ import { XdrOpaque } from './opaque.ts'
 import { XdrPath } from './path.ts'
 import { readLatin1, readUtf8 } from './text.ts'
 
-/** No element of an array or a list takes less; what announces more elements than would fit is refused at once. */
+/**
+ * Minimum size of an array or list element, in bytes. A count that cannot fit in the message is rejected immediately.
+ */
 const LEAST_ELEMENT_BYTES = 4
 
-/** A type by which values are read: an `XdrCodec`, of which writing is not asked here. */
+/** The decoding half of an `XdrCodec`. */
 interface Decodes<T> {
   decode(xdr: XdrDecoder): T
   encode?: unknown
 }
 
 export interface XdrDecoderOptions {
-  /** How deep a value may be nested, 100 by default. Linked lists are not nested. */
+  /** Maximum nesting depth of a value. Default: 100. Linked lists do not count as nesting. */
   readonly maxDepth?: number
-  /** Elements of all arrays and lists of a message together, 2^20 by default. */
+  /** Maximum total elements in all arrays and lists of a message. Default: 2^20. */
   readonly maxElements?: number
   /** Whether padding has to be zero (the default) or may be anything, for peers that leave garbage there. */
   readonly padding?: 'zero' | 'any'
 }
 
-/** Made once, used for one message after the other: {@link start}, reads, {@link finish} or {@link leave}. The message stays the caller's. */
+/**
+ * Reusable decoder. For each message: call {@link start}, read values, then call {@link finish} or {@link leave}. The
+ * caller keeps ownership of the message.
+ */
 export class XdrDecoder extends BlockReader {
   private readonly path: XdrPath
   private readonly maxElements: number
@@ -42,7 +47,7 @@ export class XdrDecoder extends BlockReader {
   /** Views handed out for this message: freed if it turns out to be bad. */
   private views: XdrOpaque[] = []
 
-  /** @param lends - what is decoded stays as it is: longer opaque values are views of it */
+  /** @param lends - the input memory stays unchanged, so longer opaque values are views of it */
   constructor(options: XdrDecoderOptions = {}, lends = false) {
     super()
     this.path = new XdrPath(options.maxDepth ?? XDR_DEFAULT_DEPTH)
@@ -52,9 +57,9 @@ export class XdrDecoder extends BlockReader {
   }
 
   /**
-   * Begins to read a message.
+   * Starts reading a message.
    * @param mp - borrowed until {@link finish}; any chain
-   * @param root - how paths begin, as `args`
+   * @param root - first part of the path in errors, such as `args`
    */
   start(mp: BorrowedMblk, root = ''): void {
     this.path.start(root)
@@ -63,7 +68,7 @@ export class XdrDecoder extends BlockReader {
     this.begins(mp)
   }
 
-  /** How paths begin from here on: the header is read, the arguments come. */
+  /** Sets the first part of the path in errors, for example when the arguments follow the header. */
   set root(root: string) {
     this.path.start(root)
   }
@@ -75,8 +80,8 @@ export class XdrDecoder extends BlockReader {
   }
 
   /**
-   * Ends behind the value, whatever follows it.
-   * @returns how many bytes that is: libtirpc takes arguments and results that are longer than their type
+   * Finishes after the value and ignores trailing bytes, as libtirpc does for arguments and results.
+   * @returns the number of trailing bytes
    */
   leave(): number {
     const { left } = this
@@ -162,12 +167,12 @@ export class XdrDecoder extends BlockReader {
 
   // ---- bytes and text
 
-  /** @returns a copy, counted at the place `edge` */
+  /** @returns a copy, counted under `edge` */
   opaque(name: string, max = XDR_MAX): Uint8Array {
     return this.copyOut(name, this.length(name, max))
   }
 
-  /** @returns a copy, counted at the place `edge` */
+  /** @returns a copy, counted under `edge` */
   opaqueFixed(name: string, size: number): Uint8Array {
     if (size > this.left) this.failBeyond(name, size)
     return this.copyOut(name, size)
@@ -193,7 +198,7 @@ export class XdrDecoder extends BlockReader {
     return text
   }
 
-  /** A string with a character for each byte, which takes any bytes. */
+  /** Reads a string with one character per byte. Accepts any bytes. */
   latin1(name: string, max = XDR_MAX): string {
     const length = this.length(name, max)
     const bytes = this.run(length)
@@ -245,7 +250,7 @@ export class XdrDecoder extends BlockReader {
     return this.fail('xdr-discriminant', name, `${value} is not a discriminant of this union`)
   }
 
-  /** Refuses what was sent, and frees the views made so far. */
+  /** Throws an error for malformed input, and frees the views created so far. */
   fail(fault: XdrFault, name: string, detail: string): never {
     const where = this.path.describe(name)
     this.abort()

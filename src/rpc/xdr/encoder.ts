@@ -1,8 +1,8 @@
 /**
- * Values into XDR (RFC 4506), straight into the blocks of a message.
+ * Encodes values as XDR (RFC 4506), directly into the blocks of a message.
  *
- * Every number goes where it belongs in a block of the arena; large memory of the program is linked in where it
- * lies. Nothing is allocated for a field. The names that the procedures take are for the path of an error.
+ * Numbers are written in place in arena blocks; large program buffers are linked in without copying. Nothing is
+ * allocated per field. The methods' `name` parameters are only for the path in errors.
  */
 import { type Arena, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { BlockWriter } from './block-writer.ts'
@@ -11,24 +11,24 @@ import { type OpaqueSource, XdrOpaque } from './opaque.ts'
 import { XdrPath } from './path.ts'
 import { latin1Fits, utf8Bytes, writeLatin1, writeUtf8 } from './text.ts'
 
-/** The largest length that XDR can say. */
+/** The largest length that XDR can represent. */
 export const XDR_MAX = 0xffff_ffff
-/** Strings above this are encoded into memory of their own, which is linked in. */
+/** Strings longer than this, in bytes, are encoded into a separate buffer that is linked in. */
 const LONG_TEXT_BYTES = 4_096
 export const XDR_DEFAULT_DEPTH = 100
 
-/** A type by which values are written: an `XdrCodec`, of which reading is not asked here. */
+/** The encoding half of an `XdrCodec`. */
 interface Encodes<T> {
   encode(xdr: XdrEncoder, value: T): void
   decode?: unknown
 }
 
 export interface XdrEncoderOptions {
-  /** How deep a value may be nested, 100 by default; a value that contains itself ends there. */
+  /** Maximum nesting depth of a value. Default: 100. Also stops cyclic values. */
   readonly maxDepth?: number
 }
 
-/** Made once for a stack, used for one message after the other: {@link start}, `put…`, {@link finish}. */
+/** Reusable encoder, one per stack. For each message: call {@link start}, `put…`, then {@link finish}. */
 export class XdrEncoder extends BlockWriter {
   private readonly path: XdrPath
   private readonly utf8 = new TextEncoder()
@@ -39,9 +39,9 @@ export class XdrEncoder extends BlockWriter {
   }
 
   /**
-   * Begins a message; one that was not finished is freed.
-   * @param root - how paths begin, as `args`
-   * @param headroom - bytes left free in front, for a record mark and the headers below
+   * Starts a message, freeing any unfinished one.
+   * @param root - first part of the path in errors, such as `args`
+   * @param headroom - bytes left free in front, for a record mark and lower-layer headers
    * @throws XdrError `xdr-no-buffers`
    */
   start(root = '', headroom = HEADROOM_BYTES): void {
@@ -173,7 +173,7 @@ export class XdrEncoder extends BlockWriter {
 
   // ---- values of other types
 
-  /** A value as a whole: where a message, or a part of one, begins. */
+  /** Encodes a top-level value: a whole message, or one part of it. */
   put<T>(value: T, of: Encodes<T>): void {
     if (value === null || value === undefined) this.putNothing(value, of)
     else of.encode(this, value)
@@ -243,7 +243,10 @@ export class XdrEncoder extends BlockWriter {
     else of.encode(this, value)
   }
 
-  /** Null is a value of an optional type, and void has none: what looks for fields in it finds out that it should have some. */
+  /**
+   * Encodes null (valid for an optional type) or undefined (for void). A codec that expects fields fails, which is
+   * reported as a missing value.
+   */
   private putNothing<T>(value: T, of: Encodes<T>): void {
     try {
       of.encode(this, value)
@@ -265,7 +268,7 @@ export class XdrEncoder extends BlockWriter {
     return value.length
   }
 
-  /** Zeroes after a text. @param length - of the text */
+  /** Writes the zero padding after a text. @param length - length of the text */
   private pad(at: number, length: number): void {
     for (let i = -length & 3; i > 0; i--) this.arena.bytes[at++] = 0
   }

@@ -56,8 +56,8 @@ export class XdrError extends StackError {
 const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?.writable === true
 
 /**
- * An error about what a peer sent, without a stack: it would say nothing of the peer, and is most of what an error costs,
- * which is what a flood of bad messages would make us pay.
+ * Creates an error for bad input from a peer, without a stack trace. The trace would say nothing about the peer, and is
+ * most of an error's cost during a flood of bad messages.
  */
 export function peerError(fault: XdrFault, path: string, detail: string): XdrError {
   if (!mayLimitStack) return new XdrError('ERR_PROTOCOL', fault, path, detail)

@@ -5,7 +5,7 @@ import type { XdrDecoder } from './decoder.ts'
 import type { XdrEncoder } from './encoder.ts'
 
 /**
- * @param root - how the path of an error begins
+ * @param root - first part of the path in errors
  * @returns an owned message
  * @throws XdrError if the value is not of the type, or no block is left
  */
@@ -15,7 +15,7 @@ export function encodeMessage<T>(xdr: XdrEncoder, of: XdrCodec<T>, value: T, roo
     xdr.put(value, of)
     return xdr.finish()
   } catch (error) {
-    // A codec or a getter of the program's may throw what it likes.
+    // A user's codec or getter may throw anything.
     xdr.abort()
     throw error
   }

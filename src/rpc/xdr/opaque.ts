@@ -1,4 +1,4 @@
-/** Large opaque data without a copy: the program's memory on the way out, a view of the message on the way in. */
+/** Large opaque data without copying: lent program memory when encoding, a view of the message when decoding. */
 import { StackError } from '../../base/errors.ts'
 import { dupmsg, esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
@@ -19,7 +19,7 @@ export type OpaqueSource = Uint8Array | XdrOpaque
  * `using` does it too). A decoder that fails frees the views it had made.
  */
 export class XdrOpaque {
-  /** Bytes, without padding. */
+  /** Length in bytes, without padding. */
   readonly length: number
   private readonly memory: Uint8Array | null
   private readonly onReleased: ((bytes: Uint8Array) => void) | null
@@ -51,12 +51,12 @@ export class XdrOpaque {
     return new XdrOpaque(length, null, null, mp)
   }
 
-  /** Whether it was freed, or its message taken. */
+  /** Whether the value was freed, or its message was taken. */
   get isFreed(): boolean {
     return this.spent
   }
 
-  /** The program's memory and what to call then; null for a view of a message. For the encoder. */
+  /** For the encoder: the lent memory and its release callback; null for a view of a message. */
   get lent(): {
     readonly bytes: Uint8Array
     readonly onReleased: ((bytes: Uint8Array) => void) | null
@@ -70,14 +70,14 @@ export class XdrOpaque {
     return this.mp
   }
 
-  /** @returns a copy of the bytes, counted at the place `edge` */
+  /** @returns a copy of the bytes, counted under `edge` */
   toBytes(): Uint8Array {
     const bytes = new Uint8Array(this.length)
     this.copyTo(bytes, 0)
     return bytes
   }
 
-  /** Copies all bytes into the caller's memory, counted at the place `edge`. */
+  /** Copies all bytes into the caller's memory. The copy is counted under `edge`. */
   copyTo(into: Uint8Array, offset: number): void {
     this.check()
     if (offset + this.length > into.length) {
@@ -90,7 +90,7 @@ export class XdrOpaque {
     else if (this.mp !== null) readMessage(this.mp, 0, into, offset, this.length, 'edge')
   }
 
-  /** The bytes where they lie, in order, as views that are good until {@link free}. */
+  /** Yields the bytes in order without copying, as views that are valid until {@link free}. */
   *chunks(): Generator<Uint8Array> {
     this.check()
     if (this.memory !== null) yield this.memory
@@ -98,8 +98,8 @@ export class XdrOpaque {
   }
 
   /**
-   * Another view of the same blocks.
-   * @throws StackError `ERR_NO_BUFFERS` if too many are alive
+   * Returns another view of the same blocks.
+   * @throws StackError `ERR_NO_BUFFERS` if too many views exist
    */
   dup(): XdrOpaque {
     this.check()
@@ -123,7 +123,7 @@ export class XdrOpaque {
     return mp
   }
 
-  /** Gives the blocks back. */
+  /** Releases the blocks. */
   free(): void {
     if (this.mp !== null) freemsg(this.mp)
     this.mp = null
@@ -134,7 +134,7 @@ export class XdrOpaque {
     this.free()
   }
 
-  /** As `console.log` shows it. */
+  /** Formats the value for `console.log`. */
   [Symbol.for('nodejs.util.inspect.custom')](): string {
     const what = this.memory === null ? 'a view' : 'lent'
     return `XdrOpaque { ${this.length} bytes, ${this.spent ? 'freed' : what} }`

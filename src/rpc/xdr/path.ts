@@ -1,6 +1,6 @@
 /**
- * Where an encoder or a decoder is within a value: names and indices in preallocated places, so that a value
- * without a fault pays a store for each level and nothing for a field. Its depth is what bounds recursion.
+ * The position of an encoder or decoder within a value. Names and indices go into preallocated arrays, so a valid value
+ * costs one store per level and nothing per field. The depth limit bounds recursion.
  */
 export class XdrPath {
   readonly maxDepth: number
@@ -20,7 +20,7 @@ export class XdrPath {
     this.depth = 0
   }
 
-  /** @returns false if it is too deep */
+  /** @returns false if the depth limit is reached */
   enter(name: string): boolean {
     const depth = this.depth
     if (depth >= this.maxDepth) return false
@@ -39,7 +39,7 @@ export class XdrPath {
     this.depth--
   }
 
-  /** @param field - the name of a field there; empty for the place itself */
+  /** @param field - name of a field at the current position; empty for the position itself */
   describe(field: string): string {
     let text = this.root
     for (let i = 0; i < this.depth; i++) {

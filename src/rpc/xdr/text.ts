@@ -1,4 +1,4 @@
-/** Strings and bytes: UTF-8 checked both ways, and Latin-1 for bytes that are no text. */
+/** Converts between strings and bytes: UTF-8, validated in both directions, and Latin-1 for bytes that are not text. */
 
 /** @returns the length of a string in UTF-8; -1 if half of a surrogate pair stands alone */
 export function utf8Bytes(text: string): number {
@@ -12,13 +12,13 @@ export function utf8Bytes(text: string): number {
     if (unit < 0xd800 || unit > 0xdfff) continue
     const low = text.charCodeAt(i + 1)
     if (unit > 0xdbff || !(low >= 0xdc00 && low <= 0xdfff)) return -1
-    // Two units, four bytes: three were counted for the first, one stands for the second.
+    // A surrogate pair is four bytes: three counted for the first unit, plus the one already counted for the second.
     i++
   }
   return bytes
 }
 
-/** @param length - what {@link utf8Bytes} said */
+/** @param length - the result of {@link utf8Bytes} */
 export function writeUtf8(into: Uint8Array, at: number, text: string, length: number): void {
   if (length === text.length) return writeLatin1(into, at, text)
   for (let i = 0; i < text.length; i++) {
@@ -52,7 +52,7 @@ export function writeLatin1(into: Uint8Array, at: number, text: string): void {
   for (let i = 0; i < text.length; i++) into[at + i] = text.charCodeAt(i)
 }
 
-/** Bytes that one call of `String.fromCharCode` takes. */
+/** Maximum bytes passed to one call of `String.fromCharCode`. */
 const PIECE_BYTES = 4_096
 
 export function readLatin1(bytes: Uint8Array, start: number, end: number): string {

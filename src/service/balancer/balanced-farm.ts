@@ -20,7 +20,7 @@ import {
 import type { NamedInstance, NameWatcher } from './named.ts'
 import type { PacketService } from './packets.ts'
 
-/** `http` and `rpc` are balanced by requests, the others by connections. */
+/** `http` and `rpc` are balanced per request, the others per connection. */
 export type BalancedProtocol = 'tcp' | 'udp' | 'http' | 'rpc'
 export type BalancedMode = 'direct' | 'nat' | 'requests'
 
@@ -31,12 +31,12 @@ export interface FarmConfig {
   readonly mode: BalancedMode
   /** The backends from the configuration; null if they come from naming. */
   readonly backends: readonly BackendConfig[] | null
-  /** The name under which they register. */
+  /** Service name under which the backends register. */
   readonly service: string | null
   readonly check: Check
   readonly checkMs: number
   readonly slowStartMs: number
-  /** With the mode `requests`: how long a backend may take for an answer. */
+  /** In `requests` mode: how long a backend may take to respond, in ms. */
   readonly answerMs: number
   /** How long a body, an upgraded connection or a half-closed connection may be idle; an hour if left out. */
   readonly idleMs?: number
@@ -44,20 +44,20 @@ export interface FarmConfig {
   readonly idempotent: readonly number[]
 }
 
-/** One backend, for people. */
+/** One backend's status, for display. */
 export interface BackendView {
   readonly address: string
   readonly port: number
-  /** `silent`: it was well, and did not answer since. */
+  /** `well` and `ill` mean healthy and unhealthy. `silent`: was healthy, but has stopped responding. */
   readonly state: 'checking' | 'well' | 'silent' | 'ill' | 'leaving'
   readonly weight: number
   /** Share of new connections, from 0 to 1. */
   readonly share: number
-  /** Or requests that it has in hand. */
+  /** Open connections, or pending requests when requests are balanced. */
   readonly connections: number
-  /** Requests that it has answered; null where connections are balanced. */
+  /** Requests that the backend has answered; null when connections are balanced. */
   readonly requests: number | null
-  /** Connections that it did not answer, and that another one got. */
+  /** Connections that the backend did not answer and that went to another one. */
   readonly unanswered: number
   /** It has answered no connection: if it is healthy, its answers are not reaching clients. */
   readonly isMute: boolean
@@ -73,9 +73,9 @@ export interface FarmView {
 }
 
 const LIMITS: HealthLimits = { fall: 2, rise: 2 }
-/** For the answer of a backend that seems to be silent. */
+/** Timeout for probing a backend that seems unresponsive, in ms. */
 const DOUBT_MS = 80
-/** Steps in which a backend that begins gets its share. */
+/** Number of steps in which a starting backend ramps up to its full share. */
 const STARTING_STEPS = 10
 
 export class BalancedFarm {
@@ -98,7 +98,7 @@ export class BalancedFarm {
   private readonly endWatch: () => void
   private isClosed = false
 
-  /** @param names - null if the node has none @throws StackError */
+  /** @param names - null if the node has no naming service @throws StackError */
   constructor(host: SocketHost, packets: PacketService, config: FarmConfig, names: NameWatcher | null) {
     this.host = host
     this.packets = packets
@@ -130,7 +130,7 @@ export class BalancedFarm {
       // When requests are forwarded, the backend may use another address family than the client.
       const same = instance.addresses.find(each => each.includes(':') === isV6)
       const own = same ?? (mode === 'requests' ? instance.addresses[0] : undefined)
-      // Without translation a backend has to have the very port.
+      // In direct mode ports are not translated, so a backend must listen on the farm's own port.
       if (own === undefined || instance.protocol !== (protocol === 'udp' ? 'udp' : 'tcp')) return []
       if (mode === 'direct' && !ports.includes(instance.port)) return []
       const { health, priority, weight } = instance
@@ -223,8 +223,8 @@ export class BalancedFarm {
   }
 
   /**
-   * Traffic knows sooner than the next check that a backend is gone. One that does not answer at once gets nothing new until the next check;
-   * what it has stays there, since it may only be slow.
+   * Probes a backend that traffic suggests is down, ahead of the next check. If it does not answer promptly, it gets no
+   * new traffic until that check. Its existing traffic stays, since it may only be slow.
    */
   private async suspect(address: string, port: number): Promise<void> {
     const { check, ports, protocol } = this.config
@@ -269,7 +269,7 @@ export class BalancedFarm {
 
   // ---- by hand
 
-  /** @param isLeaving - false takes it back @throws StackError `ERR_NOT_FOUND` */
+  /** @param isLeaving - false cancels the drain @throws StackError `ERR_NOT_FOUND` */
   drain(address: string, port: number | null, isLeaving: boolean): void {
     const meant = this.matching(address, port)
     for (const backend of meant)
@@ -280,7 +280,10 @@ export class BalancedFarm {
     )
   }
 
-  /** @throws StackError `ERR_ALREADY`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NOT_SUPPORTED` if naming knows the backends */
+  /**
+   * @throws StackError `ERR_ALREADY`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` if the backends come
+   * from the naming service
+   */
   add(backend: BackendConfig): void {
     this.refuseNamed()
     const { address } = this.config
@@ -300,7 +303,7 @@ export class BalancedFarm {
     this.setBackends([...this.backends, backend])
   }
 
-  /** Its connections end. @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
+  /** Removes a backend and ends its connections. @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
   remove(address: string, port: number | null): void {
     this.refuseNamed()
     const meant = this.matching(address, port)
@@ -319,7 +322,7 @@ export class BalancedFarm {
     )
   }
 
-  /** Without a port a backend has the one that clients ask for; 0 if they may ask for several. */
+  /** Returns a backend's port, which defaults to the farm's; 0 if the farm has several ports. */
   private portOf({ port }: BackendConfig): number {
     const { ports } = this.config
     return port || (ports.length === 1 ? ports[0]! : 0)

@@ -47,7 +47,9 @@ export function examine(
   }
 }
 
-/** Its host lives, and resets by itself what it does not know. */
+/**
+ * Whether the connection was refused. The backend's host is then up, and itself resets connections it does not know.
+ */
 const isRefusal = (error: unknown): boolean =>
   ['ERR_CONN_REFUSED', 'ERR_CONN_RESET'].includes((error as StackError).code)
 
@@ -69,7 +71,7 @@ async function answersCall(
   }
 }
 
-/** @param path - of a page that has to be there; null if a connection is enough */
+/** @param path - path of a page that must exist; null if connecting is enough */
 function answers(
   { runtime }: SocketHost,
   place: CheckedPlace,

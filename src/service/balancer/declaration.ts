@@ -1,4 +1,4 @@
-/** Declares the service `balancer`: a node as the front of several servers. */
+/** Declares the service `balancer`: a node as a load balancer in front of several servers. */
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
@@ -29,7 +29,7 @@ const IDEMPOTENT_MAX = 256
 
 const port = wholeNumber(1, 65_535)
 
-/** An address as the stack writes it, so that it has one name however people do; null if it is none that a server can have. */
+/** Returns an address in canonical form, so that all its spellings compare equal; null if a server cannot have it. */
 function readHost(text: string): string | null {
   const found = parseAddress(text)
   return found === null || isMulticast(found) || isUnspecified(found) ? null : formatAddress(found)
@@ -43,7 +43,7 @@ const host = (description: string) =>
     v.transform(text => readHost(text)!),
   )
 
-/** `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; null if it is neither. */
+/** Parses `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; returns null for anything else. */
 export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
   const alone = readHost(text)
   if (alone !== null) return { address: alone, port: 0 }

@@ -2,28 +2,28 @@
 import type { CheckResult } from './checks.ts'
 import type { PacketMember } from './packets.ts'
 
-/** `checking` until the first answer; `leaving` finishes what it has. */
+/** A backend's health: `checking` until the first check result, then `well` (healthy) or `ill` (unhealthy). */
 export type Condition = 'checking' | 'well' | 'ill'
 
 export interface BackendConfig {
   readonly address: string
-  /** 0 for the port that the client asked for. */
+  /** Backend port; 0 for the port that the client asked for. */
   readonly port: number
   /** 0 for a spare, which serves when no other backend is healthy. */
   readonly weight: number
   /** Backends with a lower number serve as long as one of them is healthy. */
   readonly priority: number
-  /** Finishes what it has, and gets nothing new. */
+  /** Whether the backend is draining: it finishes its current work and gets no new work. */
   readonly isLeaving: boolean
 }
 
 export interface Backend extends BackendConfig {
   readonly condition: Condition
-  /** Since when it gets more and more; -1 if it has all that is its own. */
+  /** When the backend's slow start began; -1 if it has its full share. */
   readonly startedAt: number
   /** Time at which it recovered from being unhealthy; -Infinity if it did not. */
   readonly backSince: number
-  /** Checks in a row that went against {@link condition}. */
+  /** Number of consecutive checks that contradicted {@link condition}. */
   readonly against: number
   /** It is healthy according to the checks, but has failed to answer since. */
   readonly isDoubted: boolean
@@ -47,7 +47,7 @@ export const sameBackend = (
   b: Pick<BackendConfig, 'address' | 'port'>,
 ): boolean => a.address === b.address && a.port === b.port
 
-/** Takes over a changed list; what is known of those that stay is kept. */
+/** Applies a changed backend list, keeping the state of the backends that remain. */
 export function withConfigs(
   backends: readonly Backend[],
   configs: readonly BackendConfig[],

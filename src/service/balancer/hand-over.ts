@@ -14,30 +14,33 @@ import type { PacketBalancer } from './packets.ts'
 
 /** Format number of pages: their first four bytes. */
 const FORMAT = 2
-/** Between two looks for connections that others have to know. */
+/** Interval between checks for connections to share with other balancers, in ms. */
 const SHARE_MS = 100
-/** Pages that are written in one go: packets wait for so long. */
+/** Maximum pages written in one batch. Packets wait while a batch is written. */
 const PAGES_AT_ONCE = 8
-/** Then it is their turn. */
+/** Pause between batches, in ms, so that packets are processed. */
 const BATCH_PAUSE_MS = 5
-/** The same of connections that the next balancer could place: clients are served without that. */
+/**
+ * Batch size for pages of connections that the next balancer could route by itself. Clients are served even without
+ * these.
+ */
 const PLACED_PAGES_AT_ONCE = 2
-/** Between two attempts to get in line. */
+/** Delay between attempts to queue for the lease, in ms. */
 const RETRY_MS = 500
 
 export interface HandOverOptions {
-  /** All fall to the same balancer. */
+  /** The virtual addresses. One balancer holds all of them. */
   readonly addresses: readonly string[]
-  /** Answers for an address from now on. */
+  /** Takes over a virtual address. */
   readonly hold: (address: string) => void
   readonly release: (address: string) => void
-  /** Without a sign of life for so long, another one takes over. */
+  /** Lease duration in ms. Another balancer takes over if the lease is not renewed within it. */
   readonly ttlMs: number
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
 }
 
 export class HandOver {
-  /** Whether this balancer answers for the addresses. */
+  /** Whether this balancer holds the virtual addresses. */
   holds = false
   private readonly packets: PacketBalancer
   private readonly store: StoreClient
@@ -74,7 +77,7 @@ export class HandOver {
         try {
           await this.serve(lease)
         } finally {
-          // One that is kept by mistake would never end: it is renewed.
+          // Always release the lease: it is renewed automatically, so a leaked one would never expire.
           await lease.release().catch(() => {})
         }
       } catch (error) {
@@ -166,14 +169,14 @@ export class HandOver {
     }
   }
 
-  /** Gives the addresses up, so that the next one serves at once. */
+  /** Releases the addresses, so that the next balancer can take over immediately. */
   async close(): Promise<void> {
     this.closing.abort()
     await this.ended
   }
 }
 
-/** Pages of connections, as the store has them. */
+/** Writes pages of connections to the store. */
 class Pages {
   /** Pages that may have to be rewritten. */
   readonly changed = new Set<number>()
@@ -195,7 +198,7 @@ class Pages {
     this.flowsOf = flowsOf
   }
 
-  /** Writes some that have changed; those without connections cost nothing. @param most - how many */
+  /** Writes some of the changed pages. Pages without connections cost nothing. @param most - maximum number of pages */
   async write(most: number): Promise<void> {
     const writing: Promise<unknown>[] = []
     const done: number[] = []

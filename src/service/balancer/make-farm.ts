@@ -1,4 +1,4 @@
-/** A farm from what a program says of it; the rest is as in node files. */
+/** Builds a farm's configuration from a program's options, with the same defaults as node files. */
 import type { FarmConfig } from './balanced-farm.ts'
 import type { BackendConfig } from './farm.ts'
 

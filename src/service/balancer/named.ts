@@ -5,14 +5,14 @@ export interface NamedInstance {
   readonly addresses: readonly string[]
   readonly port: number
   readonly protocol: 'tcp' | 'udp'
-  /** 0 for a spare one. */
+  /** Relative weight; 0 for a spare instance. */
   readonly weight: number
-  /** 0 comes first. */
+  /** Priority; 0 is the highest. */
   readonly priority: number
   readonly health: 'well' | 'ill' | 'leaving'
 }
 
 export interface NameWatcher {
-  /** Tells now, and after each change. @returns what ends it */
+  /** Reports a service's instances now and after each change. @returns a function that stops watching */
   watch(service: string, onChange: (instances: readonly NamedInstance[]) => void): () => void
 }

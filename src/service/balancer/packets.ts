@@ -1,14 +1,14 @@
 /** The interface that this folder needs from the packet side of a stack; `inet/balancer/balancer.ts` implements it. */
 import type { SharedFlow } from './farm-types.ts'
 
-/** A backend, as packets have to know it. */
+/** A backend, as the packet side sees it. */
 export interface PacketMember {
   readonly address: string
-  /** 0 for the port that the client asked for. */
+  /** Backend port; 0 for the port that the client asked for. */
   readonly port: number
-  /** 0 for no new connection, whatever its share. */
+  /** Relative weight. With 0 the backend gets no new connections, whatever its share. */
   readonly weight: number
-  /** How much of what its weight gives it, from 0 to 1. */
+  /** Fraction of its weight that the backend currently gets, from 0 to 1. */
   readonly share: number
   /** Whether its connections are lost. */
   readonly isDead: boolean
@@ -25,7 +25,7 @@ export interface PacketMemberView {
   readonly share: number
   readonly connections: number
   readonly unanswered: number
-  /** Connections went there, and it has answered none. */
+  /** Whether the backend was sent connections and has answered none. */
   readonly isMute?: boolean
   /** Number of requests it has answered, where requests are balanced. */
   readonly requests?: number
@@ -47,25 +47,25 @@ export interface PacketServiceOptions {
   readonly ports: readonly number[]
   readonly protocol: 'tcp' | 'udp'
   readonly translates: boolean
-  /** Connections that are not closed are kept at least so long without a packet. */
+  /** Minimum time that an open connection is kept without traffic, in ms. */
   readonly idleMs?: number
 }
 
 export interface PacketBalancer {
   readonly counters: Readonly<Record<string, number>>
   add(options: PacketServiceOptions): PacketService
-  /** Answers for a virtual address from now on. */
+  /** Takes over a virtual address. */
   hold(address: string): void
   release(address: string): void
-  /** To be called now and then. */
+  /** Does periodic housekeeping; call it regularly. */
   tend(): void
-  /** Pages of its connections that changed since it was last asked. */
+  /** Returns the pages of connections that changed since the last call. */
   takeChangedPages(): number[]
   /** The flows of a page that another balancer with the same farm could not place. */
   sharedFlows(page: number): readonly SharedFlow[]
-  /** Open ones of a page that it could place, but does not know of. */
+  /** Returns a page's open flows that another balancer could route by itself, but does not know about. */
   placedFlows(page: number): readonly SharedFlow[]
-  /** Another balancer has the connections now. */
+  /** Drops all flows, after another balancer has taken them over. */
   forgetFlows(): void
   adoptFlows(flows: readonly SharedFlow[]): number
 }

@@ -1,4 +1,4 @@
-/** All farms that a node balances, and whether it is this node's turn. */
+/** All farms that a node balances, and whether this node is the active balancer. */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -16,7 +16,7 @@ import { rpcFront } from './requests/rpc-front.ts'
 
 export interface BalancerConfig {
   readonly farms: readonly FarmConfig[]
-  /** Where the lease is by which several balancers take turns; null if there is only this one. */
+  /** The store with the lease that selects the active balancer; null if this is the only balancer. */
   readonly store: {
     readonly addresses: readonly string[]
     readonly port: number
@@ -25,7 +25,7 @@ export interface BalancerConfig {
 }
 
 export interface BalancerStatus {
-  /** Whether this node answers for the virtual addresses now. */
+  /** Whether this node currently holds the virtual addresses. */
   readonly serves: boolean
   readonly farms: readonly FarmView[]
   readonly counters: Readonly<Record<string, number>>
@@ -98,7 +98,7 @@ export class BalancerService {
     return front.places
   }
 
-  /** Answers for a virtual address from now on. @throws StackError */
+  /** Takes over a virtual address. @throws StackError */
   private hold(address: string): void {
     this.packets.hold(address)
     for (const each of this.fronts) if (each.address === address) each.front.listen()
@@ -124,7 +124,7 @@ export class BalancerService {
   }
 
   /**
-   * @param address - virtual, with or without a port; may be left out if there is one farm
+   * @param address - the farm's virtual address, with or without a port; optional if there is only one farm
    * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT`
    */
   farm(address: string | null, port: number | null): BalancedFarm {
@@ -140,7 +140,7 @@ export class BalancerService {
     return found[0]!
   }
 
-  /** Lets go of the addresses first, so that another balancer has them at once. */
+  /** Releases the addresses first, so that another balancer can take over immediately. */
   async close(): Promise<void> {
     await this.turn?.close()
     for (const farm of this.farms) farm.close()

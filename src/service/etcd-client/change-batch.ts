@@ -1,4 +1,4 @@
-/** Events of a watch as answers to a question about changes: revision by revision, and not too much at a time. */
+/** Turns watch events into replies to a query for changes: grouped by revision, and bounded in size. */
 import type { ChangeOfKey, ChangesOfRevision, ChangesTold } from '../../store/protocol/store-types.ts'
 import { weightOf } from '../../store/protocol/weight.ts'
 import type { EventMessage } from '../etcd/messages/kv.ts'
@@ -12,7 +12,7 @@ export class ChangeBatch {
   private readonly since: bigint
   private readonly skip: number
   private bytes = 0
-  /** The rest of the last revision may follow. */
+  /** Whether the last revision may be incomplete. */
   private isCut = false
 
   /** @param skip - number of changes of the revision `since` that were already reported */
@@ -21,7 +21,7 @@ export class ChangeBatch {
     this.skip = skip
   }
 
-  /** @param isPart - as etcd says: the same answer goes on */
+  /** @param isPart - etcd's flag that the response continues in another fragment */
   add(events: readonly EventMessage[], isPart: boolean): void {
     for (const { kv, prevKv } of events) {
       const now = keyValueOf(given(kv))
@@ -43,7 +43,7 @@ export class ChangeBatch {
     return !this.isEmpty && (!this.isCut || (this.bytes >= ANSWER_BYTES && this.revisions.length > 1))
   }
 
-  /** If there is enough. */
+  /** Builds the reply. Call only if `isEnough`. */
   answer(): ChangesTold {
     const whole = this.isCut ? this.revisions.slice(0, -1) : this.revisions
     const revisions: ChangesOfRevision[] = []

@@ -1,4 +1,4 @@
-/** Answers questions about changes: at once if there are some, else as soon as there are. */
+/** Answers queries for changes: immediately if there are any, otherwise as soon as one occurs. */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -15,13 +15,16 @@ import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey, rangeOf } from './reserved.ts'
 import type { EtcdSession } from './session.ts'
 
-/** Longest time that a question waits. */
+/** Maximum time that a query waits, in ms. */
 const WAIT_MS_MAX = 60_000
-/** Questions that wait at the same time: each is a call of etcd's. */
+/** Maximum concurrent waiting queries. Each holds one etcd call open. */
 const WAITING_MAX = 10_000
-/** Until a member is asked again. */
+/** Delay before retrying a member, in ms. */
 const RETRY_MS = 50
-/** A watch that is behind is brought up to date in the same round as the first landmark, and before the second one. */
+/**
+ * Number of landmark watches to wait for. A lagging watch catches up in the same round as the first landmark, and so
+ * before the second.
+ */
 const LANDMARKS = 2
 
 export class EtcdChanges {
@@ -29,7 +32,7 @@ export class EtcdChanges {
   private readonly session: EtcdSession
   private waiting = 0
 
-  /** @param session - has a key whose past is known */
+  /** @param session - provides a key whose history is known */
   constructor(link: EtcdLink, session: EtcdSession) {
     this.link = link
     this.session = session
@@ -54,7 +57,7 @@ export class EtcdChanges {
     return found
   }
 
-  /** Before this revision all is forgotten; 0 if nothing is. */
+  /** Returns the revision before which history is compacted; 0 if none is. */
   async compacted(): Promise<bigint> {
     const key = holderKey(await this.session.lease())
     const asked = { key, rangeEnd: '', since: 1n, skip: 0 }
@@ -75,7 +78,7 @@ export class EtcdChanges {
         if (error instanceof GrpcError && !isForLater(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error
         await delay(this.link.host.runtime, RETRY_MS)
-        // Throws if the whole cluster stays away.
+        // Throws if the whole cluster stays unreachable.
         await this.link.revision()
       }
   }
@@ -105,7 +108,7 @@ export class EtcdChanges {
     }
   }
 
-  /** That nothing has changed. */
+  /** Confirms that nothing has changed up to the current revision. */
   private async upToNow(client: GrpcClient, question: ChangesQuery, since: bigint): Promise<ChangesTold> {
     const lease = await this.session.lease()
     const request = make(rangeRequest, { key: holderKey(lease) })

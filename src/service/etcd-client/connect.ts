@@ -1,4 +1,4 @@
-/** A store that is kept in a cluster of etcd: the same client as for a store of our own. */
+/** Uses an etcd cluster as a store, through the same client as Putnext's own store. */
 import { delay } from '../../base/delay.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
@@ -27,7 +27,7 @@ import { EtcdSession } from './session.ts'
 import { Transactions } from './transactions.ts'
 
 export interface EtcdConnectOptions {
-  /** Longest time that a change is tried; 30 seconds by default. */
+  /** Maximum time to keep retrying a change, in ms. Default: 30 seconds. */
   readonly timeoutMs?: number
 }
 
@@ -36,9 +36,9 @@ const TIMEOUT_MS = 30_000
 const PAUSE_BITS_MAX = 8
 
 /**
- * Connects to a cluster of etcd, version 3.4 or later, without TLS and authentication.
- * @param url - where members of it answer clients: `etcd://10.0.0.5:2379,10.0.0.6:2379`
- * @throws StackError `ERR_BAD_ARGUMENT`; RpcError none of them answers in time
+ * Connects to an etcd cluster, version 3.4 or later, without TLS or authentication.
+ * @param url - the members' client endpoints: `etcd://10.0.0.5:2379,10.0.0.6:2379`
+ * @throws StackError `ERR_BAD_ARGUMENT`; RpcError if no member answers in time
  */
 export async function connectEtcd(
   host: SocketHost,
@@ -90,7 +90,7 @@ export class EtcdApi implements StoreApi {
     return typeof grant === 'string' ? { isGranted: false, refusal: grant } : { isGranted: true, grant }
   }
 
-  /** etcd says that something is compacted, but not up to where. */
+  /** Adds the compacted revision to a compaction refusal, since etcd's error does not include it. */
   private async refusalOr<T>(act: () => Promise<T>): Promise<T | string> {
     const outcome = await refusalOr(act)
     return outcome === COMPACTED ? `${COMPACTED} ${await this.watches.compacted()}` : outcome
@@ -104,7 +104,7 @@ export class EtcdApi implements StoreApi {
     return (await refusalOr(() => this.leases.release(holder))) ?? ''
   }
 
-  /** Ends a lease whose holder has not finished. */
+  /** Revokes a lease whose holder has not finished. */
   async revoke(lease: bigint): Promise<string> {
     return (await refusalOr(() => this.leases.revoke(lease))) ?? ''
   }
@@ -152,7 +152,7 @@ export class EtcdApi implements StoreApi {
     this.link.close()
   }
 
-  /** Leaves at once; its session ends by itself. */
+  /** Disconnects immediately and lets the session expire. */
   abandon(): void {
     this.link.close()
     this.session.abandon()

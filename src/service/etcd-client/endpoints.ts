@@ -1,4 +1,4 @@
-/** Where the members of a cluster of etcd answer clients. */
+/** The client endpoints of an etcd cluster's members. */
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 

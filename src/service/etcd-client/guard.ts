@@ -27,7 +27,7 @@ import { txnRequestOf } from './requests.ts'
 import { doneKey, holderKey, settledEnd, settledKey } from './reserved.ts'
 import { given } from './results.ts'
 
-/** Marks of changes whose answers have arrived are removed with every so many. */
+/** The marker keys of answered changes are deleted once every this many changes. */
 const SWEPT_EVERY = 64
 const VALUE = 3
 const CREATE = 1
@@ -49,12 +49,12 @@ const removeAll = (key: string, rangeEnd: string): RequestOp =>
   make(requestOp, { requestDeleteRange: make(deleteRangeRequest, { key, rangeEnd }) })
 const read = (key: string): RequestOp => make(requestOp, { requestRange: make(rangeRequest, { key }) })
 
-/** No such key is there, or none in the range. */
+/** Builds a comparison that holds if the key, or every key in the range, is absent. */
 const isAbsent = (key: string, rangeEnd = ''): Compare => make(compare, { target: CREATE, key, rangeEnd })
 
 /**
- * @param request - null for what changes nothing
- * @param isUnsure - it was sent before: a copy that comes late must find a mark, whatever this one does
+ * @param request - null for a read-only transaction
+ * @param isUnsure - the change was sent before, so a late copy must find a marker whatever this attempt does
  */
 export function guarded({ txn, holder }: Change, request: Request | null, isUnsure: boolean): TxnRequest {
   const inner = txnRequestOf(txn)

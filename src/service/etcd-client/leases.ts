@@ -1,4 +1,7 @@
-/** Leases as etcd has them: in whole seconds, and without a cookie. A key that ends with the lease has that, so a change can be bound to it. */
+/**
+ * Leases on etcd, which last whole seconds and have no cookie. The cookie is kept in a key attached to the lease, so
+ * that a change can be made conditional on it.
+ */
 import type { Random } from '../../base/prng.ts'
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
@@ -27,7 +30,7 @@ import type { Transactions } from './transactions.ts'
 
 const SECOND_MS = 1_000
 const TTL_MS_MAX = 9_000_000_000_000
-/** Leases that are asked about at the same time. */
+/** Maximum number of leases queried concurrently. */
 const ASKED_TOGETHER = 32
 
 export class EtcdLeases {
@@ -53,7 +56,7 @@ export class EtcdLeases {
     return { lease, ttlMs: Number(ttl) * SECOND_MS, cookie, savepoint }
   }
 
-  /** @returns milliseconds that are left; 0 if it has ended */
+  /** @returns the remaining time in ms; 0 if the lease has expired */
   async renew(holder: Holder): Promise<number> {
     if (!(await this.transactions.holds(holder))) return 0
     const { ttl } = await this.link.call(

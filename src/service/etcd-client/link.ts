@@ -17,10 +17,13 @@ import type { EtcdEndpoint } from './endpoints.ts'
 import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey } from './reserved.ts'
 
-/** The first attempt may take so long, and each one after it twice as long as the one before: a slow cluster is no dead one. */
+/**
+ * Timeout of the first attempt, in ms. It doubles with each attempt, so that a slow cluster is not mistaken for a dead
+ * one.
+ */
 const PATIENCE_MS = 3_000
 const CONNECT_MS = 1_000
-/** Between two attempts. */
+/** Delay between attempts, in ms. */
 const RETRY_MS = 50
 /**
  * Interval in ms at which, while a caller waits for changes, the member is asked whether it is still part of the
@@ -45,14 +48,14 @@ export class EtcdLink {
   private isLooking = false
   isClosed = false
 
-  /** @param timeout - longest time that something is tried */
+  /** @param timeout - maximum time to keep retrying a call */
   constructor(host: SocketHost, endpoints: readonly EtcdEndpoint[], timeout: Duration) {
     this.host = host
     this.endpoints = endpoints
     this.timeout = timeout
   }
 
-  /** Calls until there is an answer. @throws StackError why nothing was done; RpcError `unknown` */
+  /** Retries a call until it is answered. @throws StackError if it was refused and had no effect; RpcError `unknown` */
   async call<Q, A extends object>(method: GrpcMethod<Q, A>, request: Partial<Q>): Promise<A> {
     const reply = await this.ask(method, () => request)
     if (reply.isDone) return reply.answer
@@ -150,7 +153,9 @@ export class EtcdLink {
     return { call, end }
   }
 
-  /** A member that is cut off from the others would let its watches wait for ever. */
+  /**
+   * Checks the member while watches are open: one that is cut off from its cluster would leave them waiting forever.
+   */
   private async look(): Promise<void> {
     if (this.isLooking) return
     this.isLooking = true
@@ -161,7 +166,7 @@ export class EtcdLink {
     this.isLooking = false
   }
 
-  /** Which cluster it is, and its revision as of now. */
+  /** Returns the cluster's ID and current revision. */
   async header(): Promise<ResponseHeader> {
     return (await this.call(kvMethods.range, NOTHING_THERE)).header ?? responseHeader.none
   }
@@ -170,7 +175,7 @@ export class EtcdLink {
     return (await this.header()).revision
   }
 
-  /** A connection to a member. @throws StackError none of them can be reached */
+  /** Returns a connection to a member. @throws StackError if no member is reachable */
   client(): Promise<GrpcClient> {
     if (this.isClosed) throw new StackError('ERR_CONN_ABORTED', 'the connection to etcd was closed')
     this.current ??= this.connect()
@@ -229,5 +234,5 @@ export class EtcdLink {
   }
 }
 
-/** A read of a key that never is: its answer has the revision. */
+/** A read of a key that never exists, used to get the revision from the response. */
 const NOTHING_THERE = make(rangeRequest, { key: holderKey(0n), keysOnly: true })

@@ -29,7 +29,7 @@ export function lostAnswerReads({ txn, revision, succeeded }: DoneBefore): reado
         return rangeAt({ key, end, revision: before, countOnly: !previous })
       }
       case OperationKind.RANGE:
-        // Between two changes it saw what no revision has.
+        // A read between two writes of the transaction saw a state that no revision has.
         refuseIf(operation.range.revision === 0n && first < i && i < last, 'answer-lost')
         return rangeAt({ revision: i < first ? before : revision, ...withoutPresent(operation.range) })
       default:

@@ -1,6 +1,7 @@
 /**
- * One question about changes, as a stream of watches. That nothing has changed up to a revision, etcd says unasked and rarely; and an answer to "how far are
- * you?" may overtake events. So a second watch, of a key whose past is known, is asked for at the end: what it says was put behind all events of the first.
+ * One query for changes, run as a watch stream. etcd rarely reports by itself that nothing changed up to a revision,
+ * and its reply to a progress request may overtake events. So a second watch, on a key with known history, is created
+ * at the end: its events are queued after all events of the first.
  */
 import type { ChangesTold } from '../../store/protocol/store-types.ts'
 import type { KeyValueMessage } from '../etcd/messages/kv.ts'
@@ -28,7 +29,7 @@ export interface ChangesRange extends EtcdRange {
   readonly skip: number
 }
 
-/** Changes, or since when they are known. */
+/** The changes, or the revision before which they were compacted. */
 export type ChangesFound = ChangesTold | { readonly compacted: bigint }
 
 export class ChangesQuery {
@@ -37,7 +38,7 @@ export class ChangesQuery {
   private readonly finish: () => void
   private passed: (() => void) | null = null
   private lastId = MAIN
-  /** Resolves with changes, or that they are compacted. */
+  /** Resolves with the changes, or with the compacted revision. */
   readonly found: Promise<ChangesFound>
   private resolve!: (found: ChangesFound) => void
   private reject!: (error: Error) => void

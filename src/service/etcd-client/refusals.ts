@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { GrpcError, GrpcStatus } from '../grpc/status.ts'
 
-/** By the text of the error, without its beginning: the status alone says too little. */
+/** Refusals by error text, without its prefix. The status code alone is not specific enough. */
 const REASONS: Readonly<Record<string, RefusalReason>> = {
   'key is not provided': 'key-empty',
   'key not found': 'key-missing',
@@ -24,7 +24,7 @@ const NO_ACCESS: readonly GrpcStatus[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'
 /** Error text of an overloaded etcd. Only the text distinguishes it from a response that is too long for us. */
 const TOO_BUSY = 'etcdserver: too many requests'
 
-/** Another attempt may do better, with this member or another one. */
+/** Statuses after which a retry may succeed, on this member or another. */
 const LATER: readonly GrpcStatus[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED', 'ABORTED', 'UNKNOWN']
 
 export const isForLater = ({ status, message }: GrpcError): boolean =>

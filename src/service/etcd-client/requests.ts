@@ -1,4 +1,4 @@
-/** Our transactions as etcd takes them. Most names of its interface are ours, too. */
+/** Converts our transactions to etcd requests. Most names are the same in both APIs. */
 import { unreachable } from '../../base/assert.ts'
 import { refuseIf } from '../../store/protocol/refusal.ts'
 import {
@@ -23,10 +23,10 @@ import {
 import { make } from '../protobuf/fields.ts'
 import { rangeOf } from './reserved.ts'
 
-/** Keys of one answer whose reader wants it in pieces: etcd counts keys, not bytes. */
+/** Keys per page of a paginated read. etcd limits by keys, not bytes. */
 export const PAGE_KEYS = 1_000n
 
-/** @throws StoreRefusal etcd cannot do it */
+/** @throws StoreRefusal if etcd does not support the transaction */
 export function txnRequestOf({ compares, success, failure }: Txn): TxnRequest {
   return {
     compare: compares.map(compareOf),
@@ -35,7 +35,7 @@ export function txnRequestOf({ compares, success, failure }: Txn): TxnRequest {
   }
 }
 
-/** @param given - compares with the past are made into others before, see `unchanged.ts` */
+/** Converts a comparison. Comparisons with past revisions must have been rewritten first; see `unchanged.ts`. */
 function compareOf({ key, end, target, result, number, value }: Compare): EtcdCompare {
   refuseIf(target === CompareTarget.COMPARE_CHANGED, 'etcd-compare')
   const place = { ...rangeOf(key, end), result, target: target as number }

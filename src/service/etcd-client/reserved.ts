@@ -4,7 +4,7 @@
  */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 
-/** Text in UTF-8 never has this byte. */
+/** Prefix of the reserved keys. The byte 0xff never occurs in UTF-8. */
 const RESERVED = '\xff\xff'
 const OURS = `${RESERVED}putnext/`
 const ID_DIGITS = 16
@@ -15,15 +15,15 @@ const EVERYTHING_BEHIND = '\0'
 const idText = (id: bigint): string => BigInt.asUintN(64, id).toString(16).padStart(ID_DIGITS, '0')
 const numberText = (number: number): string => number.toString(16).padStart(NUMBER_DIGITS, '0')
 
-/** Has the cookie of a lease's holder. */
+/** Key that holds the cookie of a lease's holder. */
 export const holderKey = (lease: bigint): string => `${OURS}lease/${idText(lease)}`
-/** Is there if a change of a session was done. */
+/** Key that exists if a session's change was applied. */
 export const doneKey = (session: bigint, number: number): string =>
   `${OURS}done/${idText(session)}/${numberText(number)}`
-/** Is there if the client of a session waits for no change below a number. */
+/** Key that exists if a session's client no longer waits for any change below `number`. */
 export const settledKey = (session: bigint, number: number): string =>
   `${OURS}settled/${idText(session)}/${numberText(number)}`
-/** Behind all settled keys of a session. */
+/** End of the range of a session's settled keys. */
 export const settledEnd = (session: bigint): string => `${OURS}settled/${idText(session)}0`
 
 export interface EtcdRange {
@@ -31,7 +31,7 @@ export interface EtcdRange {
   readonly rangeEnd: string
 }
 
-/** A range as etcd has it, without what is ours. @throws StoreRefusal `key-empty`, `etcd-key` */
+/** Converts a range for etcd, excluding the reserved keys. @throws StoreRefusal `key-empty`, `etcd-key` */
 export function rangeOf(key: string, end: string): EtcdRange {
   refuseIf(key === '' && end === '', 'key-empty')
   refuseIf(key >= RESERVED, 'etcd-key')

@@ -16,7 +16,7 @@ import { weightOf } from '../../store/protocol/weight.ts'
 import type { KeyValueMessage, RangeResponse, ResponseOp, TxnResponse } from '../etcd/messages/kv.ts'
 import { isPaged } from './requests.ts'
 
-/** @param txn - that was asked for; what the answer has behind its operations is not its */
+/** @param txn - the original transaction; responses beyond its operations are ignored */
 export function txnResultOf({ success, failure }: Txn, { succeeded, responses }: TxnResponse): TxnResult {
   const asked = succeeded ? success : failure
   return { succeeded, results: asked.map((operation, i) => resultOf(operation, responses[i])) }

@@ -1,4 +1,7 @@
-/** Numbers the changes of this program, under a lease that lasts as long as it runs: with that, etcd forgets them. */
+/**
+ * Numbers this program's changes, under a lease that lasts while the program runs. When the lease ends, etcd forgets
+ * them.
+ */
 
 import type { StoreClient } from '../../store/client/client.ts'
 import { KeptLease } from '../../store/lease/lease.ts'
@@ -11,13 +14,13 @@ export class EtcdSession {
   private readonly client: () => StoreClient
   private readonly runtime: Runtime
   private kept: Promise<KeptLease> | null = null
-  /** The lease of the last one. */
+  /** The lease of the latest session. */
   private lasts = 0n
   private next = 1
-  /** Numbers that are not answered yet, in order. */
+  /** Numbers of the changes not yet answered, in order. */
   private readonly open = new Set<number>()
 
-  /** @param client - whose the lease is */
+  /** @param client - the client that owns the lease */
   constructor(client: () => StoreClient, runtime: Runtime) {
     this.client = client
     this.runtime = runtime
@@ -55,12 +58,12 @@ export class EtcdSession {
     }
   }
 
-  /** The next change begins another one. */
+  /** Marks the session as lost. The next change starts a new one. */
   lost(lease: bigint): void {
     if (this.lasts === lease) this.kept = null
   }
 
-  /** Renews it no more. */
+  /** Stops renewing the lease. */
   abandon(): void {
     void this.kept?.then(kept => kept.release()).catch(() => {})
   }

@@ -45,7 +45,7 @@ const MEMBERS = 'etcd-members' satisfies RefusalReason
 const AWAY = 'etcd-away' satisfies RefusalReason
 
 export interface EtcdStoreOptions {
-  /** As for `connectEtcd`. */
+  /** The cluster's URL, as for `connectEtcd`. */
   readonly url: string
   readonly port?: number
 }
@@ -61,7 +61,7 @@ export class EtcdStoreServer {
     this.server = new RpcServer(host, { onError })
   }
 
-  /** Starts before etcd does, too. @throws StackError `ERR_BAD_ARGUMENT`, `ERR_ADDR_IN_USE` */
+  /** Starts the server, even if etcd is not up yet. @throws StackError `ERR_BAD_ARGUMENT`, `ERR_ADDR_IN_USE` */
   static async start(
     host: SocketHost,
     { url, port = STORE_PORT }: EtcdStoreOptions,
@@ -86,7 +86,7 @@ export class EtcdStoreServer {
     this.api.abandon()
   }
 
-  /** Ends as the death of its process does. */
+  /** Stops as if the process had died. */
   abandon(): void {
     void this.server.close()
     this.api.abandon()
@@ -167,7 +167,7 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   jump = (): RefusalReason => 'etcd-jump'
-  // Members of a store ask each other this.
+  // Only members of a store call these on each other.
   lease = () => ({ refusal: MEMBERS, ttlMs: 0, leftMs: 0, revision: 0n })
   grantAs = () => ({ isGranted: false, refusal: MEMBERS }) as const
   found = () => MEMBERS
@@ -178,7 +178,7 @@ class EtcdStoreService implements StoreV1Service {
   check = () => STORES
   decide = () => STORES
   site = () => STORES
-  /** Nothing was ever committed here. */
+  /** Always ABORTED: no cross-store transaction is ever committed here. */
   outcome = () => Outcome.ABORTED
   openTxns = () => []
 }

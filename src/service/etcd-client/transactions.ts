@@ -1,4 +1,4 @@
-/** Transactions on a cluster of etcd: each is done once, however often it has to be sent. */
+/** Transactions on an etcd cluster. Each takes effect once, however often it is resent. */
 
 import { RpcError } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -17,7 +17,7 @@ import { txnResultOf } from './results.ts'
 import type { EtcdSession } from './session.ts'
 import * as unchanged from './unchanged.ts'
 
-/** Sessions that may end one after the other while one change is tried. */
+/** Maximum number of sessions that may expire while one change is retried. */
 const SESSIONS_MAX = 3
 
 export class Transactions {
@@ -30,11 +30,11 @@ export class Transactions {
     this.session = session
   }
 
-  /** @throws StackError nothing was done; unless it says otherwise by `mayHaveRun` */
+  /** @throws StackError; nothing was changed, unless the error's `mayHaveRun` is true */
   async do({ txn, holder, request }: Change): Promise<TxnDone> {
     const change = { txn: await this.withoutPast(txn), holder, request }
     if (isReadOnly(txn)) return holder === null ? this.read(change.txn) : this.send(change, null)
-    // Its client may have sent it before, through another connection.
+    // The client may already have sent this change over another connection.
     if (request !== null) return this.send(change, request, true)
     for (let attempt = 1; ; attempt++)
       try {
@@ -54,7 +54,7 @@ export class Transactions {
     return (await this.read({ compares: [], success: operations, failure: [] })).result
   }
 
-  /** @throws StoreRefusal `conflict` what it compares with was compacted */
+  /** @throws StoreRefusal `conflict` if the revision to compare with was compacted */
   private async withoutPast(txn: Txn): Promise<Txn> {
     const past = txn.compares.filter(unchanged.isAboutPast)
     if (past.length === 0) return txn
@@ -63,7 +63,7 @@ export class Transactions {
     return { ...txn, compares: [...others, ...unchanged.comparesFrom(past, found)] }
   }
 
-  /** @param isCopy - it may have been sent before */
+  /** @param isCopy - the change may have been sent before */
   private async send(change: Change, request: Request | null, isCopy = false): Promise<TxnDone> {
     const requestFor = (isUnsure: boolean) => guarded(change, request, isUnsure || isCopy)
     const reply = await this.link.ask(kvMethods.txn, requestFor)
@@ -79,7 +79,7 @@ export class Transactions {
     return { revision: before.revision, result: lostAnswer.answerFrom(before, found) }
   }
 
-  /** That a copy was refused does not say what became of those before it. */
+  /** Returns the error for a refused change. A refused retry does not prove that earlier attempts had no effect. */
   private async refused(error: GrpcError, isUnsure: boolean, request: Request | null): Promise<Error> {
     const refusal = etcdRefusal(error)
     const isLease = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
@@ -103,10 +103,10 @@ export class Transactions {
   }
 }
 
-/** The lease of a session has ended, and with it what the cluster knew of its changes. */
+/** A session's lease has expired, and with it the cluster's record of the session's changes. */
 class SessionOver extends StoreRefusal {
   readonly session: bigint
-  /** A copy that was sent before may have been done. */
+  /** Whether an earlier attempt may have taken effect. */
   readonly isUnsure: boolean
 
   constructor(session: bigint, isUnsure: boolean) {

@@ -1,6 +1,6 @@
 /**
- * "Nothing in this range has changed since": etcd has no such comparison, for it forgets when a key was removed. Each key that was there then has to be
- * there still, and none may be newer.
+ * Emulates the comparison "nothing in this range has changed since a revision", which etcd lacks because it forgets
+ * when a key was deleted. Every key that existed then must still exist, and no key may be newer.
  */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'

@@ -20,7 +20,7 @@ import {
   type TxnResponse,
 } from './messages/kv.ts'
 
-/** @param revision - of the store when it did what it answers */
+/** @param revision - the store's revision when it handled the request */
 export function headerOf(store: EtcdStore, revision = store.revision): ResponseHeader {
   const { cluster: clusterId, member: memberId, applied } = store
   return { clusterId, memberId, revision, raftTerm: BigInt(applied.term) }
@@ -49,7 +49,7 @@ const NO_ANSWER: ResponseOp = {
   responseTxn: null,
 }
 
-/** @param header - of what stands within, too: it says the revision alone */
+/** @param header - the outer header; nested responses get one with only its revision */
 export function txnResponse({ succeeded, results }: TxnResult, header: ResponseHeader): TxnResponse {
   const inner = { clusterId: 0n, memberId: 0n, revision: header.revision, raftTerm: 0n }
   return { header, succeeded, responses: results.map(result => responseOp(result, inner)) }

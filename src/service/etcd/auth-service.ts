@@ -1,4 +1,4 @@
-/** Users and roles, of which there are none: etcd answers so with authentication disabled. */
+/** The auth service. There are no users or roles: it answers as etcd does with authentication disabled. */
 import { answers, type Served } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { headerOf } from './answers.ts'

@@ -1,6 +1,6 @@
 /**
- * Writes a file as bbolt has it, the format of etcd's snapshots: pages of 4 KiB, of which the first two say where the rest begins. Each bucket is a tree, and
- * so is the list of buckets. Numbers are little-endian.
+ * Writes a bbolt file, the format of etcd's snapshots. It consists of 4 KiB pages; the first two are meta pages that
+ * locate the rest. Each bucket is a tree, and so is the list of buckets. Numbers are little-endian.
  */
 import { Budget, type Steps } from '../../base/steps.ts'
 
@@ -9,7 +9,7 @@ export interface BoltEntry {
   readonly value: Uint8Array
 }
 
-/** Entries in the order of their keys. Each is made when it is needed, twice: for the layout, and for its page. */
+/** A bucket's entries in key order. Each is built on demand, twice: once for the layout and once for its page. */
 export interface BoltBucket {
   readonly length: number
   at(index: number): BoltEntry | undefined
@@ -18,7 +18,7 @@ export interface BoltBucket {
 /** A file whose layout is known. */
 export interface BoltFile {
   readonly size: number
-  /** Each writes one page, or several that belong together. */
+  /** Functions that each produce one page, or a run of pages that belong together. */
   readonly pages: readonly (() => Buffer)[]
 }
 
@@ -33,7 +33,7 @@ export const ELEMENT_BYTES = 16
 const IS_BUCKET = 1
 export const MAGIC = 0xed0cdaed
 export const VERSION = 2
-/** The two that say where all begins, and the list of free pages, which is empty. */
+/** Number of leading pages: the two meta pages and the empty freelist. */
 const FIRST_PAGES = 3
 
 export function* boltFile(buckets: ReadonlyMap<string, BoltBucket>): Steps<BoltFile> {
@@ -47,7 +47,7 @@ export function* boltFile(buckets: ReadonlyMap<string, BoltBucket>): Steps<BoltF
   return { size: layout.size, pages: first.concat(layout.pages) }
 }
 
-/** The first key of a page. */
+/** A child page and its first key. */
 interface Child {
   readonly key: Uint8Array
   readonly page: number
@@ -56,7 +56,7 @@ interface Child {
 interface Level<T> {
   readonly type: number
   readonly sizeOf: (element: T) => number
-  /** @param at - of the element @param end - where its key goes */
+  /** @param at - offset of the element @param end - offset at which its key is written */
   readonly write: (page: Buffer, element: T, at: number, end: number) => void
 }
 
@@ -94,7 +94,7 @@ class Layout {
     return this.next * PAGE_BYTES
   }
 
-  /** @returns the page where it begins */
+  /** @returns the tree's root page */
   *tree(entries: BoltBucket, flags: number): Steps<number> {
     let children = yield* this.level(entries, leaves(flags))
     while (children.length > 1) children = yield* this.level(children, BRANCHES)
@@ -124,7 +124,8 @@ class Layout {
       this.next += Math.ceil(size / PAGE_BYTES)
       ;[first, bytes] = [end, PAGE_HEAD_BYTES]
     }
-    // One that is longer than a page has several for itself. A branch has two, or there would be no end of levels.
+    // An element larger than a page gets several pages to itself. A branch needs at least two elements, or levels would
+    // be added forever.
     const least = type === BRANCH ? 2 : 1
     for (let i = 0; i < elements.length; i++) {
       const element = elements.at(i)!

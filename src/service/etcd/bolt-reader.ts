@@ -1,4 +1,4 @@
-/** Reads a bucket of a bbolt file: see bolt-file.ts. The file may be damaged, or something else. */
+/** Reads a bucket of a bbolt file; see bolt-file.ts. The file may be corrupt, or not bbolt at all. */
 import {
   type BoltEntry,
   BRANCH,
@@ -20,9 +20,9 @@ export class BoltFault extends Error {}
 
 /** Bytes of a meta page, up to the end of its checksum. */
 const META_BYTES = PAGE_HEAD_BYTES + 64
-/** Pages have the size of the memory pages of the machine that wrote them. */
+/** Possible page sizes. bbolt uses the memory page size of the machine that wrote the file. */
 const PAGE_SIZES = [4_096, 8_192, 16_384, 32_768, 65_536]
-/** In front of a bucket that lies within its entry. */
+/** Size of the header before an inline bucket, in bytes. */
 const BUCKET_HEAD_BYTES = 16
 const DEPTH_MAX = 64
 

@@ -1,11 +1,11 @@
-/** Waits until this member has applied what the leader has answered. */
+/** Waits until this member has applied the changes that the leader has acknowledged. */
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
 
-/** Between checks for what no applied command announces: new members, or a store that was opened anew. */
+/** Polling interval, in ms, for changes that no applied command signals: new members, or a reopened store. */
 const LOOK_MS = 1
-/** A member that needs longer is cut off, or gets the whole store. */
+/** Maximum wait, in ms. A member that needs longer is partitioned, or is receiving the whole store. */
 const PATIENCE_MS = 1_000
 
 interface Waiting {

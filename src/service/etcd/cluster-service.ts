@@ -1,4 +1,4 @@
-/** The members of the cluster. */
+/** etcd's Cluster service: lists and changes the members. */
 import { isIP } from 'node:net'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { answers, type Served } from '../grpc/exchange.ts'
@@ -30,7 +30,7 @@ export function clusterService(store: EtcdStore): Served[] {
       const before = store.members
       await membersChanged(() => membership().add(place), url)
       const member = store.members.findLast(one => one.peerUrls.includes(url)) ?? null
-      // A node that lost its disk is another member at the same address.
+      // A node that lost its disk rejoins as a different member at the same address.
       failIf(
         before.some(({ id }) => id === member?.id),
         'member-exists',
@@ -53,7 +53,7 @@ export function clusterService(store: EtcdStore): Served[] {
     }),
     answers(clusterMethods.promote, ({ id }) => {
       failIf(!memberOf(id).isLearner, 'not-learner')
-      // It gets its vote by itself, as soon as it has the log.
+      // A learner is promoted automatically once it has caught up with the log.
       throw etcdError('learner-behind')
     }),
   ]
@@ -68,7 +68,7 @@ function placeOf(url: string): { readonly address: string; readonly port: number
   return { address, port: Number(port) }
 }
 
-/** @param url - of a node that is to be added */
+/** @param url - URL of the node being added */
 export async function membersChanged(act: () => Promise<void>, url = ''): Promise<void> {
   try {
     await act()

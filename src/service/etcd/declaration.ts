@@ -1,4 +1,4 @@
-/** Declares the service `etcd`: the interface of etcd for a node's store. */
+/** Declares the service `etcd`: the etcd API for a node's store. */
 
 import * as v from 'valibot'
 import type { StoreServer } from '../../store/server/server.ts'

@@ -1,4 +1,4 @@
-/** The errors of etcd: clients know them by their words. */
+/** etcd's errors. Clients recognize them by their exact text. */
 import { StackError } from '../../base/errors.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { GrpcError, type GrpcStatus } from '../grpc/status.ts'

@@ -14,9 +14,9 @@ import { doneIn, refusalReply, replyOf } from '../../store/state/replies.ts'
 export interface EtcdMember {
   readonly id: bigint
   readonly name: string
-  /** Where the members reach each other. */
+  /** URLs at which other members reach this member. */
   readonly peerUrls: readonly string[]
-  /** Where clients reach it. */
+  /** URLs at which clients reach this member. */
   readonly clientUrls: readonly string[]
   readonly isLearner: boolean
 }
@@ -54,13 +54,13 @@ export interface EtcdStore {
   readonly compactedRevision: bigint
   /** The last command of its log. */
   readonly applied: { readonly index: number; readonly term: number }
-  /** Only to be read. */
+  /** The store's history; read-only. */
   readonly history: History
   txn(txn: Txn): Promise<TxnDone>
-  /** Reads what this member has. */
+  /** Reads from this member's local copy. */
   read(txn: Txn): TxnDone
   compact(revision: bigint): Promise<void>
-  /** Makes its files short. */
+  /** Compacts the store's files. */
   save(): Promise<void>
   /** @param id - chosen by the client; 0n for any */
   grant(ttlMs: number, id: bigint): Promise<bigint>
@@ -77,7 +77,7 @@ export interface EtcdStore {
 /** XORed with a cluster's id to give the id of its only member: clients distinguish the two. */
 const ONLY_MEMBER = 1n
 
-/** A store of one node as etcd's interface sees it. */
+/** Adapts a single-node store to the etcd API. */
 export class SingleStore implements EtcdStore {
   readonly membership: EtcdMembership | null = null
   readonly removal: MemberRemoval | null = null
@@ -90,7 +90,7 @@ export class SingleStore implements EtcdStore {
     async changes => this.current().changeAll(changes),
   )
 
-  /** @param current - another one after the disk refused something */
+  /** @param current - returns the current store, which is reopened after a disk error */
   constructor(current: () => Store, name: string, clientUrls: () => readonly string[]) {
     this.current = current
     this.name = name

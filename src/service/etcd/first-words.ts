@@ -9,14 +9,14 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 import { putbq } from '../../streams/queue.ts'
 import { PREFACE } from '../http2/protocol.ts'
 
-/** `PRI`: no method of HTTP/1.1 begins so. */
+/** Number of bytes to inspect. HTTP/2 starts with `PRI`, and no HTTP/1.1 method does. */
 const WORD_BYTES = 3
 /** A client that sends nothing for this long, in ms, is disconnected. */
 const SILENCE_MS = 10_000
 
 export type Speech = 'http1' | 'http2'
 
-/** Waits for the first bytes, and leaves them unread. @returns gives up */
+/** Waits for the first bytes, and leaves them unread. @returns a function that cancels the wait */
 export function detectProtocol(tcp: TcpConnection, onDetected: (speech: Speech | null) => void): () => void {
   const { clock, timers } = tcp.stream.runtime
   let held: Mblk | null = null

@@ -1,4 +1,4 @@
-/** The same calls as JSON over HTTP/1.1: a POST for each method. */
+/** etcd's JSON gateway: each gRPC method as a POST over HTTP/1.1. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
 import { parseJson } from '../../base/json.ts'
@@ -21,10 +21,10 @@ export interface GatewayOptions {
   readonly refusal: () => GrpcError | null
 }
 
-/** In front of the name of a header that is for the call, and not for its way. */
+/** Prefix of HTTP headers that carry gRPC metadata for the call. */
 const OF_CALL = 'grpc-metadata-'
 
-/** As etcd's gateway has them; what is not here is 500. */
+/** HTTP status for each gRPC status, as in etcd's gateway. All others map to 500. */
 const HTTP_STATUSES: Partial<Readonly<Record<GrpcStatus, number>>> = {
   OK: 200,
   CANCELLED: 408,
@@ -96,7 +96,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
     this.around = served.kind === 'many' ? ['{"result":', '}\n'] : ['', '']
     response.on('drain', () => this.onDrain())
     response.on('close', () => {
-      // A handler of a single answer may set it to null.
+      // A unary handler may have set `onGone` to null.
       if (!response.writableFinished) this.onGone?.()
     })
   }
@@ -149,7 +149,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   }
 
   *writeInSteps(answer: object): Steps<void> {
-    // Text that waits for the socket would be converted later, all in one turn.
+    // Convert to bytes now: queued strings would all be converted later, in a single turn.
     const write = (text: string): void => void this.response.write(Buffer.from(text))
     write(this.around[0])
     yield* jsonInSteps(this.served.method.response, answer, write)
@@ -176,7 +176,7 @@ async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<strin
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length
-    // Base64 and names make a third more, and then some.
+    // Base64 adds a third and field names add more, so allow twice the size.
     if (bytes > 2 * maxBytes) throw new GrpcError('RESOURCE_EXHAUSTED', 'http: request body too large')
     parts.push(part)
   }

@@ -1,4 +1,4 @@
-/** Changes the members of a store that several nodes have, as `putnext cluster` does. */
+/** Changes the members of a replicated store, as `putnext cluster` does. */
 import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -8,11 +8,11 @@ import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, urlOf } from './etcd-store.ts'
 import type { LeaderWay } from './leader-way.ts'
 
-/** Before etcdctl gives up. */
+/** Timeout in ms; shorter than etcdctl's. */
 const PATIENCE_MS = 4_000
 const LOOK_MS = 20
 
-/** Resolves when this member knows members for which `is` holds, or it takes too long. */
+/** Resolves when this member's view of the members satisfies `is`, or on timeout. */
 type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
 
 export class GroupMembership implements EtcdMembership {
@@ -26,7 +26,7 @@ export class GroupMembership implements EtcdMembership {
     this.known = known
   }
 
-  /** A large store is longer on its way: then the new member has no vote yet. */
+  /** Adds a member. With a large store this may return during the transfer, while the new member has no vote yet. */
   async add(place: { readonly address: string; readonly port: number }): Promise<void> {
     const url = urlOf(place.address, place.port)
     const isIn = (members: readonly EtcdMember[]): boolean =>
@@ -41,7 +41,7 @@ export class GroupMembership implements EtcdMembership {
 
   async remove({ id, name }: EtcdMember): Promise<void> {
     await this.change(group => group.remove(name))
-    // The member that is removed is not sent that entry.
+    // The removed member never receives the log entry that removes it.
     await this.known((members, self) => id === self || members.every(one => one.id !== id))
   }
 

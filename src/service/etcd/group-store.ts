@@ -28,7 +28,7 @@ export interface GroupStoreOptions {
   readonly port: number
 }
 
-/** Nothing was done, and the leader would do it. */
+/** Refusals meaning that nothing was done here, and the request should go to the leader. */
 const ELSEWHERE: ReadonlySet<string> = new Set<RefusalReason>(['not-leader', 'reopening'])
 const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 
@@ -38,7 +38,7 @@ export class GroupStore extends SingleStore {
   private readonly options: GroupStoreOptions
   private readonly way: LeaderWay
   private readonly catchingUp: CatchingUp
-  /** Under way, and the one after it. */
+  /** The revision query in flight, and the one queued after it. */
   private asked: Promise<bigint> | null = null
   private asksNext: Promise<bigint> | null = null
 
@@ -59,7 +59,7 @@ export class GroupStore extends SingleStore {
       try {
         server.own().onApplied = check
       } catch (error) {
-        // It is being opened anew.
+        // The store is being reopened.
         if (!(error instanceof StoreRefusal)) throw error
       }
     })
@@ -90,7 +90,7 @@ export class GroupStore extends SingleStore {
     }))
   }
 
-  /** Does something here if this member leads, else where the leader is. */
+  /** Runs `here` if this member is the leader, otherwise `there`, which forwards to the leader. */
   private async led<T>(here: (store: Store) => T | Promise<T>, there: () => Promise<T>): Promise<T> {
     try {
       const store = this.current()
@@ -118,7 +118,7 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  /** A read needs no more of the leader than how far the store is. */
+  /** Does a linearizable read. It needs only the current revision from the leader. */
   private readAsLeader(txn: Txn): Promise<TxnDone> {
     return this.led(
       () => super.txn(txn),
@@ -149,7 +149,7 @@ export class GroupStore extends SingleStore {
     try {
       return this.revision >= revision
     } catch (error) {
-      // It is opened anew.
+      // The store is being reopened.
       if (error instanceof StoreRefusal) return false
       throw error
     }
@@ -205,7 +205,7 @@ export class GroupStore extends SingleStore {
     return { ...seen, keys: this.logged(lease)?.keys ?? new Set() }
   }
 
-  /** Only the leader knows the time of leases. */
+  /** Queries or renews a lease. Only the leader knows a lease's remaining time. */
   private async ask(
     lease: bigint,
     renews: boolean,
@@ -228,5 +228,5 @@ export class GroupStore extends SingleStore {
   }
 }
 
-/** Clients write ids as positive numbers. */
+/** Largest ID: clients expect IDs to be positive. */
 const MAX_ID = 2n ** 63n - 1n

@@ -1,4 +1,4 @@
-/** Keys: reads, changes and transactions. */
+/** etcd's KV service: reads, writes and transactions. */
 import type { Pacer } from '../../base/steps.ts'
 import {
   OperationKind,
@@ -87,7 +87,7 @@ function rethrow(error: unknown): never {
   throw asEtcdError(error)
 }
 
-/** @throws GrpcError in etcd's words */
+/** @throws GrpcError with etcd's error text */
 export async function done(store: EtcdStore, txn: Txn): ReturnType<EtcdStore['txn']> {
   try {
     return await store.txn(txn)

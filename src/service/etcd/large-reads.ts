@@ -11,7 +11,7 @@ import type { EtcdStore } from './etcd-store.ts'
 import type { DeleteRangeRequest } from './messages/kv.ts'
 import { removeOperation, single } from './requests.ts'
 
-/** With more operations, even single keys can make a large answer. */
+/** Maximum operations in a small transaction. With more, even single keys can add up to a large response. */
 const SMALL_OPERATIONS = 8
 
 const isLarge = (operation: Operation): boolean =>
@@ -32,7 +32,7 @@ export class LargeReads {
     this.pacer = pacer
   }
 
-  /** @param txn - changes nothing @throws StoreRefusal */
+  /** @param txn - a read-only transaction @throws StoreRefusal */
   async read(txn: Txn, isSerializable: boolean, context: CallContext): Promise<TxnDone> {
     // This branch is never taken. So the store reads nothing, but waits as for the read: for the leader's revision, and for locked keys.
     const barrier = { compares: [], success: [], failure: [{ kind: OperationKind.TXN, txn } as const] }
@@ -41,7 +41,11 @@ export class LargeReads {
     return this.pacer.run(readInSteps(this.store.history, txn), () => context.isGone)
   }
 
-  /** If the store cannot answer with all previous values, they are read afterwards from the revision before. @throws StoreRefusal */
+  /**
+   * Deletes a range. If the store cannot return all previous values, they are read afterwards from the preceding
+   * revision.
+   * @throws StoreRefusal
+   */
   async remove(request: DeleteRangeRequest, context: CallContext): Promise<TxnDone> {
     const { store } = this
     try {

@@ -1,12 +1,15 @@
 /**
- * Calls of clients that want the member that they ask to know a leader, as clientv3.WithRequireLeader says it. A member that is cut off from the others
- * refuses them, and ends their streams: so their clients go to another one.
+ * Handles calls that require the member to have a leader (clientv3.WithRequireLeader). A partitioned member refuses
+ * such calls and ends their streams, so that clients switch to another member.
  */
 import type { CallHeaders, Exchange, Served } from '../grpc/exchange.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 
-/** In election timeouts. A stream that has begun waits so long for the next leader: to begin it again costs more than to refuse a call. */
+/**
+ * Number of election timeouts that an open stream waits for a new leader. Restarting a stream costs more than refusing
+ * a call.
+ */
 const PATIENCE = 3
 
 const isWanted = (call: CallHeaders): boolean => call.header('hasleader') === 'true'
@@ -15,7 +18,7 @@ export function hasLeader(store: EtcdStore): boolean {
   try {
     return store.leader !== null
   } catch {
-    // It is opened anew.
+    // The store is being reopened.
     return false
   }
 }
@@ -28,7 +31,7 @@ export class LeaderWanted {
   private missed = 0
   private stopLooking: (() => void) | null = null
 
-  /** @param everyTimeout - calls a function in each election timeout, until what it returns is called */
+  /** @param everyTimeout - calls a function once per election timeout; returns a function that stops it */
   constructor(store: EtcdStore, everyTimeout: LeaderWanted['everyTimeout']) {
     this.store = store
     this.everyTimeout = everyTimeout

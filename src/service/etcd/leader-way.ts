@@ -10,12 +10,12 @@ import { isTemporary } from '../../store/client/sent-changes.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { etcdError, failIf } from './errors.ts'
 
-/** As long as etcdctl waits for an answer. */
+/** Timeout in ms; equal to etcdctl's. */
 export const PATIENCE_MS = 5_000
-/** The leader takes no more of one member: see `CLIENT_LIMITS`. */
+/** Maximum concurrent requests. The leader accepts no more from one member; see `CLIENT_LIMITS`. */
 const AT_ONCE = 1_000
 const WAITING_MAX = 50_000
-/** Until the leader is asked again that has too much to do for this member. */
+/** Delay before retrying when the leader is too busy for this member, in ms. */
 const BUSY_MS = 10
 
 const BUSY: ReadonlySet<string> = new Set<RefusalReason>(['requests-limit', 'bytes-limit'])
@@ -28,7 +28,7 @@ export class LeaderWay {
   private readonly waiting: (() => void)[] = []
   private isClosed = false
 
-  /** @param places - of the members; throws StoreRefusal while this one does not know */
+  /** @param places - returns the members' addresses; throws StoreRefusal while they are unknown */
   constructor(host: SocketHost, places: () => Omit<StoreConnectOptions, 'timeoutMs'>) {
     this.host = host
     this.places = places

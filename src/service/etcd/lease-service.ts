@@ -1,4 +1,4 @@
-/** Leases. Their times are in seconds. */
+/** etcd's Lease service. Times are in seconds. */
 import type { LeaseTimed } from '../../store/server/leases-by-id.ts'
 import { answers, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
@@ -6,7 +6,7 @@ import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { leaseMethods } from './messages/lease.ts'
 
-/** etcd gives no less: a lease outlasts an election. */
+/** Minimum TTL, as in etcd, so that a lease outlasts an election. */
 const TTL_SECONDS_MIN = 2n
 const TTL_SECONDS_MAX = 9_000_000_000n
 

@@ -30,7 +30,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
         errors: leader === null ? ['etcdserver: no leader'] : [],
       }
     }),
-    // A full disk refuses changes by itself, and takes them again by itself: there is nothing to switch off.
+    // There is no alarm to clear: the store refuses changes while the disk is full, and recovers by itself.
     answers(maintenanceMethods.alarm, () => ({ header: headerOf(store) })),
     answers(maintenanceMethods.defragment, async () => {
       try {
@@ -94,7 +94,7 @@ async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pac
   }
 }
 
-/** The file, and behind it the hash of its bytes. */
+/** Yields the file's bytes, followed by their hash. */
 function* messagesOf({ size, pages }: BoltFile): Generator<typeof snapshotResponse.none> {
   const hash = createHash('sha256')
   let left = size

@@ -1,4 +1,6 @@
-/** Finds out that this member was removed from its store. No leader sends it anything then, so it has to ask. */
+/**
+ * Detects that this member was removed from its store. A removed member gets nothing from the leader, so it has to ask.
+ */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
@@ -9,7 +11,7 @@ import {
   StoreV1Client,
 } from '../../store/protocol/store-types.ts'
 
-/** Between two checks whether this member has a leader. */
+/** Interval between checks for a leader, in ms. */
 const CHECK_MS = 200
 /** Longest wait for another member. */
 const ASK_MS = 1_000
@@ -24,7 +26,7 @@ export class RemovalCheck {
   private readonly asked = new Set<bigint>()
   private wasLeaderless = false
 
-  /** @param members - as this member knows them; throws while its store is opened anew */
+  /** @param members - returns this member's view of the members; throws while its store is being reopened */
   constructor(host: SocketHost, members: () => MembersTold) {
     this.host = host
     this.members = members
@@ -43,7 +45,7 @@ export class RemovalCheck {
       if (!own.members.some(({ leads }) => leads)) return own
       this.isRemoved = false
     } catch {
-      // Its store is opened anew.
+      // The store is being reopened.
     }
     return null
   }
@@ -51,7 +53,8 @@ export class RemovalCheck {
   private check(): void {
     this.arm()
     const own = this.withoutLeader()
-    // Not at the first check: most elections are over by the next, and a leader that removed itself has answered.
+    // Wait for a second leaderless check. By then most elections are over, and a leader that removed itself has
+    // answered.
     if (own !== null && this.wasLeaderless && !this.isRemoved)
       for (const other of own.members)
         if (other.id !== own.self && !this.asked.has(other.id)) void this.ask(other)
@@ -71,18 +74,21 @@ export class RemovalCheck {
       })
       this.judge(await new StoreV1Client(client).members())
     } catch {
-      // Asked again at the next check.
+      // Retry at the next check.
     } finally {
       client?.close()
       this.asked.delete(id)
     }
   }
 
-  /** A follower, or the leader of an earlier term, may not know yet that this member was added. */
+  /**
+   * Decides from another member's view whether this one was removed. Ignores followers and leaders of earlier terms,
+   * which may not know yet that it was added.
+   */
   private judge({ stage, cluster, term, members }: MembersTold): void {
     const own = this.withoutLeader()
     if (own === null || this.isRemoved || !this.timer.armed) return
-    // After a restart without a leader, it may not know its cluster.
+    // After a restart without a leader, this member may not know its cluster ID.
     const isSameStore = own.cluster === 0n || own.cluster === cluster
     if (stage !== MemberStage.LEADING || !isSameStore || term < own.term) return
     this.isRemoved = members.every(({ id }) => id !== own.self)

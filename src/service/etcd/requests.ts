@@ -1,4 +1,7 @@
-/** Requests about keys as the store has them, checked as etcd checks them: before anything is done, and on both branches of a transaction. */
+/**
+ * Converts KV requests to store operations. Validates them as etcd does: before anything runs, and on both branches of
+ * a transaction.
+ */
 
 import {
   CompareTarget,
@@ -75,7 +78,7 @@ function checkKey(key: string): void {
   failIf(key.length > KEY_BYTES, 'too-large')
 }
 
-/** @param maxOperations - of each list, in transactions within it too */
+/** @param maxOperations - maximum length of each list, including in nested transactions */
 export function txnOf(request: TxnRequest, maxOperations: number): Txn {
   const txn = toTxn(request, maxOperations)
   checkTwice(txn.success)
@@ -124,7 +127,7 @@ interface Touched {
   readonly removed: { readonly key: string; readonly end: string | null }[]
 }
 
-/** @throws GrpcError a key would be changed twice, whichever way the transactions within go */
+/** @throws GrpcError if a key could be changed twice, on any branch of the nested transactions */
 function checkTwice(operations: readonly Operation[]): Touched {
   const touched: Touched = { puts: new Set(), removed: [] }
   for (const operation of operations)
@@ -135,7 +138,7 @@ function checkTwice(operations: readonly Operation[]): Touched {
   for (const operation of operations) {
     if (operation.kind !== OperationKind.TXN) continue
     const { success, failure } = operation.txn
-    // Only one of the two is done, so both may change the same keys.
+    // Only one branch runs, so both may change the same keys.
     const branches = [checkTwice(success), checkTwice(failure)]
     for (const branch of branches) for (const key of branch.puts) checkPut(touched, key)
     for (const { puts, removed } of branches) {

@@ -1,4 +1,4 @@
-/** etcd's interface of a store: gRPC, and JSON over HTTP/1.1, on one port. */
+/** Serves a store through the etcd API: gRPC, and JSON over HTTP/1.1, on one port. */
 import type { Server } from 'node:http'
 import type { StackError } from '../../base/errors.ts'
 import { Pacer } from '../../base/steps.ts'
@@ -29,7 +29,7 @@ import { watchService } from './watch-service.ts'
 
 export interface EtcdServerOptions {
   readonly port: number
-  /** One of the node's addresses; all by default. */
+  /** Local address to listen on. Default: all of the node's addresses. */
   readonly address?: string | undefined
   /** Largest request; 1.5 MiB by default, as in etcd. */
   readonly maxRequestBytes?: number | undefined
@@ -37,7 +37,7 @@ export interface EtcdServerOptions {
   readonly maxTxnOps?: number | undefined
   /** For a replicated store: time without a leader after which the members elect a new one. */
   readonly electionMs?: number | undefined
-  /** Told when it is full. */
+  /** Called when the server reaches its limit. */
   readonly reportLimit: LimitReporter
 }
 
@@ -50,7 +50,7 @@ export class EtcdServer {
   private readonly listener: TcpListener
   private readonly grpc: GrpcServer
   private readonly gateway: Server
-  /** How to give up those that have said nothing. */
+  /** Cancel functions for the connections that have sent nothing yet. */
   private readonly silent = new Set<() => void>()
   private readonly sockets = new Set<{ destroy(): unknown }>()
   private readonly limit: ServiceLimit
@@ -79,7 +79,7 @@ export class EtcdServer {
     this.listener.onConnection = () => {
       for (let tcp = this.listener.accept(); tcp !== null; tcp = this.listener.accept()) this.take(tcp)
     }
-    // As node:http does when it listens itself: from now on it looks for connections that say nothing.
+    // This event starts node:http's check for idle connections, as if it were listening itself.
     this.gateway.emit('listening')
   }
 
@@ -102,7 +102,10 @@ export class EtcdServer {
     return this.store.removal?.isRemoved === true
   }
 
-  /** Clients of gRPC turn to another member only when the connection ends: an error would make them fail each call that comes here. */
+  /**
+   * Handles this member's removal. gRPC clients fail over only when the connection closes; returning errors would just
+   * fail each of their calls.
+   */
   private removed(): void {
     const text =
       'this member was removed from its store, and refuses clients of etcd. To add it again, start it with a new directory'
@@ -151,7 +154,7 @@ export class EtcdServer {
   }
 }
 
-/** Calls a function every so often, until what it returns is called. */
+/** Calls `act` every `ms` milliseconds. Returns a function that stops it. */
 type Every = (ms: number, act: () => void) => () => void
 
 function repeating({ runtime }: SocketHost): Every {

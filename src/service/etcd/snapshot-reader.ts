@@ -1,10 +1,10 @@
-/** The keys in a file of `etcdctl snapshot save`, or in the database file of an etcd that has ended. */
+/** Reads the keys from an `etcdctl snapshot save` file, or from the database file of a stopped etcd. */
 import { createHash } from 'node:crypto'
 import { decode } from '../protobuf/decode.ts'
 import { BoltFault, BoltReader, type ReadableFile } from './bolt-reader.ts'
 import { type KeyValueMessage, keyValue } from './messages/kv.ts'
 
-/** Behind the pages of a snapshot. A database file has none. */
+/** Size of the hash that follows a snapshot's pages. A database file has no hash. */
 const HASH_BYTES = 32
 const SECTOR_BYTES = 512
 const READ_BYTES = 1024 * 1024
@@ -29,7 +29,7 @@ export class SnapshotReader {
     }
   }
 
-  /** The keys that exist at its end. */
+  /** Yields the keys that exist at the file's last revision. */
   *values(): Generator<KeyValueMessage> {
     for (const { number, value } of this.changes()) if (this.latest.get(value.key) === number) yield value
   }

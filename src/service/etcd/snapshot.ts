@@ -13,7 +13,7 @@ const encoder = new Encoder()
 /** Buckets that etcd expects, even though they are empty. */
 const EMPTY = ['alarm', 'auth', 'authRoles', 'authUsers', 'cluster', 'members', 'members_removed']
 
-/** As of the first step. */
+/** Builds a snapshot of the store as it is at the generator's first step. */
 export function* snapshotOf(store: EtcdStore): Steps<BoltFile> {
   const { history, compactedRevision, applied } = store
   const buckets = new Map<string, BoltBucket>(EMPTY.map(name => [name, []]))

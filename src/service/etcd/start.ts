@@ -1,4 +1,4 @@
-/** Gives the store of a node the interface of etcd. */
+/** Starts the etcd API for a node's store. */
 
 import type { SocketHost } from '../../socket/host.ts'
 import type { StoreServer } from '../../store/server/server.ts'
@@ -18,7 +18,7 @@ export interface EtcdConfig {
 
 interface EtcdPlace {
   readonly name: string
-  /** Where clients reach the node, if its configuration does not say. */
+  /** Address at which clients reach the node, unless the configuration gives one. */
   readonly address: string
   readonly config: EtcdConfig
   /** Election timeout of the store, if it is replicated. */

@@ -25,9 +25,9 @@ export const jsonPage = (status: number, value: unknown): StatusPage => ({
 
 const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 
-/** By etcd's names. A check fails by throwing. */
+/** Health checks, under etcd's names. A check fails by throwing. */
 const CHECKS = {
-  // A store that finds damage on its disk mends it or closes, and raises no alarm.
+  // A store that finds corruption on disk repairs it or closes, and raises no alarm.
   data_corruption: (store: EtcdStore) => store.read(NO_TXN),
   serializable_read: (store: EtcdStore) => store.read(NO_TXN),
   linearizable_read: (store: EtcdStore) => {

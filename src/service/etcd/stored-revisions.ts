@@ -1,4 +1,4 @@
-/** The history as etcd keeps it: an entry for each change, by its revision and its place in that. */
+/** The history in etcd's storage format: one entry per change, keyed by revision and position within the revision. */
 import { crc32c } from '../../base/crc32c.ts'
 import { Budget, type Steps, sortInSteps } from '../../base/steps.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
@@ -10,13 +10,16 @@ import { keyValue } from './messages/kv.ts'
 
 const encoder = new Encoder()
 
-/** As of the first step. @param revision - what came later is left out */
+/**
+ * Builds the entries from the history as it is at the generator's first step.
+ * @param revision - later changes are left out
+ */
 export function* storedRevisions(history: History, revision: bigint): Steps<BoltBucket> {
   const { compacted } = history
   const budget = new Budget()
   const release = history.hold()
   try {
-    // The order within a revision is forgotten with a compaction: what is left of it stands in the order of the keys.
+    // Compaction loses the order within a revision, so its remaining entries are in key order.
     const old: KeyValue[] = []
     for (const value of history.values(compacted, compacted)) {
       if (value.modRevision < compacted) old.push(value)
@@ -61,7 +64,7 @@ export function revisionKey(revision: bigint, place: number, isDeletion = false)
   return key
 }
 
-/** The same number as that of any etcd with the same history. */
+/** Computes the same hash as an etcd with the same history. */
 export function* hashOf(history: History, revision: bigint): Steps<number> {
   const entries = yield* storedRevisions(history, revision)
   const budget = new Budget()

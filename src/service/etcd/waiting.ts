@@ -1,4 +1,4 @@
-/** Keys of one prefix that wait for each other, the oldest first: what locks and elections are made of. */
+/** A queue of keys under one prefix, oldest first. Locks and elections are built on it. */
 
 import { prefixEnd } from '../../store/protocol/bytes.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'
@@ -23,7 +23,7 @@ const NOTHING = new Uint8Array(0)
 
 export interface QueuePosition {
   readonly key: string
-  /** Since which revision it stands there. */
+  /** Revision at which the key joined the queue. */
   readonly revision: bigint
   readonly lease: bigint
   /** Revision of the store when the key got this place. */
@@ -31,8 +31,8 @@ export interface QueuePosition {
 }
 
 /**
- * Puts a key for a lease in the row, if it does not stand there yet, and waits until all older ones are gone.
- * @throws GrpcError; the key is gone then
+ * Adds a key for a lease to the queue, unless it is already there, and waits until all older keys are gone.
+ * @throws GrpcError; the key is removed then
  */
 export async function waitInRow(
   store: EtcdStore,
@@ -98,7 +98,7 @@ export const removeIfSame = (key: string, revision: bigint): Txn => ({
   failure: [],
 })
 
-/** The first of a row, as it is now. */
+/** Returns the current head of a queue. */
 export async function firstOf(
   store: EtcdStore,
   prefix: string,
@@ -111,7 +111,7 @@ export async function firstOf(
   return { value: valueOfRange(read), revision: read.revision }
 }
 
-/** The last key of a row that stands there since a revision at the latest. */
+/** Returns the last key of a queue that was created at or before `revision`. */
 async function last(store: EtcdStore, prefix: string, revision: bigint): Promise<KeyValue | null> {
   const range = { ...EVERYTHING, key: prefix, end: prefixEnd(prefix), limit: 1n, maxCreateRevision: revision }
   return valueOfRange(
@@ -130,7 +130,7 @@ function valueOfRange({ result }: TxnDone): KeyValue | null {
   return read?.kind === OperationKind.RANGE ? (read.range.values[0] ?? null) : null
 }
 
-/** Resolves when a key is deleted, or may be. */
+/** Resolves when a key is deleted, or may have been. */
 function gone(store: EtcdStore, { key, modRevision }: KeyValue, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = (act: () => void): void => {
@@ -149,7 +149,7 @@ function gone(store: EtcdStore, { key, modRevision }: KeyValue, signal: AbortSig
     })
     signal.addEventListener('abort', leave)
     if (signal.aborted) leave()
-    // It may have gone before the watch began.
+    // The key may have been deleted before the watch began.
     else if (store.changesFrom({ key, end: '', since: modRevision + 1n, skip: 0 }).revisions.length > 0)
       settle(resolve)
   })

@@ -20,13 +20,13 @@ export interface WatchListener {
   /** This watch needs a call of `catchUp`. */
   readonly onLate: () => void
   readonly fragmentBytes: number
-  /** It asks for what is forgotten; it has ended. */
+  /** The watch needs a compacted revision, and has ended. */
   readonly onCompacted: (revision: bigint) => void
-  /** The store answers no more. */
+  /** The store has stopped serving the watch. */
   readonly onEnd: (error: unknown) => void
 }
 
-/** An answer from the history ends with the revision that takes it beyond this size. */
+/** Target size of a response from the history, in bytes. It ends with the revision that exceeds this size. */
 const ANSWER_BYTES = 256 * 1024
 
 /** The events of one answer, in fragments if the watch allows them. */
@@ -63,7 +63,7 @@ export class WatchCursor {
   private readonly listener: WatchListener
   /** The first revision that may have changes that were not sent. */
   private next: bigint
-  /** All changes so far are sent, so new ones are sent at once. */
+  /** Whether the watch has caught up, so that new changes are sent immediately. */
   private isLive = false
   private stop: (() => void) | null = null
   private hasSent = false
@@ -81,7 +81,7 @@ export class WatchCursor {
       ...{ key, end },
       onChanges: (revision, changes) => this.changed(revision, changes),
       onBehind: revision => this.fallBehind(revision),
-      // Its client asks again, from where it is.
+      // The client then reopens the watch from its current position.
       onEnd: () => this.listener.onEnd(etcdError('leader-changed')),
     })
     this.isLive = this.next > this.store.revision
@@ -101,7 +101,7 @@ export class WatchCursor {
     return this.isLive && this.next <= this.store.revision + 1n
   }
 
-  /** Whether it asked for regular progress notifications, and was sent nothing since the last call. */
+  /** Whether the watch requested periodic progress notifications, and was sent nothing since the last call. */
   isProgressDue(): boolean {
     const isDue = this.request.progressNotify && !this.hasSent && this.isCurrent
     this.hasSent = false

@@ -1,4 +1,4 @@
-/** Watches: a call has many, each with a range, filters and a place in the history. */
+/** etcd's Watch service. One call carries many watches, each with a range, filters and a position in the history. */
 import { Budget, type Pacer, type Steps } from '../../base/steps.ts'
 import { type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
@@ -16,15 +16,15 @@ export interface WatchLimits {
   /** Largest fragment of a response in bytes, for clients that accept fragments. */
   readonly fragmentBytes: number
   readonly pacer: Pacer
-  /** Calls a function every so often, until what it returns is called. */
+  /** Calls `act` every `ms` milliseconds. Returns a function that stops it. */
   readonly every: (ms: number, act: () => void) => () => void
 }
 
-/** In one call. */
+/** Maximum watches per call. */
 const WATCHES_MAX = 100_000
 /** Interval of progress notifications for an idle watch that requested them, in ms. */
 const PROGRESS_MS = 10 * 60 * 1_000
-/** That wait in one call; more share their answers. */
+/** Maximum pending progress requests per call. Further ones share their responses. */
 const PROGRESS_REQUESTS_MAX = 100
 /** Watch id of a response that is for no particular watch. */
 const NO_WATCH = -1n
@@ -146,7 +146,10 @@ class WatchCall {
     }
   }
 
-  /** Never at once: the store may be in the middle of reporting a revision, which some watches have not been sent yet. */
+  /**
+   * Schedules catching up. It never runs synchronously: the store may be midway through reporting a revision to the
+   * watches.
+   */
   private catchUpLater(): void {
     if (this.isCatchingUp || this.exchange.isBehind || this.late.size + this.progressRequests === 0) return
     this.isCatchingUp = true
@@ -156,7 +159,7 @@ class WatchCall {
   private *catchUp(): Steps<void> {
     for (const watch of this.late) {
       if (this.exchange.isBehind) break
-      // It may be late again, behind all others.
+      // If the watch is still behind afterwards, it rejoins at the end of the line.
       this.late.delete(watch)
       yield* watch.catchUp(this.budget)
     }

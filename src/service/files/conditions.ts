@@ -8,7 +8,7 @@ export interface Validators {
   readonly etag: string
   /** Milliseconds since 1970, cut to whole seconds; never later than {@link dateMs}. */
   readonly lastModifiedMs: number
-  /** When the answer is made: its `Date`. */
+  /** Time of the response, as in its `Date` header. */
   readonly dateMs: number
 }
 
@@ -18,7 +18,7 @@ type ConditionResult = 'proceed' | 304 | 412
 /** The validators of a file. @param modifiedMs - as `fs.Stats.mtimeMs` @param dateMs - now */
 export function validatorsOf(size: number, modifiedMs: number, dateMs: number): Validators {
   const etag = `"${size.toString(16)}-${Math.round(modifiedMs * 1_000).toString(16)}"`
-  // RFC 9110 §8.8.2.1: a file from the future was modified now.
+  // RFC 9110 §8.8.2.1: a modification time in the future is replaced by the current time.
   const lastModifiedMs = Math.floor(Math.min(modifiedMs, dateMs) / 1_000) * 1_000
   return { etag, lastModifiedMs, dateMs }
 }
@@ -35,7 +35,7 @@ export function checkConditions(headers: IncomingHttpHeaders, own: Validators): 
   return modifiedSince !== null && own.lastModifiedMs <= modifiedSince ? 304 : 'proceed'
 }
 
-/** Whether a `Range` still holds: RFC 9110 §13.1.5. */
+/** Evaluates `If-Range`: whether the `Range` still applies (RFC 9110 §13.1.5). */
 export function rangeStillHolds(ifRange: string | undefined, own: Validators): boolean {
   if (ifRange === undefined) return true
   const text = ifRange.trim()
@@ -50,7 +50,7 @@ function listMatches(header: string, etag: string, weak: boolean): boolean {
   return tags.some(tag => (weak ? tag.replace(/^W\//, '') : tag) === etag)
 }
 
-/** §13.1.3, §13.1.4: what is no date is no condition. */
+/** Parses a date condition. An invalid date is ignored (§13.1.3, §13.1.4). */
 function httpDate(text: string | undefined, { dateMs }: Validators): number | null {
   return text === undefined ? null : readHttpDate(text, dateMs)
 }

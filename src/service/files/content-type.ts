@@ -1,4 +1,4 @@
-/** Media types by the ending of a file's name. */
+/** Media types by file extension. */
 const TYPES: Readonly<Record<string, string>> = {
   avif: 'image/avif',
   bin: 'application/octet-stream',
@@ -61,7 +61,7 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 const UNKNOWN = 'application/octet-stream'
 
-/** The `Content-Type` of a file. @param name - its last name */
+/** Returns the `Content-Type` of a file. @param name - the file's base name */
 export function contentTypeOf(name: string): string {
   const dot = name.lastIndexOf('.')
   const ending = dot <= 0 ? '' : name.slice(dot + 1).toLowerCase()

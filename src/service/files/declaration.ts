@@ -5,7 +5,7 @@ import { declareService, onTcp } from '../declaration.ts'
 import { type KernelPlace, kernel } from '../kernel-options.ts'
 import { addressOption, directoryOption, portOption } from '../options.ts'
 
-/** Where an HTTP file server of a node listens, and for what. */
+/** Where a node's HTTP file server listens, and what it serves. */
 export interface FilesConfig extends KernelPlace {
   readonly directory: string
   readonly port: number

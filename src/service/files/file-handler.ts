@@ -13,7 +13,7 @@ import { directoryLocation, isHidden, readRequestPath } from './request-path.ts'
 import type { OpenResult, ServedDirectory } from './served-directory.ts'
 
 interface FileHandlerOptions {
-  /** Show a directory that has no index page. */
+  /** Whether to list a directory that has no index page. */
   readonly listings: boolean
   /** Serve and show names that begin with a dot. */
   readonly hidden: boolean
@@ -49,7 +49,8 @@ export class FileHandler {
     try {
       await this.route(request, response)
     } catch {
-      // The peer went away, or the file could not be read to its end: what was promised cannot be had.
+      // The peer disconnected, or the file could not be read to its end. A response already started cannot be
+      // completed.
       if (response.headersSent) response.destroy()
       else refuse(request, response, 500)
     }
@@ -59,7 +60,7 @@ export class FileHandler {
     response.setHeader('x-content-type-options', 'nosniff')
     // An unread body would block the next request on the connection.
     request.resume()
-    // RFC 9112 §3.2: a request of HTTP/1.1 says which host it is for.
+    // RFC 9112 §3.2: an HTTP/1.1 request must have a Host header.
     if (request.httpVersion === '1.1' && request.headers.host === undefined)
       return refuse(request, response, 400, { connection: 'close' })
     if (request.method === 'OPTIONS') return void response.writeHead(204, { allow: METHODS }).end()
@@ -104,7 +105,7 @@ export class FileHandler {
         'cache-control': 'no-cache',
       })
     } finally {
-      // Reading it to its end has closed it already.
+      // Reading the directory to its end may already have closed it.
       await opened.directory.close().catch(() => {})
     }
   }
@@ -139,7 +140,7 @@ async function sendFile(
 ): Promise<void> {
   try {
     const own = validatorsOf(stats.size, stats.mtimeMs, Date.now())
-    // Node's own is made once a second, and may be behind Last-Modified.
+    // Set Date here: Node updates its own only once a second, so it may be earlier than Last-Modified.
     response.setHeader('date', new Date(own.dateMs).toUTCString())
     const validators = { etag: own.etag, 'last-modified': new Date(own.lastModifiedMs).toUTCString() }
     const condition = checkConditions(request.headers, own)

@@ -1,4 +1,4 @@
-/** An HTTP server for the files of a directory, as `node:http` has servers: it may listen on any stack. */
+/** A `node:http` server for the files of a directory. It can listen on any stack. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { FileHandler } from './file-handler.ts'
 import { takeTurns } from './request-turns.ts'
@@ -9,9 +9,9 @@ export interface FileServerOptions {
   readonly symlinks?: SymlinkPolicy
   /** Show directories that have no index page; true by default. */
   readonly listings?: boolean
-  /** Names that begin with a dot; false by default. */
+  /** Whether to serve names that begin with a dot. Default: false. */
   readonly hidden?: boolean
-  /** Told of each request when it is over. */
+  /** Called when a request has finished. */
   readonly onRequest?: (entry: RequestEntry) => void
 }
 
@@ -24,14 +24,14 @@ export interface RequestEntry {
   /** Bytes of the body; if the response was cut off, the bytes sent until then. */
   readonly bytes: number
   readonly milliseconds: number
-  /** False if the peer went away before the end. */
+  /** False if the peer disconnected before the end. */
   readonly complete: boolean
 }
 
-/** A client that says nothing is not waited for. */
+/** Timeout for a client to send its request headers, in ms. */
 const HEADERS_TIMEOUT_MS = 20_000
 const KEEP_ALIVE_MS = 15_000
-/** Nor one that takes nothing of its answer. */
+/** Timeout for a client that reads none of its response, in ms. */
 const STALLED_MS = 300_000
 const TARGET_SHOWN_MAX = 500
 /** Status for each kind of invalid request; all others get 400. */
@@ -52,7 +52,7 @@ export function createFileServer(options: FileServerOptions): Server {
     headersTimeout: HEADERS_TIMEOUT_MS,
     requestTimeout: HEADERS_TIMEOUT_MS,
     keepAliveTimeout: KEEP_ALIVE_MS,
-    // The handler refuses it: its answers take their turn.
+    // The handler rejects a missing Host itself, so that the response waits its turn.
     requireHostHeader: false,
   })
   server.timeout = STALLED_MS
@@ -77,7 +77,7 @@ function logRequest(
   const { socket, method = '', url = '' } = request
   const began = performance.now()
   const before = socket.bytesWritten
-  // A server of both families sees IPv4 v4-mapped; people read the address that it is.
+  // A dual-stack server sees IPv4 peers as v4-mapped addresses. Log the plain IPv4 address.
   const address = (socket.remoteAddress ?? '').replace(MAPPED, '')
   const remote = socket.remotePort === undefined ? address : `${address}#${socket.remotePort}`
   response.on('close', () =>

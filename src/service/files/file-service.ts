@@ -14,9 +14,9 @@ const REFUSALS_MAX = 64
 export interface FileService {
   readonly address: string
   readonly port: number
-  /** Without symbolic links. */
+  /** The served directory, with symbolic links resolved. */
   readonly directory: string
-  /** How many connections it had, and how many found it full. */
+  /** Connections accepted, and connections refused at the limit. */
   readonly counters: Readonly<Record<'files-accepted' | 'files-refused-full', number>>
   close(): void
 }
@@ -24,7 +24,7 @@ export interface FileService {
 export interface FileServiceOptions extends FileServerOptions {
   readonly port: number
   readonly address?: string | undefined
-  /** Told when it is full. */
+  /** Called when the server reaches its connection limit. */
   readonly reportLimit: LimitReporter
   readonly connectionsMax?: number
 }
@@ -57,7 +57,7 @@ export async function startFileService(
     among.add(socket)
     socket.on('close', () => among.delete(socket))
     socket.on('error', () => {})
-    // As node:http has it on its own sockets: the end of an answer does not wait for an acknowledgment of its beginning.
+    // Disable Nagle as node:http does on its own sockets, so that the end of a response does not wait for an ACK.
     socket.setNoDelay(true)
     if (isFull) endWithStatus(socket, '503 Service Unavailable')
     else server.emit('connection', socket as unknown as Socket)

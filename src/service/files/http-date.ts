@@ -1,4 +1,4 @@
-/** Dates of HTTP in the three forms that RFC 9110 §5.6.7 lets a recipient meet. All of them are in GMT. */
+/** Parses HTTP dates in the three formats that a recipient must accept (RFC 9110 §5.6.7). All are in GMT. */
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 const DAY = '(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)'
@@ -17,9 +17,9 @@ const FORMS = [
 ]
 
 /**
- * Reads a date.
- * @param nowMs - what two digits of a year are held against
- * @returns milliseconds since 1970; null for what is no date
+ * Parses a date.
+ * @param nowMs - the current time, to interpret two-digit years
+ * @returns milliseconds since 1970; null if the date is invalid
  */
 export function readHttpDate(text: string, nowMs: number): number | null {
   for (const form of FORMS) {
@@ -28,7 +28,7 @@ export function readHttpDate(text: string, nowMs: number): number | null {
     const [day, hour, minute, second] = ['day', 'hour', 'minute', 'second'].map(name => Number(found[name]))
     const year = fullYear(found['year']!, nowMs)
     const ms = Date.UTC(year, MONTHS.indexOf(found['month']!), day, hour, minute, second)
-    // 31 November would be 1 December.
+    // Reject dates that roll over, such as 31 November.
     return new Date(Date.UTC(year, MONTHS.indexOf(found['month']!), day)).getUTCDate() === day ? ms : null
   }
   return null

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 interface ListingEntry {
   readonly name: string
   readonly directory: boolean
-  /** 0 for a directory. */
+  /** File size; 0 for a directory. */
   readonly bytes: number
   readonly modifiedMs: number
 }
@@ -53,7 +53,7 @@ const STYLE =
   'table{border-collapse:collapse;width:100%}td,th{padding:.2rem .6rem;text-align:left}td+td,th+th{text-align:right;white-space:nowrap}' +
   'tr:hover td{background:#8882}a{text-decoration:none}a:hover{text-decoration:underline}'
 
-/** @param names - of the path, decoded */
+/** @param names - the decoded path segments */
 export function listingPage(
   names: readonly string[],
   entries: readonly ListingEntry[],
@@ -77,7 +77,7 @@ export function listingPage(
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
 
-/** `512 B`, `1.5 MiB`. */
+/** Formats a size such as `512 B` or `1.5 MiB`. */
 export function sizeText(bytes: number): string {
   let size = bytes
   let unit = 0

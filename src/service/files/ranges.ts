@@ -12,7 +12,7 @@ type RangeAnswer =
   | { readonly kind: 'parts'; readonly ranges: readonly ByteRange[] }
   | { readonly kind: 'unsatisfiable' }
 
-/** RFC 9110 §14.2 lets a server ignore a request with many small ranges; this many are answered. */
+/** Maximum ranges per request. RFC 9110 §14.2 lets a server ignore a request with many small ranges. */
 const RANGES_MAX = 16
 
 const WHOLE: RangeAnswer = { kind: 'whole' }
@@ -56,7 +56,7 @@ function readSpec(spec: string, size: number): ByteRange | null | 'invalid' {
   return first >= size ? null : { first, last: Math.min(last, size - 1) }
 }
 
-/** RFC 9110 §17.15: overlapping ranges are how a small request asks for a large answer. */
+/** Whether any ranges overlap, which lets a small request demand a large response (RFC 9110 §17.15). */
 function overlaps(ranges: readonly ByteRange[]): boolean {
   const sorted = [...ranges].sort((a, b) => a.first - b.first)
   return sorted.some((range, i) => i > 0 && range.first <= sorted[i - 1]!.last)

@@ -3,17 +3,17 @@
  * names).
  */
 
-/** A path as its decoded names, or why it is none. */
+/** The decoded segments of a path, or why the path is invalid. */
 type RequestPath =
   | {
       readonly kind: 'path'
       readonly names: readonly string[]
-      /** It ends with a slash: a directory is meant. */
+      /** Whether the path ends with a slash, and so names a directory. */
       readonly directory: boolean
     }
   | { readonly kind: 'refused'; readonly reason: string }
 
-/** Longer than what a Linux path may be, before decoding. */
+/** Maximum length of a target before decoding. Longer than any Linux path. */
 const TARGET_CHARACTERS_MAX = 8_192
 const ORIGIN = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*/i
 
@@ -55,7 +55,7 @@ export function directoryLocation(names: readonly string[]): string {
   return names.length === 0 ? '/' : `/${names.map(encodeURIComponent).join('/')}/`
 }
 
-/** Hidden by convention; `.well-known` (RFC 8615) is meant to be seen. */
+/** Whether a path is hidden by convention. `.well-known` (RFC 8615) is not. */
 export function isHidden(names: readonly string[]): boolean {
   return names.some(name => name.startsWith('.') && name !== '.well-known')
 }

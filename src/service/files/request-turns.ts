@@ -1,24 +1,28 @@
 /**
- * The requests of one connection take turns. A peer may send a thousand at once and read no answer: only the request whose turn it is
- * costs a file and its memory, a few more are parsed, and the rest stays unread, so that the peer's own window stops it.
+ * Serves a connection's requests one at a time. A peer may pipeline a thousand requests and read no response. Only the
+ * current request holds a file and its memory; a few more are parsed, and the rest stay unread, so TCP flow control
+ * stops the peer.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-/** Requests of one connection that are parsed; the first of them is being answered. */
+/** Maximum parsed requests per connection, including the one being answered. */
 export const REQUESTS_AHEAD_MAX = 8
-/** The parser is fed in pieces: a chunk of 64 KiB holds thousands of requests, and a parser that began one cannot stop. */
+/**
+ * Bytes fed to the parser at a time. A 64 KiB chunk can hold thousands of requests, and the parser cannot stop within a
+ * chunk.
+ */
 const PIECE_BYTES = 256
-/** How long a peer whose request was no HTTP may go on sending while it gets the refusal. */
+/** How long a peer may keep sending after a malformed request while it receives the error response, in ms. */
 const LINGER_MS = 2_000
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void
 
 /**
- * Lets a server answer the requests of each connection one after the other.
+ * Makes a server answer each connection's requests one at a time.
  * @param answer - must end or destroy the response
- * @param statusOf - what to answer to what is no request, such as `400 Bad Request`
+ * @param statusOf - returns the status for a malformed request, such as `400 Bad Request`
  */
 export function takeTurns(server: Server, answer: Answer, statusOf: (error: Error) => string): void {
   const turns = new WeakMap<Socket, Turns>()
@@ -48,11 +52,11 @@ export function endWithStatus(socket: Duplex, status: string): void {
 class Turns {
   private readonly socket: Socket
   private readonly answer: Answer
-  /** The first is being answered. */
+  /** Parsed requests; the first is being answered. */
   private readonly waiting: [IncomingMessage, ServerResponse][] = []
   /** Whether we paused reading, as opposed to node:http, which resumes by itself. */
   private held = false
-  /** The status for what came behind the last request and is none. */
+  /** Status to send for malformed input after the last valid request. */
   private refusal: string | null = null
 
   constructor(socket: Socket, answer: Answer) {
@@ -83,7 +87,7 @@ class Turns {
     if (this.waiting.length === 1) this.answer(request, response)
   }
 
-  /** @param isLate - the next request has begun and does not go on */
+  /** @param isLate - the next request has begun but has stalled */
   refuse(status: string, isLate: boolean): void {
     // The delay may be ours, because we have stopped reading.
     if (isLate && this.waiting.length > 0) return

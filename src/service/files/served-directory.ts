@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { isHidden } from './request-path.ts'
 
-/** `inside`: a link is followed as long as it stays below the directory. */
+/** Which symbolic links are followed. `inside`: only those that stay below the directory. */
 export type SymlinkPolicy = 'none' | 'inside' | 'all'
 
 /** The result of opening a name. `refused`: it exists but may not be read, or is neither a file nor a directory. */
@@ -20,12 +20,12 @@ export type OpenResult =
 
 const MISSING: OpenResult = { kind: 'missing' }
 const REFUSED: OpenResult = { kind: 'refused' }
-/** A FIFO does not make us wait for its writer. */
+/** O_NONBLOCK, so that opening a FIFO does not wait for a writer. */
 const FLAGS = constants.O_RDONLY | constants.O_NONBLOCK
 const REFUSALS = new Set(['EACCES', 'EPERM', 'EMFILE', 'ENFILE', 'EIO'])
 
 export class ServedDirectory {
-  /** Without symbolic links. */
+  /** The directory's path, with symbolic links resolved. */
   readonly root: string
   private readonly policy: SymlinkPolicy
   private readonly hidden: boolean
@@ -77,7 +77,7 @@ export class ServedDirectory {
   }
 }
 
-/** Where a directory really is. @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` */
+/** Resolves the symbolic links in a directory's path. @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` */
 export function realDirectory(directory: string): string {
   try {
     const real = realpathSync(directory)

@@ -9,9 +9,9 @@ export interface AnswerSink {
   readonly isGone: boolean
   write(answer: object): void
   writeInSteps(answer: object): Steps<void>
-  /** Called behind the last answer. */
+  /** Called after the last answer. */
   finish(error: GrpcError | null): void
-  /** Called when no answer waits here any more, and the call goes on. */
+  /** Called when the queue becomes empty while the call is still open. */
   onDrain(): void
 }
 
@@ -19,7 +19,10 @@ export class AnswerQueue {
   private readonly type: MessageType<unknown>
   private readonly sink: AnswerSink
   private readonly pacer: Pacer
-  /** Null unless a large answer is being written. Senders of many answers pause meanwhile, which bounds it. */
+  /**
+   * Answers queued while a large one is being written; otherwise null. Streaming senders pause meanwhile, which bounds
+   * the queue.
+   */
   private waiting: object[] | null = null
   private ending: { readonly error: GrpcError | null } | null = null
 

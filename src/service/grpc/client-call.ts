@@ -8,7 +8,7 @@ import { decodeStatusText, GRPC_STATUSES, GrpcError } from './status.ts'
 
 export interface ClientProgram<A> {
   onAnswer(answer: A): void
-  /** Called once. @param error - null if all went well */
+  /** Called once, when the call ends. @param error - null on success */
   onEnd(error: GrpcError | null): void
 }
 
@@ -30,12 +30,12 @@ export class GrpcClientCall<Q, A extends object> {
       this.end(new GrpcError(reason === 'CANCEL' ? 'CANCELLED' : 'UNAVAILABLE', reason))
   }
 
-  /** @param isEnd - nothing more follows */
+  /** @param isEnd - whether this is the last request */
   send(request: Partial<Q>, isEnd = false): void {
     this.stream.sendData(framed(this.method.request, request), isEnd)
   }
 
-  /** Says that nothing more follows. */
+  /** Signals that no more requests follow. */
   sendEnd(): void {
     this.stream.sendData(Buffer.alloc(0), true)
   }

@@ -1,4 +1,4 @@
-/** Calls a server of gRPC over one connection, which is replaced before its stream ids run out. */
+/** A gRPC client. Uses one connection, which it replaces before the stream IDs run out. */
 import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-endpoint.ts'
@@ -17,11 +17,11 @@ export interface GrpcClientOptions {
 }
 
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024
-/** Methods whose headers are kept. */
+/** Maximum number of methods whose headers are cached. */
 const METHODS_MAX = 1_000
 
 export class GrpcClient {
-  /** Takes the new calls. */
+  /** The connection used for new calls. */
   private connection: Http2OverTcp
   /** Replaced connections that still have calls. */
   private readonly draining = new Set<Http2OverTcp>()
@@ -29,7 +29,7 @@ export class GrpcClient {
   private readonly authority: string
   private readonly maxBytes: number
   private readonly headers = new Map<string, Buffer>()
-  /** Why it is over; null while it is not. */
+  /** Why the client has ended; null while it is usable. */
   ended: string | null = null
   /** Called once when it has ended, after the open calls have been notified. */
   onEnd: ((reason: string) => void) | null = null
@@ -57,7 +57,10 @@ export class GrpcClient {
     return connection
   }
 
-  /** Calls need not wait for the new connection: TCP holds their bytes until it is established. @throws GrpcError */
+  /**
+   * Replaces the connection. Calls need not wait: TCP queues their bytes until the new one is established.
+   * @throws GrpcError
+   */
   private renew(): void {
     const old = this.connection
     try {
@@ -69,7 +72,7 @@ export class GrpcClient {
     old.http2.drain('stream ids run out')
   }
 
-  /** @throws StackError as `TcpConnection.connect`, and why the server cannot be reached */
+  /** @throws StackError as `TcpConnection.connect`, or if the server is unreachable */
   static connect(host: SocketHost, options: GrpcClientOptions): Promise<GrpcClient> {
     const { address, port } = options
     const dial = (): TcpConnection => TcpConnection.connect(host.runtime, { address, port })
@@ -101,7 +104,7 @@ export class GrpcClient {
     })
   }
 
-  /** Begins a call with many messages. @throws GrpcError `UNAVAILABLE` */
+  /** Starts a streaming call. @throws GrpcError `UNAVAILABLE` */
   open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientProgram<A>): GrpcClientCall<Q, A> {
     if (this.connection.http2.isShortOfIds && this.ended === null) this.renew()
     const { http2 } = this.connection

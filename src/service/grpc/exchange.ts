@@ -1,29 +1,29 @@
-/** A call as its server sees it, however it came: over gRPC, or as JSON over HTTP/1.1. */
+/** The server's view of a call, whether it arrived over gRPC or as JSON over HTTP/1.1. */
 import type { MessageType } from '../protobuf/fields.ts'
 import type { GrpcError } from './status.ts'
 
 /** The metadata that a client sends with a call. */
 export interface CallHeaders {
-  /** @param name - in small letters @returns the first one of that name; empty if there is none */
+  /** @param name - in lower case @returns the first header of that name; empty if there is none */
   header(name: string): string
 }
 
-/** Calls with many messages, each way or from the server alone. */
+/** A streaming call: bidirectional, or streamed by the server only. */
 export interface Exchange<Q, A> extends CallHeaders {
-  /** Takes each request. */
+  /** Called for each request. */
   onRequest: (request: Q) => void
-  /** The client sends no more. */
+  /** Called when the client has sent its last request. */
   onRequestsEnd: () => void
   /** Called once if the client is gone before the call ended. */
   onGone: () => void
-  /** The client takes answers again, after {@link isBehind}. */
+  /** Called when the client accepts answers again, after {@link isBehind}. */
   onDrain: () => void
-  /** Its answers wait: more had better wait, too. */
+  /** Whether answers are queued for the client. If so, pause sending. */
   readonly isBehind: boolean
-  /** It has ended, or its client is gone. */
+  /** Whether the call has ended or its client is gone. */
   readonly isOver: boolean
   send(answer: Partial<A>): void
-  /** @param error - null if all went well */
+  /** @param error - null on success */
   end(error: GrpcError | null): void
 }
 
@@ -31,18 +31,18 @@ export interface Exchange<Q, A> extends CallHeaders {
 export interface CallContext extends CallHeaders {
   /** Size of the request as received, in bytes. */
   readonly requestBytes: number
-  /** Its client is gone. */
+  /** Whether the client is gone. */
   readonly isGone: boolean
   /** Called once if the client is gone before it has its answer. */
   onGone: (() => void) | null
 }
 
-/** A method. */
+/** Describes a gRPC method. */
 export interface GrpcMethod<Q, A> {
   readonly path: string
   readonly request: MessageType<Q>
   readonly response: MessageType<A>
-  /** Where the same is asked as JSON over HTTP/1.1. */
+  /** Paths at which the method is served as JSON over HTTP/1.1. */
   readonly httpPaths?: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-/** The messages of a call in its data: each has a mark whether it is compressed, and its length, in front. */
+/** gRPC message framing: each message is prefixed with a compression flag and its length. */
 import { Encoder } from '../protobuf/encode.ts'
 import type { MessageType } from '../protobuf/fields.ts'
 import { GrpcError } from './status.ts'
@@ -6,7 +6,7 @@ import { GrpcError } from './status.ts'
 const MESSAGE_HEAD_BYTES = 5
 const encoder = new Encoder()
 
-/** A message as it stands in the data of a call. */
+/** Encodes a message with its gRPC prefix. */
 export function framed<T>(type: MessageType<T>, message: Partial<T>): Buffer {
   const bytes = encoder.encode(type, message, MESSAGE_HEAD_BYTES)
   bytes[0] = 0
@@ -28,7 +28,7 @@ export class MessageReader {
   private message: Buffer | null = null
   private messageBytes = 0
 
-  /** @param maxBytes - of a message */
+  /** @param maxBytes - maximum message size */
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes
   }
@@ -39,8 +39,8 @@ export class MessageReader {
   }
 
   /**
-   * @param bytes - are copied
-   * @param onMessage - is given memory of its own
+   * @param bytes - copied, not retained
+   * @param onMessage - receives each message in its own buffer
    * @throws GrpcError
    */
   read(bytes: Buffer, onMessage: (message: Buffer) => void): void {

@@ -79,7 +79,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     if (isEnd) this.requestsEnd()
   }
 
-  /** The client says no more. */
+  /** Called when the client has sent its last request. */
   requestsEnd(): void {
     if (this.isOver) return
     if (!this.reader.isWhole) return this.end(new GrpcError('INTERNAL', 'unexpected EOF'))
@@ -138,7 +138,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   }
 }
 
-/** @param hasHeaders - the answer has begun */
+/** @param hasHeaders - whether the response headers were already sent */
 export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders = false): void {
   if (error === null && hasHeaders) stream.sendHeaders(DONE, true)
   else

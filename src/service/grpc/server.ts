@@ -1,4 +1,4 @@
-/** A server of gRPC over connections of HTTP/2. */
+/** A gRPC server over HTTP/2 connections. */
 import { Pacer } from '../../base/steps.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
@@ -35,7 +35,7 @@ export class GrpcServer {
     }
   }
 
-  /** Serves a connection whose client speaks HTTP/2. @param tcp - is the server's from now on */
+  /** Serves an HTTP/2 connection. @param tcp - owned by the server from now on */
   serve(tcp: TcpConnection): void {
     const pacer = Pacer.of(tcp.stream.runtime)
     const connection = new Http2OverTcp(tcp, 'server', {
@@ -76,7 +76,7 @@ export class GrpcServer {
     return new GrpcError('UNIMPLEMENTED', text)
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   close(): void {
     for (const { http2 } of [...this.connections]) http2.end('NO_ERROR', 'the server stops')
   }

@@ -1,4 +1,4 @@
-/** How calls of gRPC end. */
+/** gRPC status codes and errors. */
 
 export const GRPC_STATUSES = [
   ...['OK', 'CANCELLED', 'UNKNOWN', 'INVALID_ARGUMENT', 'DEADLINE_EXCEEDED', 'NOT_FOUND', 'ALREADY_EXISTS'],
@@ -26,7 +26,7 @@ export class GrpcError extends Error {
 
 export const statusNumber = (status: GrpcStatus): number => GRPC_STATUSES.indexOf(status)
 
-/** A text as it stands in a header. */
+/** Percent-encodes a status message for use in a header. */
 export function encodeStatusText(text: string): string {
   let encoded = ''
   for (const byte of Buffer.from(text))

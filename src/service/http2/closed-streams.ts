@@ -1,8 +1,11 @@
-/** Remembers how streams were closed, which decides what a late frame means (RFC 9113 §5.1). A stream that ends in order costs nothing here. */
+/**
+ * Remembers how streams were closed, which decides what a late frame means (RFC 9113 §5.1). A stream that ends normally
+ * needs no entry.
+ */
 
-/** Our own resets that are remembered. */
+/** Maximum number of our own resets to remember. */
 const RESETS_MAX = 1_024
-/** Ranges of ids that the peer left out. An older one counts as ended in order. */
+/** Maximum remembered ranges of IDs that the peer skipped. IDs in older ranges count as ended normally. */
 const GAPS_MAX = 16
 
 /** `reset`: by us, which the peer may not know yet. `skipped`: never opened. `ended`: the peer ended or reset it. */
@@ -22,7 +25,7 @@ export class ClosedStreams {
     this.forgottenId = Math.max(this.forgottenId, oldest)
   }
 
-  /** The ids between these two were left out. */
+  /** Records that the peer skipped the IDs between `below` and `above`. */
   addGap(below: number, above: number): void {
     if (this.gaps.push([below, above]) > GAPS_MAX) this.gaps.shift()
   }

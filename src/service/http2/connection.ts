@@ -18,22 +18,25 @@ import { readSettings, settingsPayload } from './settings.ts'
 import { Http2Stream, type StreamCarrier } from './stream.ts'
 
 export interface Http2Program {
-  /** The peer opened a stream; its callbacks are to be set at once. */
+  /** Called when the peer opens a stream. Set the stream's callbacks before returning. */
   readonly onStream?: (stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean) => void
-  /** Something waits in `output`. */
+  /** Called when `output` has bytes to send. */
   readonly onOutput: () => void
   /** The connection has ended. Send the rest of `output`, then close it. */
   readonly onEnd: (reason: string) => void
 }
 
-/** Streams of a peer at the same time. */
+/** Maximum concurrent streams that a peer may open. */
 const STREAMS_MAX = 20_000
 /** Our receive windows in bytes: for each stream, and for the whole connection. */
 const STREAM_WINDOW_BYTES = 1024 * 1024
 const CONNECTION_WINDOW_BYTES = 8 * 1024 * 1024
 /** Largest header list, in bytes. */
 const HEADER_BYTES_MAX = 16_384
-/** Stream ids cannot be used twice (§5.1.1). A client moves to a new connection at the first id, a server asks for that at the second. */
+/**
+ * Stream IDs cannot be reused (§5.1.1). A client reconnects at `CLIENT_RENEWAL_ID`; a server asks it to at
+ * `SERVER_RENEWAL_ID`.
+ */
 const CLIENT_RENEWAL_ID = 0x7000_0000
 const SERVER_RENEWAL_ID = 0x7f00_0000
 /** A stream with more bytes of output queued than this gets no more receive window. */
@@ -60,7 +63,7 @@ export class Http2Connection implements StreamCarrier {
   private peerStreamsMax = STREAMS_MAX
   private lastPeerId = 0
   private nextId = 1
-  /** Headers whose end has not come. */
+  /** The header block still being received. */
   private block: HeaderBlock | null = null
   /** Why no new streams are opened; null while they are. */
   private draining: string | null = null
@@ -102,7 +105,7 @@ export class Http2Connection implements StreamCarrier {
     return this.nextId > CLIENT_RENEWAL_ID
   }
 
-  /** Opens a stream. @param block - as `encodeHeaders` makes it; of a connection that {@link hasRoom} */
+  /** Opens a stream. Requires {@link hasRoom}. @param block - headers from `encodeHeaders` */
   open(block: Uint8Array, isEnd = false): Http2Stream {
     const stream = this.addStream(this.nextId)
     this.nextId += 2
@@ -110,7 +113,7 @@ export class Http2Connection implements StreamCarrier {
     return stream
   }
 
-  /** Takes received bytes, in pieces of any size. @param nowMs - of a monotonic clock */
+  /** Processes received bytes, in pieces of any size. @param nowMs - time on a monotonic clock */
   receive(bytes: Buffer, nowMs = 0): void {
     if (this.isOver) return
     this.flood.advance(nowMs, this.streams.size)
@@ -138,20 +141,20 @@ export class Http2Connection implements StreamCarrier {
     this.sender.pump()
   }
 
-  /** Ends it, and all its streams. */
+  /** Closes the connection and all its streams. */
   end(reason: Http2ErrorName, text: string): void {
     if (this.isOver) return
     this.putGoAway(this.lastPeerId, reason, text)
     this.closed(text)
   }
 
-  /** Opens no more streams. It ends with the last one that is open. */
+  /** Stops opening streams, and closes the connection when the last stream ends. */
   drain(reason: string): void {
     this.draining = reason
     if (this.streams.size === 0) this.end('NO_ERROR', reason)
   }
 
-  /** The connection below it is gone. */
+  /** Called when the underlying transport has closed. */
   closed(reason: string): void {
     if (this.isOver) return
     this.isOver = true
@@ -261,7 +264,7 @@ export class Http2Connection implements StreamCarrier {
   private late(type: number, id: number): void {
     const isIdle = id % 2 === 0 || id > (this.isClient ? this.nextId - 1 : this.lastPeerId)
     faultIf(isIdle, 'PROTOCOL_ERROR', 'a frame of a stream that never was')
-    // RST_STREAM and WINDOW_UPDATE may cross the end of a stream.
+    // RST_STREAM and WINDOW_UPDATE may still be in flight when a stream closes.
     if (type !== h2.DATA && type !== h2.HEADERS) return
     const closure = this.closedStreams.closureOf(id)
     if (closure === 'reset') return
@@ -296,20 +299,23 @@ export class Http2Connection implements StreamCarrier {
 
   private accept(id: number): Http2Stream {
     if (id > this.lastPeerId + 2) this.closedStreams.addGap(this.lastPeerId, id)
-    // §6.8: with the highest id, requests that are on their way are still served.
+    // §6.8: a GOAWAY with the highest ID lets requests in flight still be served.
     if (id > SERVER_RENEWAL_ID && this.lastPeerId <= SERVER_RENEWAL_ID)
       this.putGoAway(h2.STREAM_ID_MAX, 'NO_ERROR', 'stream ids run out')
     this.lastPeerId = id
     return this.addStream(id)
   }
 
-  /** §8.1: notes how far the peer's message has come. @returns false if it is malformed */
+  /**
+   * Validates received headers and advances the state of the peer's message (§8.1).
+   * @returns false if the message is malformed
+   */
   private checkFields(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean): boolean {
     if (stream.hasHead) return isEnd && !isMalformed(fields, 'trailers') && stream.countContent(0, true)
     if (isMalformed(fields, this.isClient ? 'response' : 'request')) return false
     if (this.isClient && http2Field(fields, ':status')[0] === '1') return !isEnd
     stream.hasHead = true
-    // Responses to HEAD, and with status 304, name the length of content that they do not have.
+    // Responses to HEAD and 304 responses have a content-length but no content.
     if (!(this.isClient && isEnd)) stream.contentLeft = contentLengthOf(fields)
     return stream.countContent(0, isEnd)
   }
@@ -339,12 +345,13 @@ export class Http2Connection implements StreamCarrier {
       else if (name === h2.SETTINGS_HEADER_TABLE_SIZE) this.sender.limitTable(value)
       else if (name === h2.SETTINGS_MAX_CONCURRENT_STREAMS) this.peerStreamsMax = Math.min(value, STREAMS_MAX)
       else if (name === h2.SETTINGS_INITIAL_WINDOW_SIZE) streamWindow = value
-    // §6.5.3: the peer applies its settings when it reads this, so data for the new window must follow it.
+    // §6.5.3: send the ACK first. The peer applies its settings on reading it, so data for the new window must follow
+    // it.
     this.output.frame(h2.SETTINGS, h2.ACK, 0, payload.subarray(0, 0))
     if (streamWindow !== this.streamWindow) this.changeWindows(streamWindow)
   }
 
-  /** §6.9.2: of streams that are open, too. */
+  /** Applies a new initial window size, to open streams too (§6.9.2). */
   private changeWindows(bytes: number): void {
     const more = bytes - this.streamWindow
     this.streamWindow = bytes

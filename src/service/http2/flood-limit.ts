@@ -1,4 +1,7 @@
-/** Bounds the frames that cost a peer nothing and us some work (RFC 9113 §10.5), without ending a connection that is merely quiet. */
+/**
+ * Limits frames that are free for a peer but cost us work (RFC 9113 §10.5), without closing a connection that is merely
+ * quiet.
+ */
 import { faultIf } from './protocol.ts'
 
 /** Frames without a request or data that may arrive in one period while we send no message. */
@@ -12,7 +15,7 @@ export class FloodLimit {
   private pingsLeft = PINGS_MAX
   private periodStartMs = 0
 
-  /** @param streams - open now; each may be cancelled on top of the limit */
+  /** @param streams - number of open streams; each may be cancelled in addition to the limit */
   renew(streams: number): void {
     this.framesLeft = FRAMES_MAX + streams
   }

@@ -1,17 +1,17 @@
-/** Finds the frames in what comes, in pieces of any size. */
+/** Splits received bytes, in pieces of any size, into frames. */
 import { FRAME_BYTES, FRAME_HEAD_BYTES, faultIf, PADDED, STREAM_ID_MAX } from './protocol.ts'
 
 export interface Frame {
   readonly type: number
   readonly flags: number
-  /** 0 for the connection itself. */
+  /** Stream ID; 0 for the connection itself. */
   readonly stream: number
-  /** Only to be looked at: its memory has other bytes soon. */
+  /** The payload. Do not keep it: its memory is reused. */
   readonly payload: Buffer
 }
 
 export class Http2FrameReader {
-  /** The beginning of a frame whose rest has not come. */
+  /** Buffer for a partially received frame. */
   private readonly held = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + FRAME_BYTES)
   private heldBytes = 0
   private readonly onFrame: (frame: Frame) => void
@@ -32,7 +32,7 @@ export class Http2FrameReader {
     this.heldBytes += bytes.copy(this.held, this.heldBytes, at)
   }
 
-  /** Goes on with the frame that is held. @returns bytes that belong to it */
+  /** Continues the partially received frame. @returns the number of bytes used */
   private complete(bytes: Buffer): number {
     let at = 0
     if (this.heldBytes < FRAME_HEAD_BYTES) at = this.hold(bytes, 0, FRAME_HEAD_BYTES)
@@ -78,6 +78,6 @@ export function unpadded(flags: number, payload: Buffer): Buffer {
 
 export const PRIORITY_BYTES = 5
 
-/** RFC 7540 §5.3.1 forbids this. Priorities are ignored otherwise. */
+/** Whether a stream depends on itself, which RFC 7540 §5.3.1 forbids. Priorities are otherwise ignored. */
 export const dependsOnItself = (stream: number, priority: Buffer): boolean =>
   (priority.readUInt32BE(0) & STREAM_ID_MAX) === stream

@@ -1,4 +1,7 @@
-/** Reads compressed headers (RFC 7541). The blocks of a connection have to come in order: each may change what the next ones refer to. */
+/**
+ * Decodes HPACK headers (RFC 7541). A connection's blocks must be decoded in order, since each may change the dynamic
+ * table.
+ */
 import { fieldSize, type HeaderField, HeaderTable, TABLE_BYTES } from './header-table.ts'
 import { readHuffman } from './huffman.ts'
 import { faultIf } from './protocol.ts'
@@ -12,12 +15,12 @@ export class HeaderDecoder {
   private block: Buffer = Buffer.alloc(0)
   private at = 0
 
-  /** @param maxBytes - of a list of fields, as the table counts them */
+  /** @param maxBytes - maximum size of a header list, counted as the table counts it */
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes
   }
 
-  /** @returns null if the list is too long @throws Http2Fault the connection cannot go on */
+  /** @returns null if the header list is too long @throws Http2Fault on an error that is fatal to the connection */
   decode(block: Buffer): HeaderField[] | null {
     const fields: HeaderField[] = []
     let bytes = 0
@@ -33,7 +36,7 @@ export class HeaderDecoder {
     return bytes <= this.maxBytes ? fields : null
   }
 
-  /** @returns null if it only changed the size of the table */
+  /** @returns the next field; null for a table size update */
   private next(hasFields: boolean): HeaderField | null {
     const first = this.block[this.at]!
     if (first >= 0x80) return this.indexed(this.number(7))
@@ -44,7 +47,7 @@ export class HeaderDecoder {
     }
     if (first < 0x20) return this.literal(4)
     const size = this.number(5)
-    // §4.2: only at the beginning.
+    // §4.2: a size update is allowed only at the start of a block.
     faultIf(hasFields || size > TABLE_BYTES, 'COMPRESSION_ERROR', 'a table of headers changes its size')
     this.table.resize(size)
     return null
@@ -74,7 +77,7 @@ export class HeaderDecoder {
     return text!
   }
 
-  /** §5.1. @param bits - of its first byte */
+  /** Reads an integer (§5.1). @param bits - size of its prefix in the first byte */
   private number(bits: number): number {
     const most = (1 << bits) - 1
     faultIf(this.at >= this.block.length, 'COMPRESSION_ERROR', 'a header is cut off')

@@ -9,7 +9,7 @@ for (const [place, [name, value]] of STATIC_FIELDS.entries()) {
   if (value !== '') PLACES.set(`${name}\n${value}`, place + 1)
 }
 
-/** §6.3: sets the size of the dynamic table to 0. It stands at the beginning of a block. */
+/** §6.3: an update that sets the dynamic table's size to 0. It must start a block. */
 export const EMPTY_TABLE = Buffer.of(0x20)
 
 export function encodeHeaders(fields: readonly HeaderField[]): Buffer {

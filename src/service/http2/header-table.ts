@@ -1,9 +1,9 @@
 /** The tables of header fields that a compressed header refers to (RFC 7541 §2.3). */
 
-/** Bytes of a name or a value are characters. */
+/** A header field. Name and value have one character per byte. */
 export type HeaderField = readonly [name: string, value: string]
 
-/** Appendix A: names, and after a colon the value; what follows 14 to 16 has one too. */
+/** The static table (appendix A). Each entry is a name, followed by a colon and a value if it has one. */
 const STATIC_TEXT = `:authority|:method:GET|:method:POST|:path:/|:path:/index.html|:scheme:http|:scheme:https|:status:200|:status:204|:status:206|\
 :status:304|:status:400|:status:404|:status:500|accept-charset|accept-encoding:gzip, deflate|accept-language|accept-ranges|accept|\
 access-control-allow-origin|age|allow|authorization|cache-control|content-disposition|content-encoding|content-language|content-length|\
@@ -25,12 +25,12 @@ export const fieldSize = ([name, value]: HeaderField): number => ENTRY_BYTES + n
 
 /** The dynamic table: fields from a peer's earlier headers. */
 export class HeaderTable {
-  /** The oldest first. */
+  /** The dynamic table, oldest entry first. */
   private readonly fields: HeaderField[] = []
   private bytes = 0
   private maxBytes = TABLE_BYTES
 
-  /** @param index - from 1 on, as on the wire: the static fields first, then the latest */
+  /** @param index - 1-based, as on the wire: the static fields first, then the dynamic ones from newest to oldest */
   get(index: number): HeaderField | undefined {
     if (index <= STATIC_FIELDS.length) return STATIC_FIELDS[index - 1]
     return this.fields[this.fields.length + STATIC_FIELDS.length - index]

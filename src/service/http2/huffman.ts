@@ -1,6 +1,6 @@
 /**
- * Reads the Huffman code of RFC 7541, appendix B. It is canonical: codes of one length follow each other in the order of their symbols, so the lengths
- * alone say everything. We write plain text, which every peer takes.
+ * Decodes the Huffman code of RFC 7541, appendix B. The code is canonical: codes of equal length are in symbol order,
+ * so the lengths alone define it. There is no encoder: we send literal strings, which every peer accepts.
  */
 
 /**
@@ -14,7 +14,7 @@ const LENGTHS = [
 ].join('')
 const BITS_MAX = 30
 
-/** Bytes, by the length of their code and then by number. */
+/** All symbols, sorted by code length and then by value. */
 const SYMBOLS = Array.from(LENGTHS, (_, symbol) => symbol).sort((a, b) => bitsOf(a) - bitsOf(b) || a - b)
 /** For each length: its first code, how many codes it has, and where their bytes stand in {@link SYMBOLS}. */
 const FIRST = new Int32Array(BITS_MAX + 1)
@@ -31,7 +31,7 @@ for (let bits = 1; bits <= BITS_MAX; bits++) {
   PLACE[bits] = PLACE[bits - 1]! + COUNT[bits - 1]!
 }
 
-/** @returns the text, with a character for each byte; null if it is no such code */
+/** @returns the text, with one character per byte; null if the code is invalid */
 export function readHuffman(bytes: Uint8Array, from: number, end: number): string | null {
   let text = ''
   let [code, bits] = [0, 0]
@@ -46,6 +46,6 @@ export function readHuffman(bytes: Uint8Array, from: number, end: number): strin
       code = bits = 0
     }
   }
-  // §5.2: what fills the last byte is the beginning of the end of a text, and shorter than a byte.
+  // §5.2: padding must be a prefix of the EOS code, and shorter than a byte.
   return bits < 8 && code === (1 << bits) - 1 ? text : null
 }

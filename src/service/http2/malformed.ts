@@ -31,7 +31,7 @@ export function http2Field(fields: readonly HeaderField[], name: string): string
 }
 
 export function isMalformed(fields: readonly HeaderField[], section: FieldSection): boolean {
-  // Servers of gRPC send error messages that end with a space, and the status beside them must not get lost.
+  // gRPC servers send error messages with a trailing space. Accept them, or their status would be lost.
   const badValue = section === 'request' ? BAD_REQUEST_VALUE : BAD_VALUE
   let pseudoSeen = 0
   let hasRegular = false
@@ -56,7 +56,7 @@ export function isMalformed(fields: readonly HeaderField[], section: FieldSectio
   return section === 'response' && !STATUS.test(http2Field(fields, ':status'))
 }
 
-/** §8.3.1, and §8.5 for CONNECT. */
+/** Whether a request has valid target pseudo-headers (§8.3.1, and §8.5 for CONNECT). */
 function hasTarget(fields: readonly HeaderField[]): boolean {
   const method = http2Field(fields, ':method')
   const scheme = http2Field(fields, ':scheme')
@@ -67,7 +67,7 @@ function hasTarget(fields: readonly HeaderField[]): boolean {
   return path[0] === '/' || (path === '*' && method === 'OPTIONS')
 }
 
-/** @param fields - not malformed @returns -1 if they name no length */
+/** @param fields - already validated @returns -1 if there is no content-length */
 export function contentLengthOf(fields: readonly HeaderField[]): number {
   const length = http2Field(fields, 'content-length')
   return length === '' ? -1 : Number(length)

@@ -4,7 +4,7 @@ import { putI32, putU16 } from '../../base/bytes.ts'
 import { FRAME_HEAD_BYTES } from './protocol.ts'
 
 const FIRST_BYTES = 16 * 1024
-/** With more, memory is given back when all is sent. */
+/** A buffer larger than this, in bytes, is released once everything is sent. */
 const KEPT_BYTES = 256 * 1024
 
 export class FrameOutput {

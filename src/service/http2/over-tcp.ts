@@ -1,8 +1,8 @@
-/** Joins a connection of HTTP/2 and one of TCP: what comes is read as long as the peer takes what we say. */
+/** Runs an HTTP/2 connection over TCP. Input is read only while the peer keeps reading our output. */
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { Http2Connection, type Http2Program } from './connection.ts'
 
-/** With more that waits for the peer, nothing more is read of it. */
+/** Unsent output, in bytes, above which reading from the peer pauses. */
 const BACKLOG_BYTES = 1024 * 1024
 
 /** Receive buffer shared by all connections: its content is processed before the next read. */
@@ -15,7 +15,7 @@ export class Http2OverTcp {
   private isReading = false
   private isClosed = false
 
-  /** @param tcp - is this object's from now on */
+  /** @param tcp - owned by this object from now on */
   constructor(tcp: TcpConnection, role: 'server' | 'client', program: Omit<Http2Program, 'onOutput'>) {
     this.tcp = tcp
     this.http2 = new Http2Connection(role, {
@@ -33,7 +33,7 @@ export class Http2OverTcp {
     this.wake()
   }
 
-  /** Ends all at once. */
+  /** Aborts the connection and all its streams. */
   abort(): void {
     this.isClosed = true
     this.tcp.abort()
@@ -51,7 +51,7 @@ export class Http2OverTcp {
     this.flush()
   }
 
-  /** Answers to calls that end together leave together. */
+  /** Flushes in a microtask, so that responses that finish together are sent together. */
   private wake(): void {
     if (this.isWoken || this.isReading) return
     this.isWoken = true

@@ -1,4 +1,4 @@
-/** Numbers of HTTP/2 (RFC 9113). */
+/** HTTP/2 constants (RFC 9113). */
 
 /** The client's connection preface (§3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
@@ -18,7 +18,7 @@ export const GOAWAY = 7
 export const WINDOW_UPDATE = 8
 export const CONTINUATION = 9
 
-/** Flags: ACK has the bit of END_STREAM. */
+/** Frame flags. ACK uses the same bit as END_STREAM. */
 export const END_STREAM = 0x1
 export const ACK = 0x1
 export const END_HEADERS = 0x4
@@ -59,7 +59,7 @@ export type Http2ErrorName = keyof typeof ERROR_NUMBERS
 export const errorName = (number: number): string =>
   Object.entries(ERROR_NUMBERS).find(([, one]) => one === number)?.[0] ?? `error ${number}`
 
-/** Ends the connection that caused it; never leaves the connection. */
+/** A connection error. It closes the connection that caused it, and is never thrown beyond that connection. */
 export class Http2Fault extends Error {
   readonly errorName: Http2ErrorName
   constructor(errorName: Http2ErrorName, text: string) {

@@ -15,7 +15,7 @@ import {
 } from './protocol.ts'
 import type { Http2Stream } from './stream.ts'
 
-/** More waits in its stream. */
+/** Maximum size of the output buffer, in bytes. Further data stays queued in its stream. */
 const OUTPUT_BYTES = 256 * 1024
 
 export class Sender {
@@ -31,7 +31,7 @@ export class Sender {
   private isPumping = false
   private readonly onDrained: (stream: Http2Stream) => void
 
-  /** @param onDrained - called when a stream has sent all that waited */
+  /** @param onDrained - called when a stream has sent all its queued data */
   constructor(onDrained: (stream: Http2Stream) => void) {
     this.onDrained = onDrained
   }
@@ -61,7 +61,7 @@ export class Sender {
     this.output.frame(type, flags | END_HEADERS, id, rest)
   }
 
-  /** Sends what waits in a stream, now or later. */
+  /** Sends a stream's queued data, now or later. */
   add(stream: Http2Stream): void {
     if (!stream.isWaiting) return
     this.ready.add(stream)
@@ -90,10 +90,10 @@ export class Sender {
     this.isPumping = false
   }
 
-  /** @returns false if it has to wait */
+  /** @returns false if flow control blocks the stream */
   private sendPiece(stream: Http2Stream): boolean {
     const room = Math.max(0, Math.min(this.window, stream.sendWindow, this.frameBytes))
-    // Where nothing but the end is left to say, no room is needed.
+    // An empty frame that only ends the stream needs no window.
     if (room === 0 && stream.waitingBytes > 0) {
       if (stream.sendWindow <= 0) this.ready.delete(stream)
       return false

@@ -1,4 +1,4 @@
-/** One exchange on a connection of HTTP/2: headers and data each way, which end independently. */
+/** An HTTP/2 stream: headers and data in both directions, each of which ends independently. */
 import type { HeaderField } from './header-table.ts'
 import type { Http2ErrorName } from './protocol.ts'
 
@@ -6,20 +6,20 @@ import type { Http2ErrorName } from './protocol.ts'
 export interface StreamCarrier {
   /** Sends headers at once. */
   putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void
-  /** Sends what waits as far as the peer and the connection take it. */
+  /** Sends a stream's queued data, as far as the peer and the connection allow. */
   pump(stream: Http2Stream): void
   reset(stream: Http2Stream, reason: Http2ErrorName): void
 }
 
 export class Http2Stream {
   readonly id: number
-  /** Headers came: those of an answer, or what follows the data. */
+  /** Called for response headers, and for trailers. */
   onHeaders: ((fields: readonly HeaderField[], isEnd: boolean) => void) | null = null
-  /** Data came. Its memory has other bytes after the call. */
+  /** Called for received data. The buffer is reused after the call. */
   onData: ((bytes: Buffer, isEnd: boolean) => void) | null = null
-  /** Called once if it ends before both sides are done: by a reset, or with its connection. */
+  /** Called once if the stream is reset, or its connection closes, before both sides are done. */
   onReset: ((reason: string) => void) | null = null
-  /** Called when all that waited is sent. */
+  /** Called when all queued data is sent. */
   onDrain: (() => void) | null = null
   /** Bytes that the peer accepts until its next window update; settings may make it negative. */
   sendWindow: number
@@ -27,17 +27,17 @@ export class Http2Stream {
   receiveWindow: number
   /** The peer's request or final response has arrived: further headers are trailers. */
   hasHead = false
-  /** Bytes of data that the peer's content-length still promises; -1 without one. */
+  /** Bytes still expected according to the peer's content-length; -1 if it sent none. */
   contentLeft = -1
   peerEnded = false
-  /** We have said all, and it is sent. */
+  /** Whether our side has ended and all its data is sent. */
   ended = false
   isOver = false
   /** Bytes that wait to be sent. */
   waitingBytes = 0
   private readonly carrier: StreamCarrier
   private readonly waiting: Uint8Array[] = []
-  /** Sent of the first that waits. */
+  /** Bytes already sent from the first queued buffer. */
   private sentOfFirst = 0
   private endsWithData = false
   private trailers: Uint8Array | null = null
@@ -63,7 +63,7 @@ export class Http2Stream {
     }
   }
 
-  /** @param bytes - are not to change any more */
+  /** @param bytes - must not be changed afterwards */
   sendData(bytes: Uint8Array, isEnd: boolean): void {
     if (this.isOver || this.ended) return
     this.waiting.push(bytes)
@@ -84,12 +84,12 @@ export class Http2Stream {
     return isEnd ? this.contentLeft === 0 : this.contentLeft >= 0
   }
 
-  /** For the connection: whether anything waits. */
+  /** For the connection: whether any data is queued. */
   get isWaiting(): boolean {
     return this.waiting.length > 0
   }
 
-  /** For the connection: takes a piece of what waits. */
+  /** For the connection: dequeues up to `most` bytes. */
   takePiece(most: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
     const first = this.waiting[0]!
     const end = Math.min(first.length, this.sentOfFirst + most)
@@ -106,7 +106,7 @@ export class Http2Stream {
     return { bytes, isEnd }
   }
 
-  /** For the connection: nothing waits any more. */
+  /** For the connection: called when the queue has become empty. */
   drained(): void {
     const { trailers } = this
     this.trailers = null
@@ -114,7 +114,7 @@ export class Http2Stream {
     else this.onDrain?.()
   }
 
-  /** For the connection: it ended before its time. */
+  /** For the connection: marks the stream as closed. `reason` is null if it ended normally. */
   over(reason: string | null): void {
     if (this.isOver) return
     this.isOver = true

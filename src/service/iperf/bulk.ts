@@ -8,7 +8,7 @@ export interface EndName {
   readonly port: number
 }
 
-/** How a sender fares, from TCP's own bookkeeping. */
+/** Sender statistics from TCP. */
 export interface SenderFigures {
   /** Segments sent again since the connection began. */
   readonly retransmits: number
@@ -23,15 +23,15 @@ export interface BulkConnection {
   onConnect: (() => void) | null
   onReadable: (() => void) | null
   onWritable: (() => void) | null
-  /** The peer ended its data, and all of it was taken. */
+  /** Called when the peer has ended its data and all of it was read. */
   onEnd: (() => void) | null
-  /** It is over; null if it ended in order. */
+  /** Called when the connection has closed; `error` is null for a graceful close. */
   onClosed: ((error: Error | null) => void) | null
-  /** Copies bytes in. @returns bytes taken; wait for {@link onWritable} if fewer than given */
+  /** Copies bytes into the send queue. @returns bytes accepted; wait for {@link onWritable} if fewer than given */
   write(bytes: Uint8Array): number
-  /** Copies bytes that wait into `into`. @returns bytes, 0 if none wait */
+  /** Copies received bytes into `into`. @returns bytes copied; 0 if none are available */
   fill(into: Uint8Array, offset: number, length: number): number
-  /** Throws away what waits. @returns bytes */
+  /** Discards received data. @returns bytes discarded */
   drain(): number
   /**
    * Sends bytes of the shared block, without a copy.
@@ -43,7 +43,7 @@ export interface BulkConnection {
   figures(): SenderFigures | null
   /** Payload bytes of a full segment on this path; null if unknown. */
   segmentBytes?(): number | null
-  /** How the datagrams fared, of a stream that has any. */
+  /** Datagram statistics, for a UDP stream. */
   readonly datagrams?: DatagramFigures
   /** Starts counting anew: traffic until now is ignored. */
   beginCounting?(): void
@@ -55,12 +55,12 @@ export interface BulkConnection {
 export interface DatagramFlow {
   readonly local: EndName
   readonly remote: EndName
-  /** The first bytes of a datagram, in memory that the next one uses again, and its size. */
+  /** Called with a datagram's first bytes and its size. The buffer is reused for the next datagram. */
   onDatagram: ((head: Uint8Array, size: number) => void) | null
   onWritable: (() => void) | null
   onError: ((error: Error) => void) | null
   /**
-   * Sends a datagram: the head, and filling behind it up to `size` bytes.
+   * Sends a datagram: the head, padded to `size` bytes.
    * @returns false if there is no room: wait for {@link onWritable}
    */
   send(head: Uint8Array, size: number): boolean
@@ -88,13 +88,13 @@ export interface BulkListener extends EndName {
   close(): void
 }
 
-/** Time as the stack has it that a test runs on: a simulated one has a clock of its own. */
+/** The clock of the stack that a test runs on. A simulated stack has its own. */
 export interface BulkTime extends Clock {
   /** Microseconds since 1970, as both sides of a UDP test write them. */
   epochUs(): number
-  /** Calls back once. @returns calls it off; harmless when it has been called back */
+  /** Calls `callback` once, after `delay`. @returns a function that cancels the timer; harmless after it has fired */
   after(delay: Duration, callback: () => void): () => void
-  /** null where computing takes no time. */
+  /** Returns CPU usage; null in virtual time, where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 }
 
@@ -113,10 +113,10 @@ export interface BulkNetwork {
   openDatagrams(address: string, port: number): DatagramFlow
   /** @throws StackError `ERR_ADDR_IN_USE` */
   listenDatagrams(port: number, address?: string): Promise<DatagramListener>
-  /** Changes a connection that was accepted. */
+  /** Applies settings to an accepted connection. */
   apply(connection: BulkConnection, settings: BulkSettings): void
   /** Random bytes, for a cookie. */
   random(size: number): Uint8Array
-  /** Gives back what tests shared. */
+  /** Frees the resources that tests shared. */
   close(): void
 }

@@ -1,4 +1,4 @@
-/** One test as the client goes through it. Pure, as the server's side is. */
+/** The client's state machine for one test. Pure, like the server's. */
 import { fitToPath, type TestParameters, wireParameters } from './parameters.ts'
 import {
   ACCESS_DENIED,
@@ -36,7 +36,7 @@ export class IperfClientSession {
   private readonly intake = new ControlIntake()
   private own: SideResults | null = null
   private remote: SideResults | null = null
-  /** SERVER_ERROR came: its numbers follow. */
+  /** Whether SERVER_ERROR was received. Its error numbers follow. */
   private refused = false
 
   constructor(host: ClientHost, cookie: Uint8Array, parameters: TestParameters) {
@@ -54,12 +54,12 @@ export class IperfClientSession {
     this.host.send(this.cookie)
   }
 
-  /** All connections of the test are there. */
+  /** Called when all connections of the test are established. */
   connected(): void {
     if (this.state === 'streams') this.state = 'waiting'
   }
 
-  /** Time or bytes are used up. */
+  /** Called when the test's time or byte limit is reached. */
   testOver(): void {
     if (this.state !== 'running') return
     this.own = this.host.measure()
@@ -77,7 +77,7 @@ export class IperfClientSession {
   }
 
   streamFailed(reason: string): void {
-    // At the end of a test a server closes what it has not read.
+    // Ignore failures at the end of a test, when the server closes streams with unread data.
     if (this.state === 'streams' || this.state === 'waiting' || this.state === 'running') this.fail(reason)
   }
 
@@ -96,7 +96,7 @@ export class IperfClientSession {
     return true
   }
 
-  /** @returns false if the state has no place here */
+  /** @returns false if `state` is unexpected at this point */
   private follow(state: number): boolean {
     switch (state) {
       case PARAM_EXCHANGE:

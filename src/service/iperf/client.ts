@@ -20,7 +20,7 @@ export interface ClientOptions {
   readonly port: number
   readonly parameters: TestParameters
   readonly intervalSeconds: number
-  /** For the server to answer in each step. */
+  /** Timeout for the server's reply in each step, in ms. */
   readonly timeoutMs: number
   readonly report: LineReporter
 }
@@ -111,7 +111,7 @@ class ClientRun implements ClientHost {
     this.openNext(plans)
   }
 
-  /** One after the other, since a server gives them their parts in the order in which they come. */
+  /** Opens the streams one at a time, since the server assigns their roles in order of arrival. */
   private openNext(plans: readonly StreamPlan[]): void {
     const plan = plans[this.streams.length]
     if (plan === undefined) return this.session.connected()
@@ -142,7 +142,7 @@ class ClientRun implements ClientHost {
     )
     connection.onConnect = onConnect
     connection.onClosed = error => this.session.streamFailed(error?.message ?? 'UDP ended')
-    // Behind the list of those that are under way.
+    // Defer the hello until the stream has been added to the list.
     network.time.after(milliseconds(0), () => connection.greet())
     return connection
   }
@@ -196,7 +196,7 @@ class ClientRun implements ClientHost {
     })
   }
 
-  /** The user ends it. */
+  /** Stops the test at the user's request. */
   stop(): void {
     this.stopped = true
     this.session.terminate('interrupted')

@@ -1,8 +1,8 @@
-/** A control connection: what is to be sent waits until there is room, what comes is handed on. */
+/** A control connection: queues outgoing bytes until there is room, and passes on incoming ones. */
 import type { BulkConnection } from './bulk.ts'
 
 const READ_BYTES = 16 * 1024
-/** A peer that does not read does not make us hold more than this. */
+/** Maximum bytes queued for a peer that does not read. */
 const WAITING_BYTES_MAX = 2 * 1024 * 1024
 
 export class ControlLink {
@@ -12,8 +12,8 @@ export class ControlLink {
   private closing = false
 
   /**
-   * @param onBytes - what came, a copy
-   * @param onEnd - the peer ended or broke it; called once, not after {@link close}
+   * @param onBytes - receives a copy of incoming bytes
+   * @param onEnd - called once when the peer closes or breaks the connection; not after {@link close}
    */
   constructor(connection: BulkConnection, onBytes: (bytes: Uint8Array) => void, onEnd: () => void) {
     this.connection = connection
@@ -66,7 +66,7 @@ export class ControlLink {
     }
   }
 
-  /** Closes it when all has gone out. */
+  /** Closes the connection once all queued bytes are sent. */
   close(): void {
     this.closing = true
     this.flush()

@@ -1,4 +1,4 @@
-/** A stream of a UDP test as the rest of a test sees one: bytes that go and come, and how the datagrams fared. */
+/** Presents a UDP test stream as a connection: bytes sent and received, plus datagram statistics. */
 import { type Duration, milliseconds } from '../../base/time.ts'
 import type { BulkConnection, BulkTime, DatagramFlow, EndName, SenderFigures } from './bulk.ts'
 import {
@@ -11,7 +11,7 @@ import {
   writeHeader,
 } from './datagram-header.ts'
 
-/** A hello that was lost is said again. */
+/** Interval at which an unanswered hello is resent. */
 const HELLO_EVERY: Duration = milliseconds(250)
 
 export class DatagramConnection implements BulkConnection {
@@ -25,7 +25,7 @@ export class DatagramConnection implements BulkConnection {
   private readonly wide: boolean
   private readonly header = new Uint8Array(DATAGRAM_HEADER_BYTES)
   private waiting = 0
-  /** Calls off the next hello; null where none is due. */
+  /** Cancels the next hello; null if none is scheduled. */
   private hello: (() => void) | null = null
   private isClient = false
   private isClosed = false
@@ -61,12 +61,12 @@ export class DatagramConnection implements BulkConnection {
 
   private receive(head: Uint8Array, size: number): void {
     if (this.hello !== null) {
-      // Data may overtake the answer: it says as much.
+      // Data may overtake the reply to the hello, and confirms it just as well.
       this.hello()
       this.hello = null
       this.onConnect?.()
     }
-    // A hello that was said twice has two answers.
+    // A hello that was sent twice gets two replies.
     if (this.isClient && size === HELLO_BYTES) return
     const answer = answerTo(head, size)
     if (answer !== null) return void this.flow.send(answer, HELLO_BYTES)
@@ -96,7 +96,7 @@ export class DatagramConnection implements BulkConnection {
     this.meter.beginCounting()
   }
 
-  /** There is no control on these. */
+  /** Discards control bytes: UDP streams carry none. */
   write(bytes: Uint8Array): number {
     return bytes.length
   }

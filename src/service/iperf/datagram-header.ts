@@ -2,7 +2,10 @@
  * The header that iperf3 puts on each datagram of a UDP test, and the statistics that a receiver derives from it. Pure.
  */
 
-/** Seconds, microseconds and a counter, each of 32 bits in network order; the counter of 64 bits if that was agreed on. */
+/**
+ * Header offsets: seconds, microseconds and a counter, each 32 bits in network order. The counter has 64 bits if
+ * negotiated.
+ */
 const SECONDS = 0
 const MICROSECONDS = 4
 const COUNT = 8
@@ -12,8 +15,9 @@ const NARROW_BYTES = 12
 const WORD = 2 ** 32
 
 /**
- * The first datagram of a stream, by the client, and the answer: a number in the byte order of the machine that sends it, which
- * to a reader of the same order looks like this. Before iperf3 3.12 they were 123456789 and 987654321, and neither side looked at them.
+ * The client's first datagram on a stream, and the server's reply. Each is a number in the sender's byte order, and has
+ * these bytes for a reader of the same order. Before iperf3 3.12 they were 123456789 and 987654321, and neither side
+ * checked them.
  */
 const HELLO = [0x39, 0x38, 0x37, 0x36]
 const ANSWER = [0x36, 0x37, 0x38, 0x39]
@@ -30,7 +34,7 @@ export function answerTo(bytes: Uint8Array, size: number): Uint8Array | null {
   return Uint8Array.from(ANSWER.every((byte, i) => bytes[i] === byte) ? HELLO : ANSWER)
 }
 
-/** Writes a header. @param nowUs - of any clock that goes on evenly */
+/** Writes a header. @param nowUs - time on any steady clock */
 export function writeHeader(into: Uint8Array, nowUs: number, count: number, wide: boolean): void {
   const view = new DataView(into.buffer, into.byteOffset, DATAGRAM_HEADER_BYTES)
   view.setUint32(SECONDS, Math.floor(nowUs / 1e6) % WORD)
@@ -39,13 +43,13 @@ export function writeHeader(into: Uint8Array, nowUs: number, count: number, wide
   if (wide) view.setUint32(COUNT + 4, count % WORD)
 }
 
-/** Counts what arrives: RFC 1889 §6.3.1 for the jitter, and gaps in the counter for what was lost. */
+/** Measures arriving datagrams: jitter as in RFC 1889 §6.3.1, and loss from gaps in the counter. */
 export class DatagramMeter {
-  /** Highest counter so far; of a sender, how many it sent. */
+  /** Highest counter received so far; on a sender, the number sent. */
   packets = 0
   lost = 0
   outOfOrder = 0
-  /** Seconds. */
+  /** Jitter, in seconds. */
   jitter = 0
   private packetsBefore = 0
   private transit = Number.NaN
@@ -57,8 +61,8 @@ export class DatagramMeter {
 
   /**
    * @param head - the first bytes of a datagram
-   * @param nowUs - when it came, by the receiver's clock
-   * @returns false for what is no datagram of a test
+   * @param nowUs - arrival time on the receiver's clock
+   * @returns false if it is not a test datagram
    */
   take(head: Uint8Array, size: number, nowUs: number): boolean {
     if (size < (this.wide ? DATAGRAM_HEADER_BYTES : NARROW_BYTES)) return false
@@ -70,7 +74,7 @@ export class DatagramMeter {
       this.packets = count
     } else {
       this.outOfOrder++
-      // It had been counted as lost when a later one came first.
+      // This datagram was counted as lost when a later one overtook it.
       if (this.lost > 0) this.lost--
     }
     const sentUs = view.getUint32(SECONDS) * 1e6 + view.getUint32(MICROSECONDS)
@@ -88,16 +92,16 @@ export class DatagramMeter {
     this.jitter = 0
   }
 
-  /** Since counting began. */
+  /** Statistics since counting began. */
   get figures(): DatagramFigures {
     const { packets, packetsBefore, lost, outOfOrder, jitter } = this
     return { packets: packets - packetsBefore, lost, outOfOrder, jitterMs: jitter * 1_000 }
   }
 }
 
-/** How the datagrams of a stream fared. */
+/** Datagram statistics of a stream. */
 export interface DatagramFigures {
-  /** Sent, by the counter; those that were lost too. */
+  /** Datagrams sent according to the counter, including lost ones. */
   readonly packets: number
   readonly lost: number
   readonly outOfOrder: number

@@ -7,7 +7,7 @@ import { portOption } from '../options.ts'
 
 export const IPERF_PORT = 5_201
 
-/** The port alone, unless more is given. */
+/** Just the port, or an object if there are more options. */
 type IperfConfig = number | (KernelPlace & { readonly port: number })
 
 export const iperfPort = (config: IperfConfig): number => (typeof config === 'number' ? config : config.port)

@@ -4,7 +4,7 @@ import type { DatagramFigures } from './datagram-header.ts'
 import type { TestParameters } from './parameters.ts'
 
 export interface LineStream {
-  /** As both sides number it: 1, 3, 4, … */
+  /** Stream number, the same on both sides: 1, 3, 4, … */
   readonly number: number
   /** Whether the reporting node is the sender. */
   readonly sending: boolean
@@ -15,13 +15,13 @@ export interface IntervalStream extends LineStream {
   /** Retransmissions in the interval; null for a receiver. */
   readonly retransmits: number | null
   readonly figures: SenderFigures | null
-  /** UDP: of the interval; jitter as it is now. */
+  /** UDP statistics for the interval; jitter is the current value. */
   readonly datagrams: DatagramFigures | null
 }
 
 export interface IntervalLine {
   readonly kind: 'interval'
-  /** Seconds since what is counted began; those before are `omitted` and count from the first byte. */
+  /** Seconds since measuring began. Earlier intervals are `omitted`, and count from the first byte. */
   readonly start: number
   readonly end: number
   readonly omitted: boolean
@@ -35,11 +35,11 @@ export interface EndStream extends LineStream {
   readonly receivedSeconds: number
   /** null if the sender does not know. */
   readonly retransmits: number | null
-  /** UDP, as the receiver saw it. */
+  /** UDP statistics, as the receiver saw them. */
   readonly datagrams: DatagramFigures | null
 }
 
-/** Percent of one processor. */
+/** CPU usage, in percent of one processor. */
 export interface CpuUse {
   readonly total: number
   readonly user: number
@@ -57,19 +57,22 @@ export interface StartLine {
   readonly kind: 'start'
   readonly role: 'client' | 'server'
   readonly parameters: TestParameters
-  /** Data of the control connection's segments: datagrams of this size are not cut on their way. Only clients of UDP know it. */
+  /**
+   * Segment payload size of the control connection. Datagrams of this size are not fragmented. Known only to UDP
+   * clients.
+   */
   readonly segmentBytes?: number
   readonly streams: readonly (LineStream & { readonly local: EndName; readonly remote: EndName })[]
 }
 
 export type IperfLine =
   | ({ readonly kind: 'listening' } & EndName)
-  /** A server took a control connection. */
+  /** The server accepted a control connection. */
   | ({ readonly kind: 'accepted' } & EndName)
   | StartLine
   | IntervalLine
   | EndLine
-  /** A test that came to nothing; a server goes on. */
+  /** A test failed. A server keeps running. */
   | { readonly kind: 'failed'; readonly reason: string }
 
 export type LineReporter = (line: IperfLine) => void

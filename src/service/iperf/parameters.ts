@@ -9,24 +9,24 @@ export interface TestParameters {
   readonly protocol: 'tcp' | 'udp'
   /** `forward`: the client sends. */
   readonly direction: Direction
-  /** Connections, of each direction. */
+  /** Number of connections per direction. */
   readonly parallel: number
   readonly seconds: number
   /** Bytes to transfer over all connections together. */
   readonly bytes: number
   readonly blocks: number
-  /** At the beginning, not counted. */
+  /** Seconds at the start that are not counted. */
   readonly omitSeconds: number
   /** Size of one write or datagram, in bytes. A UDP client may give 0: then the path decides ({@link fitToPath}). */
   readonly blockBytes: number
   /** Rate limit per connection; 0 for none. */
   readonly bitsPerSecond: number
   readonly noDelay: boolean
-  /** Upper bound of a segment; 0 for the path's. */
+  /** Maximum segment size; 0 for the path's default. */
   readonly maxSegment: number
   /** Size of the buffers on both sides, in bytes; 0 to let them grow. */
   readonly windowBytes: number
-  /** UDP: packet counters of 64 bits. */
+  /** Whether UDP packet counters have 64 bits. */
   readonly wideCounters: boolean
 }
 
@@ -84,7 +84,7 @@ const wireSchema = v.looseObject({
   udp_counters_64bit: flag,
 })
 
-/** Parameters, or in words why not. */
+/** The parameters, or the reason they were refused. */
 type ReadParameters =
   | { readonly kind: 'parameters'; readonly parameters: TestParameters }
   | { readonly kind: 'refused'; readonly reason: string; readonly unimplemented: boolean }

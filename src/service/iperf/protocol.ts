@@ -1,7 +1,7 @@
 /**
- * The wire of iperf3: a control connection that begins with a cookie and then carries states of one byte, and JSON documents with
- * four bytes of length in front; each connection of the test begins with the same cookie. There is no specification: this is
- * what iperf3 3.12 does, as recorded in `testdata/`.
+ * The iperf3 wire protocol. The control connection starts with a cookie, then carries one-byte states and JSON
+ * documents with a four-byte length prefix. Each data connection starts with the same cookie. There is no
+ * specification: this follows iperf3 3.12, as recorded in `testdata/`.
  */
 import { parseJson } from '../../base/json.ts'
 
@@ -24,12 +24,12 @@ export const ACCESS_DENIED = 0xff
 export const SERVER_ERROR = 0xfe
 export const SERVER_ERROR_BYTES = 8
 
-/** iperf's own error numbers, of those that a server may send. */
+/** The iperf error numbers that a server may send. */
 export const IE_UNIMPLEMENTED = 13
 export const IE_RECEIVE_PARAMETERS = 114
 export const IE_STREAM_LISTEN = 202
 
-/** A document longer than this is none; with 128 streams it has about 20 KiB. */
+/** Maximum size of a JSON document, in bytes. One for 128 streams has about 20 KiB. */
 const JSON_BYTES_MAX = 1024 * 1024
 const LENGTH_BYTES = 4
 
@@ -45,7 +45,7 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
-/** A document with its length in front. */
+/** Encodes a JSON document with its length prefix. */
 export function jsonBytes(value: unknown): Uint8Array {
   const text = new TextEncoder().encode(JSON.stringify(value))
   const bytes = new Uint8Array(LENGTH_BYTES + text.length)
@@ -67,7 +67,7 @@ export function streamNumber(index: number): number {
   return index === 0 ? 1 : index + 2
 }
 
-/** Cuts what comes on a control connection into what is expected next. */
+/** Buffers a control connection's input, and returns it as the items expected next. */
 export class ControlIntake {
   private waiting = new Uint8Array(0)
 

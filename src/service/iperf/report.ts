@@ -27,7 +27,7 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
   }
 }
 
-/** @returns null for a stream without any */
+/** @returns null for a stream without datagrams */
 function datagramsOf(sender: StreamResult, receiver: StreamResult): DatagramFigures | null {
   if (sender.packets === 0 && receiver.packets === 0) return null
   // The receiver's count misses packets that were lost after the last one that arrived.
@@ -55,7 +55,7 @@ interface Sum {
   readonly retransmits: number | null
 }
 
-/** @param sending - which direction */
+/** @param sending - true for the streams that this side sends */
 export function intervalSum(line: IntervalLine, sending: boolean): Sum {
   const own = line.streams.filter(stream => stream.sending === sending)
   return sumOf(own.map(({ bytes, retransmits }) => ({ bytes, seconds: line.end - line.start, retransmits })))

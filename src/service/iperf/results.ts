@@ -8,14 +8,14 @@ export interface StreamResult {
   /** -1 if this side does not know. */
   readonly retransmits: number
   readonly seconds: number
-  /** UDP: seconds, lost packets, all packets. */
+  /** For UDP: jitter in seconds, lost packets, and total packets. */
   readonly jitter: number
   readonly errors: number
   readonly packets: number
 }
 
 export interface SideResults {
-  /** Percent of one processor. */
+  /** CPU usage, in percent of one processor. */
   readonly cpu: { readonly total: number; readonly user: number; readonly system: number }
   /** Whether this side sends and knows of retransmissions. */
   readonly tellsRetransmits: boolean
@@ -51,7 +51,7 @@ const wireSchema = v.looseObject({
 /** iperf3 writes -1 as an unsigned number of 64 bits. */
 const signed = (value: number): number => (value > Number.MAX_SAFE_INTEGER || value < 0 ? -1 : value)
 
-/** @returns null for a document that is none */
+/** @returns null if the document is invalid */
 export function readResults(value: unknown): SideResults | null {
   const result = v.safeParse(wireSchema, value)
   if (!result.success) return null
@@ -78,7 +78,7 @@ export function wireResults(results: SideResults): Record<string, unknown> {
     cpu_util_total: cpu.total,
     cpu_util_user: cpu.user,
     cpu_util_system: cpu.system,
-    // iperf3 takes -1 for true, and would print the unknown count as 4294967295.
+    // iperf3 treats -1 as true, and would print the unknown count as 4294967295.
     sender_has_retransmits: Number(tellsRetransmits),
     congestion_used: congestion,
     streams: streams.map(stream => ({

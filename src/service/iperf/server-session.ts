@@ -1,4 +1,4 @@
-/** One test as the server goes through it. Pure: bytes of the control connection and events in, bytes and requests out. */
+/** The server's state machine for one test. Pure: takes control bytes and events, and produces bytes and requests. */
 
 import { readParameters, type StreamPlan, type TestParameters } from './parameters.ts'
 import {
@@ -25,18 +25,18 @@ import { readResults, type SideResults, wireResults } from './results.ts'
 
 /** The interface that a session needs from the owner of the connections. No method may call back into the session. */
 export interface SessionHost {
-  /** Bytes for the control connection. */
+  /** Sends bytes on the control connection. */
   send(bytes: Uint8Array): void
   /**
    * Prepares for the test before the client opens connections.
    * @returns null if there is nothing to prepare; else a promise of the reason for failure, or of null on success
    */
   prepare?(parameters: TestParameters): Promise<string | null> | null
-  /** All connections are there: data flows from now on. */
+  /** Starts the data flow, once all connections are established. */
   begin(parameters: TestParameters): void
-  /** The test is over: nothing more is sent, what comes is not counted. @returns what was measured */
+  /** Ends the test: stops sending and counting. @returns the measurements */
   measure(): SideResults
-  /** Nothing follows. `remote` is what the other side measured, null if it did not come to that. */
+  /** Called last. `remote` holds the other side's measurements; null if the test did not get that far. */
   over(outcome: SessionOutcome): void
 }
 
@@ -65,21 +65,21 @@ export class ServerSession {
     this.host.send(Uint8Array.of(PARAM_EXCHANGE))
   }
 
-  /** Connections that the test has in all. */
+  /** Total number of connections in the test. */
   get streamsWanted(): number {
     const { parameters } = this
     return parameters === null ? 0 : parameters.parallel * (parameters.direction === 'both' ? 2 : 1)
   }
 
   /**
-   * A connection came that began with `cookie`.
-   * @returns its part in the test; null if it has none
+   * Handles a new connection that began with `cookie`.
+   * @returns its role in the test; null if it does not belong to the test
    */
   join(cookie: Uint8Array): StreamPlan | null {
     return sameBytes(cookie, this.cookie) ? this.joinDatagrams() : null
   }
 
-  /** As {@link join}, for what has no cookie: a UDP stream. */
+  /** Like {@link join}, for a UDP stream, which has no cookie. */
   joinDatagrams(): StreamPlan | null {
     const { parameters } = this
     if (parameters === null || this.state !== 'streams' || this.streamsJoined >= this.streamsWanted)
@@ -101,7 +101,7 @@ export class ServerSession {
     this.host.begin(parameters)
   }
 
-  /** Bytes of the control connection. */
+  /** Handles bytes received on the control connection. */
   controlIn(bytes: Uint8Array): void {
     this.intake.add(bytes)
     while (this.state !== 'over' && this.step());
@@ -117,7 +117,7 @@ export class ServerSession {
     if (this.state === 'streams' || this.state === 'running') this.fail(reason)
   }
 
-  /** This side ends it. */
+  /** Terminates the test from this side. */
   terminate(reason: string): void {
     if (this.state === 'over') return
     this.host.send(Uint8Array.of(SERVER_TERMINATE))
@@ -199,7 +199,7 @@ export class ServerSession {
 
   private fail(reason: string): void {
     const complete = this.state === 'display'
-    // Some clients leave without a word once they have the results.
+    // Some clients disconnect without notice once they have the results.
     if (complete) return this.done()
     this.state = 'over'
     this.host.over({ kind: 'failed', reason })

@@ -20,11 +20,11 @@ import type { SideResults } from './results.ts'
 import { ServerSession, type SessionHost, type SessionOutcome } from './server-session.ts'
 import { Traffic, type TrafficStream } from './traffic.ts'
 
-/** Connections that have not said yet what they are. */
+/** Maximum connections that have not sent their cookie yet. */
 const GREETING_MAX = 256
-/** A client takes each step of a test within this time. */
+/** Timeout for each of a client's steps in a test. */
 const STEP = seconds(15)
-/** Beyond the time of a test, and for tests that are measured in bytes: how long nothing may come or go. */
+/** How long a test may be idle after its time is up, or at any point if it is measured in bytes. */
 const GRACE = seconds(30)
 const STALL = seconds(120)
 const WATCH_EVERY = seconds(1)
@@ -34,12 +34,12 @@ export interface IperfServerOptions {
   readonly port: number
   readonly address?: string
   readonly intervalSeconds: number
-  /** One test, and it closes. */
+  /** Whether to close after one test. */
   readonly once?: boolean
   readonly report: LineReporter
-  /** Told when too many connect that do not say what they are. */
+  /** Called when too many connections have not sent their cookie. */
   readonly reportLimit?: LimitReporter
-  /** Called when it has closed. */
+  /** Called when the server has closed. */
   readonly onClosed?: () => void
 }
 
@@ -48,7 +48,7 @@ export class IperfServer {
   readonly port: number
   private readonly options: IperfServerOptions
   private readonly listener: BulkListener
-  /** Connections that owe their cookie, and what calls off their end. */
+  /** Connections that have not sent their cookie, each with a function that cancels its timeout. */
   private readonly greeting = new Map<BulkConnection, () => void>()
   private readonly limit: ServiceLimit
   private tests = 0
@@ -119,7 +119,10 @@ export class IperfServer {
     this.greeting.delete(connection)
   }
 
-  /** It has said its cookie: the first is a control connection, the others belong to its test or to none. */
+  /**
+   * Handles a connection that has sent its cookie. The first becomes the control connection; later ones join its test
+   * or are refused.
+   */
   private introduced(connection: BulkConnection, cookie: Uint8Array): void {
     if (this.test?.join(connection, cookie) === true) return
     if (this.test === null && !this.closed) {
@@ -134,12 +137,12 @@ export class IperfServer {
     try {
       connection.write(Uint8Array.of(ACCESS_DENIED))
     } catch {
-      // It has gone already.
+      // The connection has already closed.
     }
     connection.close()
   }
 
-  /** Stops listening, and ends the test that runs. Twice is harmless. */
+  /** Stops listening, and ends the running test. Idempotent. */
   close(): void {
     if (this.closed) return
     this.closed = true
@@ -162,7 +165,7 @@ class ServedTest implements SessionHost {
   private datagrams: DatagramListener | null = null
   private readonly onOver: () => void
   private readonly time: BulkTime
-  /** Calls off the next look. */
+  /** Cancels the next timeout check. */
   private watch: () => void
   /** When the current step has to be done; null while data flows. */
   private deadline: Instant | null
@@ -186,7 +189,7 @@ class ServedTest implements SessionHost {
     this.session.begin()
   }
 
-  /** @returns false if the connection is none of this test's */
+  /** @returns false if the connection does not belong to this test */
   join(connection: BulkConnection, cookie: Uint8Array): boolean {
     const plan = this.session.join(cookie)
     if (plan === null) return false
@@ -222,7 +225,7 @@ class ServedTest implements SessionHost {
     const plan = this.session.joinDatagrams()
     if (plan === null) return false
     this.streams.push({ ...plan, connection: new DatagramConnection(flow, this.time, wide) })
-    // The datagram that came first is answered before the test begins.
+    // Reply to the stream's first datagram before the test begins.
     this.time.after(milliseconds(0), () => this.session.joined())
     return true
   }
@@ -264,7 +267,7 @@ class ServedTest implements SessionHost {
     this.session.terminate(reason)
   }
 
-  /** A client that hangs does not keep the others out for ever. */
+  /** Checks for timeouts, so that a hung client cannot lock others out forever. */
   private look(): void {
     this.watch = this.time.after(WATCH_EVERY, () => this.look())
     const now = this.time.now()

@@ -5,7 +5,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import type { BulkTime } from './bulk.ts'
 
 export function stackTime({ clock, timers, wallMs, processorUsage }: Runtime): BulkTime {
-  // The time of day may jump, and has whole milliseconds: it is read once.
+  // Read the wall clock only once: it may jump, and has only millisecond resolution.
   const began = clock.now()
   const beganUs = wallMs() * 1_000
   return {

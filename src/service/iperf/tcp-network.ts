@@ -1,4 +1,4 @@
-/** A node's own TCP and UDP as the network of throughput tests: nothing is copied on the way of the data. */
+/** Runs throughput tests on a node's own TCP and UDP, without copying on the data path. */
 import type { StackError } from '../../base/errors.ts'
 import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -84,7 +84,7 @@ class TcpBulk implements BulkConnection {
   sendShared(size: number): boolean {
     if (this.connection.closeReason !== null) return false
     const mp = this.network.shared().share(size)
-    // As many views are alive as may be: acknowledgments free some, and then there is room.
+    // The view limit is reached. Acknowledgments will free views and make room.
     if (mp === null) return false
     if (this.connection.putmsg(mp)) return true
     freemsg(mp)

@@ -15,11 +15,11 @@ import type { CpuUse, IntervalStream, LineReporter } from './lines.ts'
 import type { StreamPlan, TestParameters } from './parameters.ts'
 import type { SideResults } from './results.ts'
 
-/** How often a limited sender looks whether it may go on; iperf3's `pacing_timer`. */
+/** How often a rate-limited sender checks whether it may send; iperf3's `pacing_timer`. */
 const PACE = milliseconds(1)
 /**
- * Where computing takes no time, a sender without a limit would send for ever at one moment, if the links have no limit either. So
- * all connections of a side together have this one, unless the test has its own.
+ * Default rate limit in virtual time, for all connections of one side together. Computing takes no time there, so an
+ * unlimited sender on unlimited links would send forever without the clock advancing.
  */
 export const TIMELESS_BITS_PER_SECOND = 100_000_000
 /** A last interval shorter than this fraction of a whole one is not reported. */
@@ -30,10 +30,10 @@ export interface TrafficStream extends StreamPlan {
 }
 
 interface Flow extends TrafficStream {
-  /** Since what is counted began. */
+  /** Bytes since measuring began. */
   bytes: number
   intervalBytes: number
-  /** Since the first byte, for pacing. */
+  /** Bytes since the very start, for pacing. */
   allBytes: number
   retransmits: number
   /** The connection's retransmission count when counting began. */
@@ -45,7 +45,7 @@ interface Flow extends TrafficStream {
 
 const NO_DATAGRAMS: DatagramFigures = { packets: 0, lost: 0, outOfOrder: 0, jitterMs: 0 }
 
-/** @returns null for a stream without any */
+/** @returns null for a stream without datagrams */
 function intervalDatagrams(flow: Flow): DatagramFigures | null {
   const now = flow.connection.datagrams
   if (now === undefined) return null
@@ -61,7 +61,7 @@ function intervalDatagrams(flow: Flow): DatagramFigures | null {
 
 interface TrafficOptions {
   readonly parameters: TestParameters
-  /** For the first line. */
+  /** Segment size, reported in the start line. */
   readonly segmentBytes?: number | null
   readonly streams: readonly TrafficStream[]
   readonly network: BulkNetwork
@@ -73,7 +73,7 @@ interface TrafficOptions {
 }
 
 export class Traffic {
-  /** When something last came or went. */
+  /** When data was last sent or received. */
   progressAt: Instant
   private readonly options: TrafficOptions
   private readonly time: BulkTime
@@ -81,7 +81,7 @@ export class Traffic {
   private readonly limitBytes: number
   /** Rate limit per connection; 0 for none. */
   private readonly bitsPerSecond: number
-  /** Both call off what is due. */
+  /** Functions that cancel the two pending timers. */
   private timer: (() => void) | null = null
   private pacer: (() => void) | null = null
   private running = true
@@ -167,7 +167,7 @@ export class Traffic {
       const left = limited ? this.limitBytes - this.sent : most
       if (left <= 0) return this.usedUp()
       if (this.bitsPerSecond > 0 && !this.mayGoOn(flow)) return
-      // A datagram has room for its header, however little is left to send.
+      // Always send a full datagram, so that its header fits however little is left to send.
       const size = isDatagram ? most : Math.min(most, left)
       if (!flow.connection.sendShared(size)) return
       flow.bytes += size
@@ -190,7 +190,7 @@ export class Traffic {
 
   // ---- time
 
-  /** When the time that is omitted is over, or that of the test: only the client ends this. Null for never. */
+  /** Returns when the omitted period ends, or else the test (only the client ends that). Null for never. */
   private partEnd(): Instant | null {
     const { parameters, onUsedUp } = this.options
     if (this.omitting) return after(this.beganAt, seconds(parameters.omitSeconds))
@@ -276,7 +276,7 @@ export class Traffic {
 
   // ---- the end
 
-  /** Stops, and says what was measured. Twice is harmless, and says the same. */
+  /** Stops and returns the measurements. A second call returns the same result. */
   measure(): SideResults {
     this.results ??= this.stopAndMeasure(this.time.now())
     return this.results
@@ -323,14 +323,14 @@ export class Traffic {
     this.pacer?.()
     for (const { connection, sending } of this.flows) {
       connection.onWritable = null
-      // iperf3's client waits in its last read for a block that is whole, or the end.
+      // iperf3's client blocks in its last read until it gets a whole block or EOF.
       if (!sending || this.options.onUsedUp !== null) continue
       connection.onClosed = null
       connection.close()
     }
   }
 
-  /** Lets go of the connections. */
+  /** Releases the connections. */
   close(): void {
     this.stop()
     for (const { connection, sending } of this.flows) {

@@ -1,4 +1,4 @@
-/** Datagrams of throughput tests on a node's own UDP: a header of our own in front of memory that all of them share. */
+/** Sends test datagrams over a node's own UDP. Each has its own header, followed by a shared payload. */
 import { formatAddress, type IpAddress } from '../../base/address.ts'
 import {
   type Destination,
@@ -21,10 +21,10 @@ import type { PreparedBlock } from '../prepared-block.ts'
 import type { DatagramFlow, DatagramListener, EndName } from './bulk.ts'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
 
-/** Peers of one listener: the streams of one test, both directions. */
+/** Maximum peers per listener: enough for the streams of one test in both directions. */
 const FLOWS_MAX = 256
 
-/** Gives each datagram of a message, which may be many of one size, to `take`. @param mp - consumed */
+/** Calls `take` for each datagram in a message, which may hold many of equal size. @param mp - consumed */
 function eachDatagram(mp: Mblk, head: Uint8Array, take: (head: Uint8Array, size: number) => void): void {
   const { cont } = mp
   const all = cont === null ? 0 : messageBytes(cont)
@@ -49,7 +49,10 @@ class UdpFlow implements DatagramFlow {
   private readonly options: SendOptions
   private readonly onClose: () => void
 
-  /** @param called - the address that the peer sends to, which also answers it; null for a connected endpoint */
+  /**
+   * @param called - the local address that the peer sends to, used as the source of replies; null for a connected
+   * endpoint
+   */
   constructor(
     endpoint: UdpEndpoint,
     block: PreparedBlock,

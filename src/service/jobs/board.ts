@@ -1,4 +1,4 @@
-/** The jobs of a cluster and the room that nodes have for them, as the store has it, change by change. */
+/** A local mirror of the store's state: the cluster's jobs and the nodes' capacity, updated change by change. */
 import { textOfKey } from '../../cluster/names.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { keyOf } from '../../store/protocol/bytes.ts'
@@ -6,7 +6,7 @@ import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-typ
 import { hasJobEnded } from './job.ts'
 import { type Job, jobXdr, type Offer, offerXdr } from './jobs-types.ts'
 
-/** In order, as text. */
+/** Job IDs are padded to this many digits, so that they sort correctly as text. */
 const ID_DIGITS = 12
 
 export class JobBoard {
@@ -36,7 +36,7 @@ export class JobBoard {
     return `${this.keys.prefix}offer/${keyOf(member)}`
   }
 
-  /** @param request - the key of its submitter */
+  /** @param request - the request key chosen by the submitter */
   requestKey(request: string): string {
     return `${this.keys.prefix}request/${keyOf(request)}`
   }
@@ -72,7 +72,7 @@ export class JobBoard {
         else this.offers.set(member, this.xdr.decode(offerXdr, value))
       }
     } catch {
-      // No node wrote this.
+      // Ignore a value that no node could have written.
     }
   }
 

@@ -25,31 +25,34 @@ import { accepted } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 
 export interface JobOptions {
-  /** For people; that of the program by default. */
+  /** Display name. Default: the program's name. */
   readonly name?: string
-  /** Paths of files here: the program finds them in its working directory, by their last names. */
+  /** Paths of local files. The program finds them in its working directory, under their base names. */
   readonly files?: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
-  /** It runs once on each of so many nodes; 1 by default. */
+  /** Number of nodes on which the program runs, once on each. Default: 1. */
   readonly nodes?: number
-  /** Processors on each of them; 1 by default. */
+  /** Processors per node. Default: 1. */
   readonly cpus?: number
-  /** Bytes on each of them. */
+  /** Memory per node, in bytes. */
   readonly memory?: number
-  /** How often it is tried again if it fails; 0 by default. */
+  /** Number of retries after a failure. Default: 0. */
   readonly retries?: number
-  /** How long it may take. */
+  /** Time limit, in ms. */
   readonly timeoutMs?: number
-  /** Its sockets are those of the node, if it is a program for Node. */
+  /** Whether a Node.js program uses the sockets of the node's stack. */
   readonly onStack?: boolean
-  /** You will read its output from the beginning, with {@link Jobs.output} and `follow`: its program waits for you before any of that is lost. */
+  /**
+   * Set this if you will read the output from the start, with {@link Jobs.output} and `follow`. The program then pauses
+   * rather than lose output.
+   */
   readonly isFollowed?: boolean
   /**
    * A key of your choice: submitting the same job with the same key again returns its existing number. A new key by
    * default.
    */
   readonly key?: string
-  /** Told how far a file is, again and again: a large one takes its time. */
+  /** Called repeatedly with the progress of a file upload. */
   readonly onSending?: (sending: Sending) => void
 }
 
@@ -68,21 +71,21 @@ const OPTIONS = [
   'onSending',
 ] as const
 
-/** Something that a program of a job printed. */
+/** A piece of a job's output. */
 export interface Printed {
   readonly task: number
   /** Number of the start that printed it: larger for a later one. */
   readonly number: bigint
   readonly stream: 'stdout' | 'stderr'
   readonly bytes: Uint8Array
-  /** Bytes before these that are not kept any more. */
+  /** Number of bytes before this piece that are no longer kept. */
   readonly missing: number
 }
 
 export interface OutputOptions {
-  /** All by default. */
+  /** The task whose output to read. Default: all tasks. */
   readonly task?: number
-  /** Until the job has ended; by default only what is there. */
+  /** Whether to keep reading until the job ends. Default: only the existing output. */
   readonly follow?: boolean
   readonly signal?: AbortSignal
 }
@@ -101,7 +104,7 @@ const SENT_NOTHING: ReadonlySet<ErrorCode> = new Set([
   'ERR_BAD_ARGUMENT',
   'ERR_NOT_FOUND',
 ])
-/** Files are copied to a second node before a job is taken. */
+/** Timeout for submitting, in ms. Long, because files are copied to a second node before a job is accepted. */
 const SUBMIT_MS = 600_000
 const ANSWER_MS = 10_000
 
@@ -122,8 +125,8 @@ export class Jobs {
   private readonly isHere: boolean
 
   /**
-   * @param caller - leads to a node that takes jobs; see {@link connectJobs}
-   * @param isHere - it is on this machine: it reads files itself, which is faster
+   * @param caller - connection to a node that accepts jobs; see {@link connectJobs}
+   * @param isHere - the node is on this machine, so it can read files directly, which is faster
    */
   constructor(caller: RpcCaller, end: () => void = () => {}, isHere = false) {
     this.api = new JobsV1Client(caller)
@@ -136,9 +139,9 @@ export class Jobs {
   }
 
   /**
-   * Has a program run as soon as there is room.
+   * Submits a program, to run as soon as there is capacity.
    * @returns the job's number
-   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` a file is not there, `ERR_PERMISSION`, `ERR_BUSY`
+   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` if a file is missing, `ERR_PERMISSION`, `ERR_BUSY`
    */
   async submit(command: readonly string[], options: JobOptions = {}): Promise<number> {
     checkOptions('submit()', options, OPTIONS)
@@ -189,7 +192,7 @@ export class Jobs {
     }
   }
 
-  /** All that wait or run, and the latest that have ended. */
+  /** Lists all waiting and running jobs, and the most recently finished ones. */
   async list(): Promise<KnownJob[]> {
     const found: KnownJob[] = []
     for (;;) {
@@ -214,8 +217,8 @@ export class Jobs {
   }
 
   /**
-   * Its programs are asked to end, and ended five seconds later.
-   * @returns the job as it was before: if it had ended, it stays as it is
+   * Cancels a job. Its programs are asked to stop, and killed five seconds later.
+   * @returns the job as it was before; a finished job is unchanged
    * @throws StackError `ERR_NOT_FOUND`
    */
   async cancel(id: number): Promise<KnownJob> {
@@ -240,7 +243,7 @@ export class Jobs {
     await Promise.all(streams.map(each => this.follow(id, each, onOutput, options)))
   }
 
-  /** Starts of its tasks before the last ones whose output is still there: programs that failed, or whose node died. */
+  /** Lists earlier starts of the job's tasks whose output is still kept: programs that failed, or whose node died. */
   async earlier(id: number): Promise<readonly Start[]> {
     return accepted(await this.api.earlier({ id, isOwn: false })).starts
   }
@@ -284,7 +287,7 @@ export class Jobs {
     const ask = (): void => {
       const question = { id, task, number, stream, offset, waitMs, reader }
       coming = this.api.output(question, waiting(signal)).then(answer => accepted(answer).piece)
-      // It is looked at when what came before is written.
+      // A rejection is handled later, once the previous output is written.
       coming.catch(() => {})
     }
     for (ask(); signal?.aborted !== true; ) {
@@ -310,7 +313,7 @@ export class Jobs {
     }
   }
 
-  /** A task was started again before all was read that it had printed. */
+  /** Reads the rest of a task's earlier output, if the task restarted before all of it was read. */
   private async restBefore(
     id: number,
     { task, stream, number, offset }: Pick<OutputQuestion, 'task' | 'stream' | 'number' | 'offset'>,

@@ -1,4 +1,6 @@
-/** Files of jobs on one node, each under the hash of what is in it: so one that is there is the right one, and none is sent twice. */
+/**
+ * Job files on one node, stored by content hash. So an existing file is always the right one, and none is sent twice.
+ */
 import { createHash, type Hash as Digest } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
@@ -37,7 +39,7 @@ export class JobFiles {
     this.mostBytes = mostBytes
   }
 
-  /** @param mostBytes - of all files together */
+  /** @param mostBytes - maximum total size of all files */
   static async open(directory: string, mostBytes: number): Promise<JobFiles> {
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const files = new JobFiles(directory, mostBytes)
@@ -45,16 +47,17 @@ export class JobFiles {
     return files
   }
 
-  /** @returns its path; null if it is not here */
+  /** @returns the file's path; null if this node does not have it */
   async find(hash: Hash): Promise<string | null> {
     const path = join(this.directory, hex(hash))
     return (await sizeOf(path)) === null ? null : path
   }
 
   /**
-   * Takes the next piece of a file. Several may send the same one: each piece is taken once.
-   * @returns how much of it is here; its size when it is whole and right
-   * @throws StackError `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`, `ERR_DAMAGED` what came is not what the hash says: it has to be sent again
+   * Stores the next piece of a file. Several clients may send the same file; each piece is stored once.
+   * @returns the bytes stored so far; the file's size once it is complete and verified
+   * @throws StackError `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`; `ERR_DAMAGED` if the content does not match the hash and
+   * must be resent
    */
   put(piece: FilePiece): Promise<number> {
     const name = hex(piece.hash)
@@ -79,7 +82,7 @@ export class JobFiles {
     checkSize(size)
     const part = path + PART
     const have = known?.bytes ?? (await sizeOf(part)) ?? 0
-    // All of it has to fit: a part would only take the place of others.
+    // The whole file must fit: a partial file would only waste space.
     if (this.bytes + size - have > this.mostBytes)
       throw new StackError(
         'ERR_DISK_FULL',
@@ -93,7 +96,7 @@ export class JobFiles {
       throw new StackError('ERR_BAD_ARGUMENT', 'more bytes arrived than the file has')
     // Data received before this process started is on disk, but this process has not hashed it.
     const digest = known?.digest ?? (await digestOf(have === 0 ? null : part))
-    // If the disk is full, a part of them may be there.
+    // Drop the cached digest first: on a full disk, the write may be partial.
     this.digests.delete(name)
     await withFile(part, 'a', async file => {
       for (let done = 0; done < bytes.length; ) done += (await file.write(bytes, done)).bytesWritten
@@ -117,8 +120,8 @@ export class JobFiles {
   }
 
   /**
-   * Takes what comes next of a file of this machine.
-   * @returns how much of it is here: no more than before if it cannot be read
+   * Copies the next part of a file that is on this machine.
+   * @returns the bytes stored so far; unchanged if the file cannot be read
    * @throws StackError as {@link put}
    */
   async takeFrom({ hash, size, path }: FilePlace): Promise<number> {
@@ -175,7 +178,7 @@ async function sizeOf(path: string): Promise<number | null> {
   return (await stat(path).catch(() => null))?.size ?? null
 }
 
-/** @param room - for what is read */
+/** @param room - buffer to read into */
 export const readPiece = (
   path: string,
   offset: number,

@@ -28,7 +28,7 @@ import { type JobChange, plan } from './plan.ts'
 export interface Launch {
   readonly id: number
   readonly task: number
-  /** Larger for each start. */
+  /** Start number; larger for each start. */
   readonly number: bigint
   readonly order: Order
   /** A client reads its output from the beginning. */
@@ -39,9 +39,9 @@ export interface Launch {
 }
 
 export interface Leash {
-  /** Aborted: the program is asked to end, and has a little time for that. */
+  /** When aborted, the program is asked to stop, and gets a short grace period. */
   readonly stop: AbortSignal
-  /** Aborted: it ends at once. */
+  /** When aborted, the program is killed immediately. */
   readonly kill: AbortSignal
   /**
    * Time it may still run unless extended, in ms. No part of it runs beyond that, even if this process stalls or dies.
@@ -51,7 +51,7 @@ export interface Leash {
 
 /** Runs programs. */
 export interface TaskRunner {
-  /** @returns when nothing of it runs any more */
+  /** @returns once none of the task's processes is running */
   run(launch: Launch, leash: Leash): Promise<TaskEnd>
 }
 
@@ -75,11 +75,11 @@ interface Run {
 }
 
 const TICK_MS = 500
-/** Between two attempts to reach the store. */
+/** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
 /** Longest wait for the store to withdraw this node's offer at close, in ms. */
 const CLOSE_MS = 1_000
-/** Jobs that change in one transaction. */
+/** Maximum jobs changed in one transaction. */
 const CHANGES_MAX = 64
 
 export class JobNode {
@@ -109,12 +109,12 @@ export class JobNode {
     this.onTick()
   }
 
-  /** Calls back after each change. @returns ends that */
+  /** Calls `listener` after each change. @returns a function that removes the listener */
   listen(listener: () => void): () => void {
     return this.mirror.listen(listener)
   }
 
-  /** The store was read. */
+  /** Whether the store has been read. */
   get isKnown(): boolean {
     return this.mirror.isKnown
   }
@@ -140,7 +140,7 @@ export class JobNode {
       for (const [index, task] of job.tasks.entries())
         if (task.state === TaskState.RUNNING && task.incarnation === incarnation) this.begin(id, job, index)
     if (this.offered !== incarnation) this.offering.now()
-    // The first that takes jobs decides about them, be it the master or not.
+    // The first member that accepts jobs schedules them, whether or not it is the master.
     const decider = view?.members.find(
       seat => this.board.offers.get(seat.name)?.incarnation === seat.incarnation,
     )
@@ -185,7 +185,7 @@ export class JobNode {
     return untilAnswered(this.options.time, RETRY_MS, change, () => act.remainingMs > 0)
   }
 
-  /** @param step - null: nothing changes */
+  /** @param step - returns the new job state, or null for no change */
   private async change(store: StoreClient, id: number, step: (job: Job) => Job | null): Promise<void> {
     const key = Buffer.from(this.board.jobKey(id), 'latin1')
     await store.transact(async txn => {
@@ -301,14 +301,14 @@ export class JobNode {
     })
   }
 
-  /** Its programs are asked to end. Harmless if it is over. */
+  /** Asks a job's programs to stop. Does nothing if the job has ended. */
   cancel(id: number, why: string): Promise<void> {
     return this.change(this.options.store, id, job =>
       hasJobEnded(job) ? null : cancelled(job, why, this.nowMs),
     )
   }
 
-  /** Gives back what it runs, when that has stopped. The member has to leave after this. */
+  /** Stops this node's tasks and then returns them to the queue. The member must leave afterwards. */
   async close(): Promise<void> {
     this.isClosing = true
     const { member, time } = this.options

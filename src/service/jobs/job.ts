@@ -23,11 +23,11 @@ export const hasJobEnded = ({ endedMs }: Job): boolean => endedMs !== 0
 
 /** How a program ended. */
 export interface TaskEnd {
-  /** -1 if it did not end by itself. */
+  /** Exit code; -1 if the program did not exit by itself. */
   readonly exitCode: number
-  /** Empty if it did. */
+  /** Why the program did not exit by itself; empty if it did. */
   readonly trouble: string
-  /** It is not worth while to try again: the job is at fault, not the run. */
+  /** Whether a retry is pointless, because the job is at fault rather than this run. */
   readonly isFinal?: boolean
 }
 
@@ -37,7 +37,7 @@ export const holds = (job: Job, index: number, number: bigint): boolean => {
   return task?.state === TaskState.RUNNING && task.number === number
 }
 
-/** The task has ended on its node; it waits again if it failed, and the job wants another try. */
+/** Records a task's end. A failed task is requeued if the job has retries left. */
 export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number): Job {
   const task = job.tasks[index]!
   const isFailure = end.exitCode !== 0
@@ -48,14 +48,14 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   return withTask(job, index, { ...task, state, failures, exitCode, trouble }, nowMs)
 }
 
-/** Its node ends in order, and gives it back. */
+/** Requeues a task whose node is shutting down gracefully. */
 export function taskReturned(job: Job, index: number, nowMs: number): Job {
   const task = job.tasks[index]!
   if (job.cancelled !== '') return taskLost(job, index, nowMs)
   return withTask(job, index, { ...task, state: TaskState.WAITING, starts: task.starts - 1 }, nowMs)
 }
 
-/** Its node is gone: that is no failure of the program, unless it happens again and again. */
+/** Handles a task whose node is gone. That counts as the program's failure only if it happens repeatedly. */
 export function taskLost(job: Job, index: number, nowMs: number): Job {
   const task = job.tasks[index]!
   const isDangerous = task.starts >= STARTS_LOST_MAX + task.failures
@@ -77,7 +77,7 @@ export function cancelled(job: Job, why: string, nowMs: number): Job {
   return now
 }
 
-/** @param number - larger than that of any start before */
+/** @param number - start number, larger than any earlier one */
 export function taskPlaced(
   job: Job,
   index: number,
@@ -107,10 +107,10 @@ export function exitCodeOf({ tasks }: Job): number {
   return tasks.find(({ exitCode }) => exitCode !== 0)?.exitCode ?? 0
 }
 
-/** For people. */
+/** Returns a job's state, for display. */
 export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | 'failed' | 'cancelled' {
   if (hasJobEnded(job)) {
-    // Also one whose program ended well when it was asked to.
+    // A cancelled job stays cancelled even if its program exited successfully.
     if (job.cancelled !== '') return 'cancelled'
     return exitCodeOf(job) === 0 ? 'done' : 'failed'
   }

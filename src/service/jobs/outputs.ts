@@ -13,15 +13,15 @@ export interface Start {
 }
 
 export interface OutputChunk {
-  /** Larger than the one that was asked for if that is not kept any more. */
+  /** Offset of the data. Larger than the requested offset if that output is no longer kept. */
   readonly offset: number
   readonly bytes: Uint8Array
-  /** The program has ended, and this is the last. */
+  /** Whether the program has ended and this is its last output. */
   readonly isEnd: boolean
 }
 
 const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
-/** Written when there is no more to come. */
+/** Name of the marker file written when the output is complete. */
 const ENDED = 'ended'
 
 export class Outputs {
@@ -47,7 +47,7 @@ export class Outputs {
     const earlier = (await this.starts(start.id)).filter(({ task }) => task === start.task)
     for (const [index, one] of earlier.entries()) {
       const isOld = index < earlier.length - EARLIER_MAX
-      // Its node may have died while it ran.
+      // The working directory remains if the node died while the task ran.
       await rm(isOld ? this.place(one) : join(this.place(one), 'work'), { recursive: true, force: true })
     }
     const work = join(output, 'work')
@@ -72,7 +72,7 @@ export class Outputs {
       .sort((a, b) => a.task - b.task || (a.number < b.number ? -1 : 1))
   }
 
-  /** A reader has all before `from`, and comes back for more: the program waits for that. */
+  /** Records that a reader has everything before `from` and will read more. The program pauses for such a reader. */
   followed(start: Start, stream: Stream, reader: number, from: number): void {
     this.onFollowed(join(this.place(start), NAMES[stream]), reader, from)
   }
@@ -80,7 +80,7 @@ export class Outputs {
   /** @throws StackError `ERR_NOT_FOUND` */
   async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
     const place = this.place(start)
-    // The end is looked at first: what came before that is there then.
+    // Check for the end marker first: if it exists, all output is already written.
     const isEnded = await stat(join(place, ENDED)).then(
       () => true,
       () => false,
@@ -109,7 +109,7 @@ export class Outputs {
 
 async function readAt(path: string, offset: number): Promise<Uint8Array> {
   const file = await open(path, 'r').catch(() => null)
-  // Gone this moment, or not begun.
+  // The file was just deleted, or not yet created.
   if (file === null) return new Uint8Array(0)
   try {
     const bytes = Buffer.allocUnsafe(PIECE_BYTES)

@@ -1,4 +1,4 @@
-/** The other nodes of a cluster that take jobs, as one of them asks them. */
+/** Clients for the other nodes of a cluster that accept jobs. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { type File, type Hash, JobsV1Client, type Offer, PIECE_BYTES } from './jobs-types.ts'
@@ -15,7 +15,7 @@ export class JobPeers {
     this.host = host
   }
 
-  /** @throws StackError it cannot be reached, or what `act` throws */
+  /** @throws StackError if the peer is unreachable; any error from `act` */
   async ask<T>({ address, port }: Offer, act: (peer: JobsV1Client) => Promise<T>): Promise<T> {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
@@ -41,7 +41,7 @@ export class JobPeers {
       try {
         return await this.ask(offer, async peer => {
           let have = await put(0, new Uint8Array(0))
-          // The next ones come while these are written.
+          // Fetch the next pieces while the current ones are written.
           for (let coming = piecesOf(peer, hash, have, size); have < size; ) {
             const bytes = await coming
             if (bytes.length === 0) throw new StackError('ERR_DAMAGED', `${name} is shorter there`)
@@ -66,7 +66,7 @@ export class JobPeers {
   }
 }
 
-/** Several that follow each other, as one: a disk takes one large piece sooner. */
+/** Fetches several consecutive pieces as one buffer, since one large write is faster. */
 function piecesOf(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
   const offsets = Array.from({ length: PIECES_UNDER_WAY }, (_, at) => from + at * PIECE_BYTES)
   const pieces = Promise.all(
@@ -74,7 +74,7 @@ function piecesOf(peer: JobsV1Client, hash: Hash, from: number, size: number): P
       .filter(offset => offset < size)
       .map(async offset => accepted(await peer.get({ hash, offset })).bytes),
   ).then(all => Buffer.concat(all))
-  // It may not be wanted any more when it fails.
+  // Avoid an unhandled rejection if the result is no longer wanted.
   pieces.catch(() => {})
   return pieces
 }

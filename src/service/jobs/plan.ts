@@ -8,16 +8,16 @@ import { hasJobEnded, taskLost, taskPlaced } from './job.ts'
 import { type Job, type Offer, type Order, TaskState } from './jobs-types.ts'
 import { ENDED_JOBS_MAX } from './limits.ts'
 
-/** A member that is there. */
+/** A live member. */
 export interface Here {
   readonly name: string
   readonly incarnation: bigint
 }
 
 export interface Situation {
-  /** By number. */
+  /** Jobs by number. */
   readonly jobs: ReadonlyMap<number, Job>
-  /** By member. */
+  /** Offers by member name. */
   readonly offers: ReadonlyMap<string, Offer>
   readonly members: readonly Here[]
   /** Store revision of this state: larger than all start numbers. */
@@ -26,9 +26,9 @@ export interface Situation {
 
 export interface JobChange {
   readonly id: number
-  /** Null: it is forgotten. */
+  /** The job's new state; null deletes the job. */
   readonly job: Job | null
-  /** Holds only if these are gone. */
+  /** Members that must be gone for this change to apply. */
   readonly gone: readonly Here[]
 }
 
@@ -90,7 +90,7 @@ function take(room: Room | undefined, { cpus, memory }: Order): void {
 const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number }, order: Order): boolean =>
   cpus >= order.cpus && memory >= order.memory
 
-/** All tasks that wait, each on another node; null if there is no room for all of them. */
+/** Assigns all of a job's waiting tasks, each to a different node; null if not all of them fit. */
 function place(job: Job, rooms: readonly Room[], number: bigint, nowMs: number): Job | null {
   const { order, submitter, tasks } = job
   const busy = new Set(
@@ -104,7 +104,7 @@ function place(job: Job, rooms: readonly Room[], number: bigint, nowMs: number):
   free.sort((a, b) => b.cpus - a.cpus || (a.name < b.name ? -1 : 1))
   let placed = job
   for (const index of waiting) {
-    // Where it failed last, it may fail again.
+    // Prefer a node other than the one where the task last failed.
     const other = free.findIndex(({ name }) => name !== tasks[index]!.node)
     const [room] = free.splice(Math.max(0, other), 1)
     take(room, order)

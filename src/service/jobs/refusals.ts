@@ -1,4 +1,4 @@
-/** Errors of a node, as its callers have them. */
+/** Passes a node's errors to its callers. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../../base/errors.ts'
 import { shortened } from './job-node.ts'
 import type { Refusal } from './jobs-types.ts'
@@ -18,7 +18,7 @@ export function refusalFor(error: unknown): Refused {
   return { isDone: false, refusal: { code, message: shortened(message), hint: shortened(hint) } }
 }
 
-/** @throws StackError as it was on the node */
+/** @throws StackError, the same that the node raised */
 export function accepted<T extends { readonly isDone: boolean }>(answer: T): Exclude<T, Refused> {
   if (answer.isDone) return answer as Exclude<T, Refused>
   const { code, message, hint } = (answer as unknown as Refused).refusal

@@ -12,7 +12,7 @@ export interface JobPlace {
   /** @returns the path of a file that a job has */
   readonly need: (file: File) => Promise<string>
   readonly outputs: Outputs
-  /** Programs end so long before their node's time is over. */
+  /** How long before the node's lease expires its programs are stopped, in ms. */
   readonly earlyMs: number
   readonly node: string
   /** Environment variables that give a program the node's sockets. */
@@ -21,7 +21,7 @@ export interface JobPlace {
 
 /** The only variables that programs inherit from the node's environment, which may hold secrets. */
 const HANDED_ON = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LAB'] as const
-/** As shells and timeout(1) have them. */
+/** Exit codes, as shells and timeout(1) use them. */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
 const TOOK_TOO_LONG = 124

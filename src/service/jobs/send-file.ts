@@ -1,4 +1,4 @@
-/** Brings a file of this machine to a node that takes jobs. */
+/** Uploads a local file to a node that accepts jobs. */
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -7,7 +7,7 @@ import { type File, type FilePlace, type JobsV1Client, PIECE_BYTES } from './job
 import { PIECES_UNDER_WAY } from './limits.ts'
 import { accepted } from './refusals.ts'
 
-/** How far a file is. First all of it is read: if the node has it, it is not sent. */
+/** Progress of a file upload. The whole file is read first, and is not sent if the node already has it. */
 export interface Sending {
   readonly path: string
   readonly step: 'read' | 'sent'
@@ -55,7 +55,7 @@ export async function sendFile(
   return { name: basename(path), hash, size, isProgram: (mode & 0o111) !== 0 }
 }
 
-/** @returns how much the node has: not all if it sees other files than we do, or may not read this one */
+/** @returns the bytes that the node has; fewer than all if it sees a different file system, or may not read the file */
 async function haveFound(
   api: JobsV1Client,
   file: FilePlace,
@@ -70,7 +70,7 @@ async function haveFound(
   }
 }
 
-/** @returns how much of it is there: all, or as much as there was when it was not what these pieces make */
+/** @returns the bytes that the node has: the whole file, or the node's count if that did not match the pieces sent */
 async function sendPieces(
   api: JobsV1Client,
   { path, hash, size }: FilePlace,
@@ -82,7 +82,7 @@ async function sendPieces(
   try {
     for (;;) {
       if (offset < size && underWay.length < PIECES_UNDER_WAY) {
-        // One that grows is noticed by its hash.
+        // Ignore bytes beyond `size`: the hash detects a file that has grown.
         const bytes = (await readPiece(path, offset)).subarray(0, size - offset)
         if (bytes.length === 0)
           throw new StackError('ERR_CONFLICT', `${path} became shorter while it was sent`)

@@ -37,12 +37,12 @@ export interface JobServerOptions {
   readonly cluster: string
   readonly member: Member
   readonly store: StoreClient
-  /** Where others reach this node. */
+  /** Address at which other nodes reach this node. */
   readonly address: string
-  /** All that it has: others know its calls by them. */
+  /** All of this node's addresses. Other nodes recognize its calls by them. */
   readonly addresses: readonly string[]
   readonly port: number
-  /** For files and output. */
+  /** Directory for files and output. */
   readonly directory: string
   readonly filesBytes: number
   readonly cpus: number
@@ -55,7 +55,7 @@ export interface JobServerOptions {
 
 const LOOK_MS = 50
 const CLEAN_MS = 60_000
-/** Nodes that start together join their cluster within this time. */
+/** Time within which nodes that start together join their cluster, in ms. */
 const SETTLE_MS = 4_000
 /** Most bytes of jobs in one answer; a single job may exceed it. */
 const LIST_BYTES = 1024 * 1024
@@ -69,7 +69,7 @@ export class JobServer {
   private readonly peers: JobPeers
   private readonly server: RpcServer
   private readonly jobs: JobNode
-  /** Until then other members may be about to join. */
+  /** Time until which other members may still be about to join, in ms. */
   private readonly settledMs: number
   private isClosed = false
 
@@ -99,7 +99,7 @@ export class JobServer {
     })
   }
 
-  /** @throws StackError the port is taken, or the directory cannot be had */
+  /** @throws StackError if the port is in use, or the directory cannot be opened */
   static async start(host: SocketHost, options: JobServerOptions): Promise<JobServer> {
     const files = await JobFiles.open(`${options.directory}/files`, options.filesBytes)
     const server = new JobServer(host, options, files)
@@ -300,7 +300,7 @@ export class JobServer {
                 .ask(there, peer => peer.output({ ...question, waitMs: left }))
                 .catch(() => null)
         if (known !== null) return accepted(known).piece
-        // While it runs, the cluster may not have noticed yet that the node is gone.
+        // If the task still counts as running, the cluster may not have noticed yet that its node is gone.
         if (isOver)
           throw new StackError(
             'ERR_NOT_FOUND',
@@ -351,7 +351,7 @@ export class JobServer {
     return (await this.files.find(hash))!
   }
 
-  /** Now and then removes what no job needs. */
+  /** Periodically removes data that no job needs. */
   private async clean(): Promise<void> {
     const { board } = this.jobs
     while (!this.isClosed) {
@@ -368,7 +368,7 @@ export class JobServer {
     }
   }
 
-  /** Ends what runs here, so that others go on with it. The member has to leave after this. */
+  /** Stops the tasks running here, so that other nodes take them over. The member must leave afterwards. */
   async close(): Promise<void> {
     this.isClosed = true
     await this.jobs.close()
@@ -377,5 +377,5 @@ export class JobServer {
   }
 }
 
-/** A large file takes its time. */
+/** Timeout for copying a file, in ms. Long, because files may be large. */
 const COPY_MS = 600_000

@@ -11,7 +11,7 @@ import { JobServer } from './server.ts'
 export interface JobsConfig {
   readonly directory: string
   readonly cpus: number
-  /** Bytes. */
+  /** Memory offered to jobs, in bytes. */
   readonly memory: number
   readonly filesBytes: number
   readonly submitters: readonly string[]

@@ -1,4 +1,7 @@
-/** Where tasks read and write: files, or memory in simulations. Calls return at once, because tasks run on threads of their own. */
+/**
+ * Task input and output: files, or memory in simulations. Calls are synchronous, because tasks run on their own
+ * threads.
+ */
 export interface BytesSource {
   readonly size: number
   /** @returns bytes read; 0 at the end */
@@ -10,7 +13,7 @@ export interface Sink {
   write(bytes: Uint8Array): void
 }
 
-/** Part of something that holds several. */
+/** A byte range of a larger source. */
 export class PartSource implements BytesSource {
   readonly size: number
   private readonly whole: BytesSource

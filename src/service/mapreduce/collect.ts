@@ -13,15 +13,15 @@ const TAB = 9
 
 export interface Collector {
   readonly emit: Emit
-  /** A line that a program has written. */
+  /** Adds a line of a program's output. */
   line(bytes: Buffer, from: number, to: number): void
-  /** Writes what it holds, if that is much. */
+  /** Spills the buffered records if they use too much memory. */
   relieve(): void
-  /** Writes what it holds. */
+  /** Writes all buffered records. */
   flush(): void | Promise<void>
 }
 
-/** An `emit` of both forms. */
+/** Builds an `Emit` that supports both `emit()` and `emit.bytes()`. */
 export function makeEmit(
   text: (key: string | Uint8Array, value: Value) => void,
   bytes: Emit['bytes'] = (all, from, to, value) => text(all.subarray(from, to), value),
@@ -36,7 +36,7 @@ interface Cell {
   times: number
 }
 
-/** Combines at once: a key is held once, however often it is emitted. */
+/** Combines records as they are emitted, so that each key is stored only once. */
 export class FoldCollector implements Collector {
   readonly emit: Emit
   private readonly table: FoldTable
@@ -120,7 +120,7 @@ export class FoldCollector implements Collector {
   }
 }
 
-/** Writes records that come sorted by output. */
+/** Writes records that arrive sorted by partition. */
 class PartWriter {
   private readonly lines = new LineWriter()
   private readonly runs: RunWriter
@@ -146,9 +146,12 @@ class PartWriter {
   }
 }
 
-/** Reads groups of sorted records, and gives what comes of them. */
+/** A combiner: reads groups of sorted records and emits the combined records. */
 export interface Combine {
-  /** A program takes its time: what does not fit into memory is written without it. */
+  /**
+   * Whether the combiner is an external program. A program is slow, so records that do not fit in memory are spilled
+   * uncombined.
+   */
   readonly isProgram: boolean
   readonly run: (groups: Records, into: Records) => void | Promise<void>
 }

@@ -5,15 +5,21 @@
 import { RecordFailure } from './record-failure.ts'
 import { decodeText } from './text.ts'
 
-/** Numbers at the start of the memory: records begun so far, the position, bytes of text (-1: no function runs), bytes of the range's text. */
+/**
+ * Indices of the header words: records begun so far, the position, the text size (-1 if no function is running), and
+ * the size of the range's text.
+ */
 const [COUNT, POSITION, SIZE, RANGE_SIZE] = [0, 1, 2, 3]
 const HEAD_BYTES = 4 * Float64Array.BYTES_PER_ELEMENT
-/** `--skip` finds a key by its text, and a line by its position: little of a line is enough. */
+/**
+ * Maximum bytes of a key that are recorded. `--skip` identifies a key by its text, but a line by its position, so less
+ * of a line is needed.
+ */
 const KEY_BYTES = 1_600
 const LINE_BYTES = 64
 const RANGE_BYTES = 600
 
-/** The record at which a task is stuck. For a step that gets many at once: a text that names their range. */
+/** The record at which a task is stuck. For a step that gets many records at once, a description of their range. */
 export type StuckAt = RecordFailure | string
 
 export class CurrentRecord {
@@ -52,7 +58,7 @@ export class CurrentRecord {
     return this.numbers[COUNT]!
   }
 
-  /** Valid while {@link count} stands still. Null if no step runs. */
+  /** Returns where the task is; null if no step is running. Valid only while {@link count} is unchanged. */
   read(): StuckAt | null {
     const size = this.numbers[SIZE]!
     return size < 0

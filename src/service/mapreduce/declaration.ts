@@ -1,4 +1,4 @@
-/** Declares the service `mapreduce`: a node does tasks of MapReduce jobs. */
+/** Declares the service `mapreduce`: a node runs tasks of MapReduce jobs. */
 
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'

@@ -1,10 +1,10 @@
-/** Finds the key at which a program fails, by halves. */
+/** Finds the key at which a program fails, by bisection. */
 import type { BytesSource } from './bytes-source.ts'
 import { Merge, type SortedRun } from './merge.ts'
 import { Key } from './reducer.ts'
 import { decodeText } from './text.ts'
 
-/** Some of the keys that runs have, by their numbers in order. */
+/** A merge restricted to a range of keys, selected by their index in sort order. */
 class SomeKeys extends Merge {
   private readonly to: number
   private readonly key = new Key()
@@ -40,8 +40,8 @@ class SomeKeys extends Merge {
 }
 
 /**
- * @param fails - whether it fails for these keys alone
- * @returns null if it fails for no key alone, or without any
+ * @param fails - whether the program fails on just these keys
+ * @returns null if no single key makes it fail, or if it also fails on empty input
  */
 export async function findFailingKey(
   sources: () => readonly BytesSource[],

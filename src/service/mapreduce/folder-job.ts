@@ -1,4 +1,7 @@
-/** A job whose tasks find everything in a folder that all machines see: for batch engines, which start each task as a program of its own. */
+/**
+ * A job whose tasks find everything in a folder shared by all machines. For batch engines, which start each task as a
+ * separate program.
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -80,7 +83,7 @@ export class FolderJob {
     renameSync(draft, join(folder, OUTPUT, partName(task)))
   }
 
-  /** @throws StackError `ERR_TIMED_OUT` it makes no progress for as long as the job allows */
+  /** @throws StackError `ERR_TIMED_OUT` if the task makes no progress within the job's timeout */
   private async run<T>(task: ThreadTask): Promise<T> {
     const { timeoutMs } = this.spec
     const hung = new AbortController()
@@ -109,7 +112,7 @@ export class FolderJob {
     }
   }
 
-  /** Makes the output appear. */
+  /** Publishes the job's output. */
   async end(): Promise<void> {
     const count = this.spec.reduces === 0 ? this.maps : this.spec.reduces
     const parts = Array.from({ length: count }, (_, task) => [partName(task), partName(task)] as const)

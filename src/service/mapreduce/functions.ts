@@ -3,27 +3,27 @@ import { StackError } from '../../base/errors.ts'
 import type { Fold } from './numbers.ts'
 import type { Value } from './writer.ts'
 
-/** Hands on a record. */
+/** Emits a record. */
 export interface Emit {
   (key: string | number | Uint8Array, value?: Value): void
-  /** The same for a key that lies in `bytes`, without a string for it. */
+  /** Emits a record whose key is a range of `bytes`, without creating a string. */
   bytes(bytes: Uint8Array, from: number, to: number, value?: Value): void
 }
 
 /** Where a record comes from. */
 export interface Origin {
-  /** Path of its file. */
+  /** Path of the record's file. */
   readonly file: string
-  /** Which `--input` has it, from 0. */
+  /** Index of the `--input` that the file belongs to, from 0. */
   readonly input: number
 }
 
 export interface Functions {
-  /** Gets each line. */
+  /** Called for each line. */
   readonly map?: (line: string, emit: Emit, origin: Origin) => unknown
-  /** Gets many lines at once, with their ends: those from byte `from` up to `to`. */
+  /** Called with many lines at once, including their line endings, in bytes `from` up to `to`. */
   readonly mapBytes?: (bytes: Uint8Array, from: number, to: number, emit: Emit, origin: Origin) => unknown
-  /** Gets each key once, with all its values. */
+  /** Called once for each key, with all its values. */
   readonly reduce?: ReduceFunction | Fold
   /** Like `reduce`, for the records of one map task; `reduce` itself by default. */
   readonly combine?: ReduceFunction
@@ -31,17 +31,17 @@ export interface Functions {
 
 export type ReduceFunction = (key: string, values: Iterable<string>, emit: Emit) => unknown
 
-/** @throws StackError if it is a promise: what comes of that would be lost */
+/** @throws StackError if a step returned a promise: records that it emits later would be lost */
 export function checkGiven(given: unknown, step: string): void {
   if (typeof (given as PromiseLike<unknown> | undefined)?.then !== 'function') return
-  // That it fails, too, is no news.
+  // Ignore the promise's own failure; the error below is enough.
   void Promise.resolve(given).catch(() => {})
   throw new StackError('ERR_BAD_ARGUMENT', `${step} gives a promise, and its records would come too late`, {
     hint: 'write a function that is not async; a program that reads lines may wait',
   })
 }
 
-/** How one of map, combine and reduce is done. */
+/** The implementation of a map, combine or reduce step. */
 export type JobStep =
   | { readonly kind: 'module'; readonly path: string }
   | { readonly kind: 'program'; readonly command: string }
@@ -50,7 +50,9 @@ export type JobStep =
 const FOLDS: readonly Fold[] = ['sum', 'min', 'max']
 const MODULE = /\.(mjs|cjs|js|mts|ts)$/
 
-/** Our own string: V8 compares one that came over the network letter by letter, for each record again. */
+/**
+ * Returns our own interned string. V8 would compare a string from the network character by character, for every record.
+ */
 export const foldOf = (text: unknown): Fold | null => FOLDS.find(fold => fold === text) ?? null
 
 export const isFold = (text: unknown): text is Fold => foldOf(text) !== null
@@ -65,7 +67,7 @@ export function stepOf(text: string): JobStep {
 
 const ARGUMENT = /'([^']*)'|"([^"]*)"|([^\s'"]+)/g
 
-/** Arguments as Hadoop Streaming cuts them: at blanks outside of quotes. There is no shell. */
+/** Splits a command into arguments as Hadoop Streaming does: at spaces outside quotes. No shell is used. */
 export const argumentsOf = (command: string): string[] =>
   [...command.matchAll(ARGUMENT)].map(([, single, double, plain]) => single ?? double ?? plain!)
 

@@ -1,4 +1,4 @@
-/** A job as its user writes it, checked, and made into what workers on other machines understand. */
+/** Validates a job as the user gives it, and converts it to the form that workers on other machines need. */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -16,22 +16,22 @@ const TIMEOUT_MS = 600_000
 export interface GivenJob extends InputOptions {
   /** `FILE.mjs`, or a program with its arguments. */
   readonly map: string
-  /** The same; or `sum`, `min`, `max`. Without it the output is all records, sorted by key. */
+  /** Like `map`, or one of `sum`, `min`, `max`. If omitted, the output is all records, sorted by key. */
   readonly reduce?: string | undefined
   /** The step applied to the records of each map task before they are sent: usually the same as `reduce`. */
   readonly combine?: string | undefined
   /** Files, and directories whose files are read. All workers see them by these paths. */
   readonly inputs: readonly string[]
-  /** A directory that does not exist yet. */
+  /** Output directory; must not exist yet. */
   readonly output: string
   readonly maps?: number | undefined
-  /** Files of the output; 1 by default. 0: what map gives is the output. */
+  /** Number of output files. Default: 1. With 0, the map output is the job's output. */
   readonly reduces?: number | undefined
-  /** Failures of one task that end the job; 4 by default. */
+  /** Number of failures of one task that fail the job. Default: 4. */
   readonly tries?: number | undefined
-  /** Records that may be left out because the program fails at them; 0 by default. */
+  /** Maximum records that may be skipped because the program fails on them. Default: 0. */
   readonly skips?: number | undefined
-  /** Without progress, until a task has failed; 10 minutes by default. */
+  /** Time without progress after which a task fails, in ms. Default: 10 minutes. */
   readonly timeoutMs?: number | undefined
 }
 

@@ -1,4 +1,4 @@
-/** The command by which Hadoop Streaming does the same job. */
+/** Builds the equivalent Hadoop Streaming command for a job. */
 import { basename } from 'node:path'
 import { type JobSpec, type Step, StepKind } from './mapreduce-types.ts'
 
@@ -25,7 +25,7 @@ export function hadoopCommand(
   const lines = [
     'hadoop jar "$HADOOP_HOME"/share/hadoop/tools/lib/hadoop-streaming-*.jar',
     ...Object.entries(settings).map(([name, value]) => `-D ${name}=${value}`),
-    // Generic options stand first.
+    // Generic options must come first.
     ...(modules.size === 0 ? [] : [`-files ${quoted([...modules].join(','))}`]),
     ...inputs.map(path => `-input ${quoted(path)}`),
     `-output ${quoted(output)}`,

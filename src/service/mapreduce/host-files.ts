@@ -6,7 +6,7 @@ export class HostFileSource implements BytesSource {
   readonly size: number
   private readonly descriptor: number
 
-  /** @param path - or what is open already */
+  /** @param path - a path, or an open file descriptor */
   constructor(path: string | number) {
     this.descriptor = typeof path === 'number' ? path : openSync(path, 'r')
     this.size = fstatSync(this.descriptor).size
@@ -24,7 +24,7 @@ export class HostFileSource implements BytesSource {
 export class FileSink implements Sink {
   private readonly descriptor: number
 
-  /** @throws if it is there already, or its folder is not */
+  /** @throws if the file exists, or its folder does not */
   constructor(path: string) {
     this.descriptor = openSync(path, 'wx')
   }
@@ -33,7 +33,7 @@ export class FileSink implements Sink {
     for (let done = 0; done < bytes.length; ) done += writeSync(this.descriptor, bytes, done)
   }
 
-  /** @param isDurable - whether it survives a loss of power */
+  /** @param isDurable - whether to fsync the file first */
   close(isDurable: boolean): void {
     try {
       if (isDurable) fsyncSync(this.descriptor)

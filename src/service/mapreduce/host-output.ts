@@ -1,4 +1,4 @@
-/** Makes the outputs of a job appear, all at once. */
+/** Publishes a job's outputs atomically. */
 import { constants } from 'node:fs'
 import { access, mkdir, open, readdir, rename, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -8,12 +8,12 @@ import { StackError } from '../../base/errors.ts'
 export const existsAlready = (output: string): StackError =>
   new StackError('ERR_ALREADY', `${output} exists already`, { hint: 'remove it, or name another directory' })
 
-/** Hadoop's sign of an output that is whole. */
+/** Hadoop's marker file for a complete output. */
 const SUCCESS = '_SUCCESS'
 
 /**
- * Doing it again changes nothing, and several may do it at the same time.
- * @param draft - has the files under their first names, and others that are not wanted
+ * Publishes a draft folder as the output. Idempotent, and safe to run concurrently.
+ * @param draft - holds the files under their temporary names, and others that are not wanted
  */
 export async function publishFolder(
   draft: string,
@@ -21,7 +21,7 @@ export async function publishFolder(
   parts: readonly (readonly [from: string, to: string])[],
 ): Promise<void> {
   const names = new Set(await readdir(draft).catch(() => []))
-  // Another master did it, or both do it now.
+  // Another master has published it, or is doing so now.
   if (names.size === 0 && (await exists(join(output, SUCCESS)))) return
   for (const [from, to] of parts)
     if (!names.has(to)) await rename(join(draft, from), join(draft, to)).catch(ignoreMissing)
@@ -32,7 +32,7 @@ export async function publishFolder(
   await syncFolder(draft)
   await rename(draft, output).catch(async error => {
     if ((await exists(join(output, SUCCESS))) && !(await exists(draft))) return
-    // Another job was faster.
+    // Another job created the output first.
     if (error.code === 'ENOTEMPTY' || error.code === 'EEXIST') throw existsAlready(output)
     throw error
   })
@@ -40,8 +40,8 @@ export async function publishFolder(
 }
 
 /**
- * Makes a directory with those above it. `mkdir` with `recursive` would try for ever where none can be made, as in /proc.
- * Others may do the same.
+ * Creates a directory and its parents; safe to run concurrently. `mkdir` with `recursive` would retry forever where
+ * none can be created, as in /proc.
  */
 export async function makeFolder(path: string): Promise<void> {
   const make = (): Promise<void> =>
@@ -65,7 +65,7 @@ const ignoreMissing = (error: NodeJS.ErrnoException): void => {
   if (error.code !== 'ENOENT') throw error
 }
 
-/** The names in it survive a loss of power. */
+/** Syncs a folder, so that its entries survive a power loss. */
 async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r').catch(() => null)
   await folder?.sync().finally(() => folder.close())

@@ -1,4 +1,4 @@
-/** Does tasks on threads of this host, with files. */
+/** Runs tasks on this host's threads and files. */
 import { appendFile, open, readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -12,7 +12,7 @@ export class HostPlace implements Workplace {
   private readonly threads = new Threads()
   private readonly directory: string
 
-  /** @param directory - for what lies between map and reduce: of this worker alone */
+  /** @param directory - for intermediate data between map and reduce; private to this worker */
   constructor(directory: string, slots = availableParallelism()) {
     this.directory = directory
     this.slots = slots

@@ -13,7 +13,7 @@ const SAMPLE_BYTES = 16_384
 /** An entry of an input's directory that the job does not read. */
 export interface LeftOut {
   readonly path: string
-  /** `name`: it begins with a dot or an underscore. `special`: a pipe, a device, or a link to nothing. */
+  /** `name`: the name begins with a dot or an underscore. `special`: a pipe, a device, or a dangling link. */
   readonly reason: 'folder' | 'name' | 'special'
 }
 
@@ -39,7 +39,10 @@ export function filesOf(path: string, options: InputOptions): InputFile[] {
   )
 }
 
-/** As for Hadoop, names that begin with a dot or an underscore are no data. @param above - against links in a circle */
+/**
+ * Lists a directory's input files. As in Hadoop, names that begin with a dot or an underscore are skipped.
+ * @param above - the ancestor directories, to detect symlink loops
+ */
 function filesIn(directory: string, options: InputOptions, above: readonly Stats[]): InputFile[] {
   return readdirSync(directory)
     .toSorted()

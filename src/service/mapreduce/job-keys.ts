@@ -1,4 +1,4 @@
-/** Where the store has a job, and how its outputs are called. */
+/** A job's keys in the store, and the names of its outputs. */
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 
@@ -11,7 +11,7 @@ export const jobKey = (cluster: string, job: string): string => `${jobsOf(cluste
 export const specKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}spec`
 export const stateKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}state`
 
-/** Beside the output, so that one rename makes it appear. */
+/** Returns the draft folder's path: next to the output, so that one rename publishes it. */
 export const draftOf = ({ output }: JobSpec, job: string): string => `${output}.${job}.part`
 export const partName = (task: number): string => `part-${String(task).padStart(5, '0')}`
 /** Each attempt has its own file, so a late attempt is harmless. */

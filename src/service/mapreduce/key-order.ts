@@ -1,10 +1,15 @@
-/** Sorts records by output and key. Numbers with the first bytes of each key are sorted natively; only keys that begin alike are compared. */
+/**
+ * Sorts records by partition and key. Numbers holding each key's first bytes are sorted natively; only keys with equal
+ * prefixes are compared in full.
+ */
 import { HELD_RECORDS_MAX, REDUCES_MAX } from './limits.ts'
 
-/** A number has the output, four bytes of the key, and the record: 10, 32 and 22 bits. */
+/**
+ * Each sort number packs the partition (10 bits), the key's first four bytes (32 bits) and the record index (22 bits).
+ */
 const RECORD_BITS = 22
 const KEY_BYTES = 4
-/** Which half of a number this machine has first. */
+/** Index of the low 32-bit half of a 64-bit number, in this machine's byte order. */
 const LOW = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1 ? 0 : 1
 const HIGH = 1 - LOW
 const RECORDS = (1 << RECORD_BITS) - 1
@@ -22,7 +27,7 @@ export class KeyOrder {
     this.halves = new Uint32Array(this.numbers.buffer)
   }
 
-  /** Tells of a record, whose key lies in `bytes`. */
+  /** Registers a record whose key is a range of `bytes`. */
   set(record: number, partition: number, bytes: Uint8Array, from: number, to: number): void {
     let first = 0
     for (let at = from, end = from + KEY_BYTES; at < end; at++)
@@ -31,7 +36,10 @@ export class KeyOrder {
     this.halves[record * 2 + HIGH] = (partition << RECORD_BITS) | (first >>> KEY_BITS_LOW)
   }
 
-  /** @param compare - two records of one output whose keys begin alike @returns the records in their order */
+  /**
+   * @param compare - compares two records of one partition whose keys have the same prefix
+   * @returns the record indices in sorted order
+   */
   sorted(compare: (a: number, b: number) => number): Uint32Array {
     const { halves, numbers } = this
     numbers.sort()

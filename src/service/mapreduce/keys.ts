@@ -1,4 +1,4 @@
-/** Keys as bytes: their order, and which output they belong to. Both are Hadoop's. */
+/** Orders and partitions keys as bytes, both exactly as Hadoop does. */
 
 /** Uses the hash of Hadoop's `Text`, so that each key goes to the same output as in Hadoop. */
 export function partitionOf(bytes: Uint8Array, from: number, to: number, partitions: number): number {
@@ -7,7 +7,7 @@ export function partitionOf(bytes: Uint8Array, from: number, to: number, partiti
   return (hash & 0x7fff_ffff) % partitions
 }
 
-/** @returns less than 0 if the first one comes first */
+/** @returns a negative number if `a` sorts first */
 export function compareKeys(
   a: Uint8Array,
   aFrom: number,

@@ -13,7 +13,7 @@ export interface KnownJob {
   readonly state: JobState | null
 }
 
-/** @param job - only this one @returns the latest last */
+/** @param job - list only this job @returns the jobs, oldest first */
 export async function knownJobs(store: StoreClient, cluster: string, job?: string): Promise<KnownJob[]> {
   const key = job === undefined ? jobsOf(cluster) : jobKey(cluster, job)
   const { range } = await store.look({ key, end: prefixEnd(key) })

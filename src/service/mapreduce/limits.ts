@@ -1,12 +1,12 @@
 /** Bounds of MapReduce jobs. */
 export const MAPREDUCE_PORT = 7_385
-/** Pieces of input and outputs of a job: their state is one value in the store. */
+/** Maximum map tasks and outputs per job. Their state must fit in one value in the store. */
 export const MAPS_MAX = 4_096
 export const REDUCES_MAX = 1_024
-/** A longer line is refused: a map function gets whole lines. */
+/** Maximum line length, in bytes. A map function gets whole lines, so longer ones are rejected. */
 export const LINE_BYTES_MAX = 256 * 1_048_576
 /** Most bytes and records that a task holds in memory before it sorts them and writes them out. */
 export const HELD_BYTES_MAX = 128 * 1_048_576
 export const HELD_RECORDS_MAX = 4_194_304
-/** Hadoop's, too. */
+/** Default number of attempts per task, as in Hadoop. */
 export const TRIES = 4

@@ -1,5 +1,6 @@
 /**
- * Lines of a part of a file. As for Hadoop, LF, CR and CRLF end a line, and a line belongs to the part before it if the parts meet where it begins.
+ * Reads the lines of a file split. As in Hadoop, LF, CR and CRLF end a line, and a line that starts exactly at a split
+ * boundary belongs to the earlier split.
  */
 import { StackError } from '../../base/errors.ts'
 import type { BytesSource } from './bytes-source.ts'
@@ -10,9 +11,9 @@ const CR = 13
 const CHUNK_BYTES = 1_048_576
 const LOOK_BYTES = 65_536
 
-/** Whole lines with their ends; the last one of a file may have none. */
+/** A batch of whole lines with their line endings. A file's last line may have no ending. */
 export interface Lines {
-  /** Valid until the next ones are asked for. */
+  /** Buffer with the lines; valid until the next batch is requested. */
   readonly bytes: Buffer
   readonly from: number
   readonly to: number
@@ -20,11 +21,11 @@ export interface Lines {
   readonly position: number
 }
 
-/** Where a part that is cut here begins. */
+/** Returns the offset of the first line of a split that starts at `position`. */
 const lineFrom = (source: BytesSource, position: number): number =>
   position <= 0 ? 0 : position >= source.size ? source.size : nextLine(source, position)
 
-/** Behind the next end of a line. */
+/** Returns the offset after the next line ending. */
 export function nextLine(source: BytesSource, position: number): number {
   const look = Buffer.allocUnsafe(LOOK_BYTES)
   for (let at = position; at < source.size; ) {
@@ -48,7 +49,7 @@ export function endOfLine(bytes: Uint8Array, from: number, to: number): number {
   return -1
 }
 
-/** After the end that stands here: one byte, or two for CRLF. */
+/** Returns the offset after the line ending at `end`: one byte, or two for CRLF. */
 export const afterEnd = (bytes: Uint8Array, end: number, to: number): number =>
   bytes[end] === CR && end + 1 < to && bytes[end + 1] === LF ? end + 2 : end + 1
 
@@ -92,10 +93,10 @@ export function* linesOf(source: BytesSource, position: number, stop: number): G
   }
 }
 
-/** The longer ones first: that of UTF-32LE begins like that of UTF-16LE. */
+/** Byte-order marks, longest first: the UTF-32LE mark starts with the UTF-16LE mark. */
 const WIDE_MARKS = { fffe0000: 'UTF-32LE', '0000feff': 'UTF-32BE', fffe: 'UTF-16LE', feff: 'UTF-16BE' }
 
-/** The encoding that a byte-order mark at the start of a file names, if it has several bytes for each character. */
+/** Returns the UTF-16 or UTF-32 encoding that a file's byte-order mark names, or null. */
 export function wideEncodingOf(start: Buffer): string | null {
   const hex = start.toString('hex', 0, 4)
   return Object.entries(WIDE_MARKS).find(([mark]) => hex.startsWith(mark))?.[1] ?? null
@@ -110,7 +111,7 @@ function refuseWide(start: Buffer): void {
     )
 }
 
-/** As Hadoop does, which takes the mark of UTF-8 off that some programs put before the first line. */
+/** Returns the size of a leading UTF-8 byte-order mark, which is skipped as in Hadoop. */
 const markBytes = (bytes: Buffer, to: number): number =>
   to >= 3 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
 
@@ -124,7 +125,7 @@ function fill(source: BytesSource, into: Uint8Array, position: number): number {
   return size
 }
 
-/** After the last line that is whole. A CR at the very end may be half of a CRLF. */
+/** Returns the offset after the last complete line. A CR at the very end may be half of a CRLF. */
 function lastEnd(bytes: Buffer, size: number): number {
   const lf = bytes.lastIndexOf(LF, size - 1)
   if (lf >= 0) return lf + 1

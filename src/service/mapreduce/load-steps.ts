@@ -1,4 +1,4 @@
-/** Loads what a job's user gave: modules, programs, or reducers that are built in. */
+/** Loads a job's steps: modules, programs, or built-in reducers. */
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -69,6 +69,6 @@ async function functionsOf({ kind, what }: Step): Promise<Functions> {
       hint: 'modules and inputs lie in a folder that all workers see',
     })
   }
-  // A thread lives longer than a version of a module.
+  // Put the modification time in the URL: a thread may outlive a version of the module.
   return (await import(`${pathToFileURL(path).href}?${changedMs}`)) as Functions
 }

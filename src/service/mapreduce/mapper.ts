@@ -1,4 +1,4 @@
-/** Runs what users give as map, over the lines of a part of a file. */
+/** Runs the user's map step over the lines of a split. */
 import type { BytesSource } from './bytes-source.ts'
 import { bytesGiven, currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type Functions, type Origin } from './functions.ts'
@@ -6,10 +6,10 @@ import { eachLine, type Lines, linesOf, nextLine } from './lines.ts'
 import { RecordFailure } from './record-failure.ts'
 import { decodeText } from './text.ts'
 
-/** Takes what a map or reduce step gives. */
+/** Receives the output of a map or reduce step. */
 export interface RecordSink {
   readonly emit: Emit
-  /** A line that a program has written. */
+  /** Receives a line of a program's output. */
   line(bytes: Buffer, from: number, to: number): void
 }
 
@@ -48,7 +48,7 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
   }
 }
 
-/** The first line that fails alone, too. */
+/** Finds the first line of a batch that also fails on its own. */
 function failingLine(
   batch: Lines,
   start: number,
@@ -91,9 +91,10 @@ function mapLines(
 }
 
 /**
- * Finds the line at which a program fails, by halves.
- * @param fails - whether it fails for these lines alone
- * @returns its position; null if it fails for no line alone, or without any, as `grep` does
+ * Finds the line at which a program fails, by bisection.
+ * @param fails - whether the program fails on just these lines
+ * @returns the line's position; null if no single line makes it fail, or if it also fails on empty input, as `grep`
+ * does
  */
 export async function findFailing(
   source: BytesSource,

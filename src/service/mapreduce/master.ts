@@ -104,7 +104,7 @@ class JobMaster {
         await this.publishPhase(JobPhase.FAILED)
         await place.discard(draft)
       } else {
-        // From here on every master makes the same outputs appear.
+        // From here on, any master publishes the same outputs.
         await this.publishPhase(JobPhase.ENDING)
         const tasks = spec.reduces === 0 ? plan.maps : plan.reduces
         const parts = tasks.map(
@@ -184,7 +184,7 @@ class JobMaster {
     }
   }
 
-  /** Asks a worker how a task goes, until it is over. */
+  /** Polls a worker for a task's progress until the task ends. */
   private async follow(attempt: TaskAttempt): Promise<void> {
     const { plan, workers, piece } = this
     const { task, worker } = attempt
@@ -253,7 +253,7 @@ class JobMaster {
           : ` at byte ${bad.position} of ${path}, ${JSON.stringify(bad.what)}`
     const problem = `${what} fails${where}: ${reason}`
     this.tally.problem(problem)
-    // A key at which combine fails comes of several lines: none of them is left out.
+    // A key on which combine fails comes from several lines, so none of them is skipped.
     this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
 
@@ -293,7 +293,7 @@ class JobMaster {
     const ofSpec = specKey(given.cluster, piece.name)
     const operations = [put(stateKey(given.cluster, piece.name), this.xdr.encode(jobStateXdr, state), lease)]
     if (isOver) operations.push(put(ofSpec, this.stored.value, lease))
-    // Refused once this member has dropped out.
+    // The store refuses this once this member has dropped out of the cluster.
     const { result } = await doIf(piece.store, [unchanged(ofSpec, this.stored.modRevision)], operations)
     if (!result.succeeded) throw new Cancelled(`${piece.name} was cancelled`)
   }

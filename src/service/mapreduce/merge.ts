@@ -8,7 +8,7 @@ const LF = 10
 const WINDOW_BYTES = 65_536
 const FIRST_BYTES = 6
 
-/** The record of a run that is next. Its bytes are valid until the run goes on. */
+/** A cursor at a run's next record. Its bytes are valid until the cursor advances. */
 export class SortedRun {
   bytes = Buffer.allocUnsafe(WINDOW_BYTES)
   from = 0
@@ -51,7 +51,7 @@ export class SortedRun {
     return true
   }
 
-  /** Moves what is left to the front, and reads on. */
+  /** Moves the unread bytes to the front of the buffer, and reads more. */
   private fill(): boolean {
     const rest = this.filled - this.from
     if (rest > this.bytes.length / 2) {
@@ -69,7 +69,7 @@ export class SortedRun {
 }
 
 export class Merge {
-  /** A heap: the first one has the record that is next. */
+  /** Heap of runs; the first has the next record. */
   private readonly runs: SortedRun[] = []
 
   constructor(sources: readonly BytesSource[]) {

@@ -7,7 +7,7 @@ export type Fold = 'sum' | 'min' | 'max'
 /** A string is a number that a double would round, such as a time in nanoseconds. Only min and max accept those. */
 export type FoldNumber = number | string
 
-/** A double keeps every decimal of so many digits. */
+/** A double represents any decimal with this many digits without loss. */
 const EXACT_DIGITS = 15
 const SHOWN = 80
 

@@ -1,4 +1,4 @@
-/** Writes what a job gives: lines, as Hadoop's text output has them. */
+/** Writes a job's output as lines, in Hadoop's text output format. */
 import type { Sink } from './bytes-source.ts'
 import { makeEmit } from './collect.ts'
 import type { Emit } from './functions.ts'

@@ -1,11 +1,11 @@
-/** Inputs that gzip has packed. As for Hadoop, their names end with .gz, and one map task reads all of such a file. */
+/** Gzip-compressed inputs. As in Hadoop, their names end in .gz, and one map task reads the whole file. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, fstatSync, openSync, rmSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import { HostFileSource } from './host-files.ts'
 
-/** Between two looks at how much is there. */
+/** Interval between progress checks, in ms. */
 const REPORT_MS = 1_000
 
 /**

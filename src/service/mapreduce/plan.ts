@@ -4,7 +4,7 @@ import type { BadRecord, Made, UnderWay } from './mapreduce-types.ts'
 export interface WorkerSeat {
   readonly name: string
   readonly address: string
-  /** Tasks that it does at a time. */
+  /** Number of tasks that the worker runs concurrently. */
   readonly slots: number
 }
 
@@ -14,7 +14,7 @@ export interface TaskAttempt {
   readonly worker: WorkerSeat
   readonly beganMs: number
   readonly isBackup: boolean
-  /** The failure that is to come is the last one of this task. */
+  /** Whether this is the task's last allowed attempt. */
   readonly isLast: boolean
   progress: number
   progressMs: number
@@ -26,7 +26,7 @@ export interface Task {
   made: Made | null
   readonly running: Set<TaskAttempt>
   failures: number
-  /** Workers at which it failed: it waits for others, if there are any. */
+  /** Workers on which the task failed. It waits for a different worker, if there is one. */
   readonly failedAt: Set<string>
   /** The worker that ran it for a former master, and may still be running it. */
   before: string
@@ -35,14 +35,14 @@ export interface Task {
 export interface PlanLimits {
   readonly tries: number
   readonly skips: number
-  /** Without progress. */
+  /** Maximum time without progress, in ms. */
   readonly timeoutMs: number
 }
 
-/** A task is slow if it takes so much longer than others took, and at least this time. */
+/** A task is slow if it takes this many times as long as others did, and also exceeds a minimum time. */
 const SLOW_TIMES = 2
 const SLOW_MS = 3_000
-/** Until others are done, there is nothing to compare with. */
+/** Time after which a task counts as slow while no other has finished for comparison, in ms. */
 const ALONE_MS = 20_000
 
 export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
@@ -73,7 +73,7 @@ export class JobPlan {
   private readonly tookMs: { readonly map: number[]; readonly reduce: number[] } = { map: [], reduce: [] }
   private count = 0
 
-  /** @param number - of the master: no attempt of another one has the same name */
+  /** @param number - the master's number, which keeps attempt names unique across masters */
   constructor(
     number: bigint,
     counts: { readonly maps: number; readonly reduces: number },
@@ -108,7 +108,7 @@ export class JobPlan {
     return [...this.maps, ...this.reduces].flatMap(({ running }) => [...running])
   }
 
-  /** Attempts that begin now. */
+  /** Returns the attempts to start now. */
   begin(nowMs: number, workers: readonly WorkerSeat[]): TaskAttempt[] {
     if (this.problem !== null || this.isDone) return []
     const free = new Map(workers.map(worker => [worker.name, worker.slots]))
@@ -117,7 +117,7 @@ export class JobPlan {
     const begun: TaskAttempt[] = []
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
-      // One whose disk is full fails at once, is free again, and would get all tries.
+      // Prefer other workers: one with a full disk fails at once, is free again, and would use up all tries.
       const isNew = ({ name }: WorkerSeat): boolean => !task.failedAt.has(name)
       const [worker] = (workers.some(isNew) ? workers.filter(isNew) : workers)
         .filter(({ name }) => free.get(name)! > 0 && !busy.has(name))
@@ -154,7 +154,7 @@ export class JobPlan {
     return median === undefined ? ALONE_MS : Math.max(SLOW_MS, median * SLOW_TIMES)
   }
 
-  /** Attempts that do nothing any more: hung programs, or lines that were cut. */
+  /** Returns the attempts that have stopped progressing: hung programs, or broken connections. */
   hung(nowMs: number): TaskAttempt[] {
     return this.running.filter(({ progressMs }) => nowMs - progressMs >= this.limits.timeoutMs)
   }
@@ -178,7 +178,7 @@ export class JobPlan {
     return [...task.running]
   }
 
-  /** It did not fail by itself: its worker died, or could not be reached. */
+  /** Drops an attempt whose worker died or was unreachable. This does not count as a failure. */
   lost(attempt: TaskAttempt): void {
     attempt.task.running.delete(attempt)
   }
@@ -199,7 +199,7 @@ export class JobPlan {
     this.problem ??= problem
   }
 
-  /** A worker is gone, and with it what its map tasks made. */
+  /** Handles the loss of a worker, and with it the output of its map tasks. */
   gone(worker: string): void {
     for (const attempt of this.running) if (attempt.worker.name === worker) this.lost(attempt)
     if (this.reduces.length === 0 || this.isDone) return

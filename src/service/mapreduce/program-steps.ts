@@ -17,7 +17,7 @@ const TAB = 9
 const KEY_SHOWN = 60
 const CHUNK_BYTES = 262_144
 
-/** As Hadoop names them; the second one is from before its version 2. */
+/** Environment variables with Hadoop's names. The second name is from before Hadoop 2. */
 const environmentOf = ({ file }: Origin): Record<string, string> => ({
   mapreduce_map_input_file: file,
   map_input_file: file,
@@ -29,7 +29,7 @@ export const programMapper =
     const line = (bytes: Buffer, from: number, to: number): void => taker.line(bytes, from, to)
     const chunks = chunksOf(notingBytes(batches, origin), skip)
     const first = chunks.next()
-    // Hadoop, too, ignores what a program writes that gets nothing.
+    // As in Hadoop, a program with no input produces no output.
     if (first.done === true) return
     await runStep(
       { command, folder, environment: environmentOf(origin), line },
@@ -37,11 +37,14 @@ export const programMapper =
     )
   }
 
-/** The range that was noted for the program ends with it. */
+/** Runs a program, and clears its recorded input range when it ends. */
 const runStep: typeof runStepProgram = (place, input) =>
   runStepProgram(place, input).finally(() => currentRecord.setRange(''))
 
-/** A program may hold back any of its input, so the range begins with the first line. */
+/**
+ * Records the range of input given to a program. The range starts at the first line, since a program may buffer any of
+ * its input.
+ */
 function* notingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lines> {
   let start: number | undefined
   for (const batch of batches) {
@@ -76,7 +79,7 @@ function* withFirst(first: Buffer, rest: Iterable<Buffer>): Generator<Buffer> {
   yield* rest
 }
 
-/** Each line ends with LF. */
+/** Yields the lines in chunks, each line ending with LF. */
 export function* chunksOf(batches: Iterable<Lines>, skip: ReadonlySet<number>): Generator<Buffer> {
   const writer = new LineWriter()
   for (const batch of batches) {
@@ -120,7 +123,7 @@ function* mergedLines(merge: Merge, skip: ReadonlySet<string>): Generator<Buffer
   if (writer.size > 0) yield writer.bytes.subarray(0, writer.size)
 }
 
-/** It gets the records of one output after the other, as the combiner of Hadoop does. */
+/** Runs a program as combiner. It gets the records of one partition at a time, as in Hadoop. */
 export const programCombine = (command: string, folder = '.'): Combine => ({
   isProgram: true,
   run: async (records, into) => {

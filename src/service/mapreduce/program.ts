@@ -14,10 +14,10 @@ const ERROR_BYTES = 2_000
 
 export interface StepProgram {
   readonly command: string
-  /** Where it runs. */
+  /** Working directory. */
   readonly folder: string
   readonly environment: Readonly<Record<string, string>>
-  /** Told of each line that it writes. */
+  /** Called for each line of output. */
   readonly line: (bytes: Buffer, from: number, to: number) => void
 }
 
@@ -26,12 +26,12 @@ const groups = new Set<number>()
 let onGroup = (_group: number, _isRunning: boolean): void => {}
 let isEnding = false
 
-/** Tells of each program, and of its end: they outlive the thread. */
+/** Sets a listener for each program's start and end, since programs can outlive the thread. */
 export function listenPrograms(listener: typeof onGroup): void {
   onGroup = listener
 }
 
-/** No more programs begin. */
+/** Stops all running programs, and prevents new ones. */
 export function endPrograms(): void {
   isEnding = true
   for (const group of groups) endGroup(group)
@@ -51,8 +51,8 @@ export function isProgram(path: string): boolean {
 }
 
 /**
- * @param input - each is written before the next is asked for
- * @throws StackError `ERR_NOT_FOUND` there is no such program; `ERR_HOST` it failed
+ * @param input - chunks for stdin; each is written before the next is requested
+ * @throws StackError `ERR_NOT_FOUND` if there is no such program; `ERR_HOST` if it fails
  */
 export async function runStepProgram(
   { command, folder, environment, line }: StepProgram,

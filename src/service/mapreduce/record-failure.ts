@@ -16,7 +16,7 @@ export class RecordFailure extends Error {
 
 const TEXT_SHOWN = 400
 
-/** For people, as in `reduce 1 fails at key "x"`. */
+/** Describes a failed record for messages, as in `reduce 1 fails at key "x"`. */
 export const recordPosition = ({ position, text }: RecordFailure, file = ''): string =>
   position < 0
     ? ` at key ${JSON.stringify(text)}`

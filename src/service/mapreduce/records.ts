@@ -7,13 +7,13 @@ import { decodeText, printable } from './text.ts'
 import { checkLine, LineWriter, type Value } from './writer.ts'
 
 const TAB = 9
-/** Words of a record: where it begins, where its key ends, where it ends with its LF, and which output it belongs to. */
+/** Words per record: its start, the end of its key, its end including the LF, and its partition. */
 const WORDS = 4
 const FIRST_RECORDS = 16_384
 /** Most bytes shown of the hottest key, which may be megabytes long. */
 const SHOWN_BYTES = 400
 
-/** Sorted lines for one output, in what a task has written. */
+/** Location of one partition's sorted lines within a task's output. */
 export interface RunPart {
   readonly partition: number
   readonly offset: number
@@ -55,7 +55,7 @@ export class Records {
     this.note(from, keyTo)
   }
 
-  /** A line of a program: its key ends at the first tab, or with the line. */
+  /** Adds a line of a program's output. The key ends at the first tab, or at the end of the line. */
   line(bytes: Buffer, from: number, to: number): void {
     const { lines } = this
     const start = lines.size
@@ -107,7 +107,7 @@ export class Records {
   }
 }
 
-/** Writes runs one after the other, and knows where each one lies. */
+/** Writes runs one after the other, and records their locations. */
 export class RunWriter {
   readonly parts: RunPart[] = []
   /** The key with the most records in one run. */

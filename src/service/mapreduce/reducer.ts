@@ -1,4 +1,4 @@
-/** Runs what users give as reduce, over merged runs. */
+/** Runs the user's reduce step over merged runs. */
 
 import { currentRecord } from './current-record.ts'
 import { checkGiven, type ReduceFunction } from './functions.ts'
@@ -12,7 +12,7 @@ import { decodeText, printable } from './text.ts'
 /** @param skip - keys that are left out */
 export type Reducer = (merge: Merge, output: TaskOutput, skip: ReadonlySet<string>) => void | Promise<void>
 
-/** Records as they are. */
+/** The identity reducer: outputs records unchanged. */
 export const keepAll: Reducer = (merge, output) => {
   for (let run = merge.first; run !== null; run = merge.first) {
     output.line(run.bytes, run.from, run.to)
@@ -20,7 +20,7 @@ export const keepAll: Reducer = (merge, output) => {
   }
 }
 
-/** The key of a group, which outlives its records. */
+/** A copy of a group's key, which outlives the group's records. */
 export class Key {
   private bytes = Buffer.allocUnsafe(256)
   private size = 0
@@ -101,12 +101,12 @@ export const functionReducer =
           throw new RecordFailure(-1, text, error)
         }
       currentRecord.end()
-      // Values that it did not read.
+      // Skip the values that the function did not read.
       while (key.is(merge.first)) merge.next()
     }
   }
 
-/** Read as they are asked for: those of one key may be more than the memory holds. */
+/** Yields a key's values lazily, since they may not fit in memory. */
 function* valuesOf(merge: Merge, key: Key): Generator<string> {
   for (let run = merge.first; key.is(run); run = merge.first) {
     const value = decodeText(run.bytes, run.keyTo + 1, run.to)

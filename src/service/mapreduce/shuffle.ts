@@ -1,4 +1,4 @@
-/** Gets what map tasks made at other workers. */
+/** Fetches map output from other workers. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
@@ -14,7 +14,7 @@ export interface FilePart {
   readonly size: number
 }
 
-/** It arrived, and this worker has no place for it. */
+/** The data arrived, but this worker could not store it. */
 export class NotKept extends Error {}
 
 interface ShufflePlace {
@@ -44,7 +44,10 @@ export class Shuffle {
     return client
   }
 
-  /** @param name - of the file that gets it @throws NotKept; others if it is lost, or its worker does not answer */
+  /**
+   * @param name - name of the destination file
+   * @throws NotKept; other errors if the map output is lost, or its worker does not answer
+   */
   async copy(
     { job, secret, task }: Order,
     { address, attempt }: Made,
@@ -64,7 +67,7 @@ export class Shuffle {
       if (!isThere || (bytes.length === 0 && offset < total))
         throw new StackError('ERR_NOT_FOUND', 'the output of a map task is lost')
       offset += bytes.length
-      // It comes while this one is written.
+      // Fetch the next piece while this one is written.
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
         await this.given.place.append(name, bytes).catch(cause => {

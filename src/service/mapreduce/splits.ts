@@ -14,13 +14,13 @@ export interface Split {
   readonly end: number
 }
 
-/** Packed by gzip: it can only be read from its beginning. */
+/** Whether a file is gzip-compressed, and so can only be read from the start. */
 export const isPacked = ({ path }: Pick<InputFile, 'path'>): boolean => path.endsWith('.gz')
 
-/** The last piece of a file may be so much larger. */
+/** A file's last split may be larger than the others by this factor. */
 const SLOP = 1.1
 
-/** @param maps - wanted; there is at least one for each file @throws StackError `ERR_BUSY` */
+/** @param maps - requested number of splits; each file gets at least one @throws StackError `ERR_BUSY` */
 export function splitsOf(files: readonly InputFile[], maps: number): Split[] {
   const total = files.reduce((sum, { size }) => sum + size, 0)
   const share = Math.max(1, Math.ceil(total / Math.max(1, maps)))

@@ -12,7 +12,7 @@ import { MapReduceService } from './service.ts'
 
 export interface MapReduceConfig {
   readonly port: number
-  /** At a time; null for one on each processor. */
+  /** Number of concurrent tasks; null for one per processor. */
   readonly tasks: number | null
   readonly directory?: string | undefined
 }
@@ -31,7 +31,7 @@ export async function startMapReduce(
   mkdirSync(parent, { recursive: true })
   await removeDead(disk, parent)
   const own = mkdtempSync(join(parent, PREFIX))
-  // Null without the native part.
+  // The lock is null without the native addon.
   const lock = await disk.lock(join(own, 'lock')).catch(() => null)
   const place = new HostPlace(own, config.tasks ?? undefined)
   const leavePlace = async (): Promise<void> => {
@@ -51,7 +51,7 @@ export async function startMapReduce(
     place.warm()
     return {
       async close() {
-        // Its tasks are work of the member, which ends them as it leaves.
+        // The tasks run as the member's work, so the member stops them when it leaves.
         await running.close()
         await service.close()
         await leavePlace()
@@ -69,7 +69,7 @@ async function removeDead(disk: Disk, parent: string): Promise<void> {
     if (!name.startsWith(PREFIX)) continue
     const folder = join(parent, name)
     try {
-      // Without this file it has just been made.
+      // A folder without a lock file has only just been created.
       if (!readdirSync(folder).includes('lock')) continue
       const lock = await disk.lock(join(folder, 'lock'))
       await lock.release()

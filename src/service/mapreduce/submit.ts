@@ -68,13 +68,13 @@ const cancelled = (job: string): StackError => new StackError('ERR_NOT_FOUND', `
 
 export const isOver = ({ phase }: JobState): boolean => phase === JobPhase.DONE || phase === JobPhase.FAILED
 
-/** Removes what the store has of a job. One that runs ends, and gives nothing. */
+/** Removes a job from the store. A running job stops and produces no output. */
 export async function removeJob(store: StoreClient, cluster: string, job: string): Promise<void> {
   const xdr = new XdrBytes()
   const work = Buffer.from(clusterKeys(cluster).work(`${GROUP}/${job}`), 'latin1')
   await store.transact(async txn => {
     const piece = await txn.get(work)
-    // Its master removes it when it has stopped.
+    // Only mark the work as over: its master removes it after stopping.
     if (piece !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, piece), isOver: true }))
     txn.remove(Buffer.from(specKey(cluster, job), 'latin1'))
     txn.remove(Buffer.from(stateKey(cluster, job), 'latin1'))

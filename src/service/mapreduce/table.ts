@@ -16,7 +16,7 @@ const THIRD = 2
 const SIZE = 3
 const KEY = 4
 const TIMES = 5
-/** The same memory as numbers: the last one of a slot is the value. */
+/** Numbers per slot when the memory is viewed as doubles. The last one is the value. */
 const NUMBERS = WORDS / 2
 const VALUE = 3
 /** Bytes of a key stored in its slot, which decide most comparisons. */
@@ -24,7 +24,7 @@ const HELD_BYTES = 12
 const FIRST_SLOTS = 131_072
 const FIRST_BYTES = 1_048_576
 
-/** Three for each length of a key: what of the three words that begin with it belongs to it. */
+/** Three masks per key length, which select the key's bytes from its first three words. */
 const MASKS = new Int32Array(3 * (HELD_BYTES + 1)).map((_, at) => {
   const bytes = Math.min(4, Math.floor(at / 3) - 4 * (at % 3))
   return bytes <= 0 ? 0 : -1 << (32 - 8 * bytes)
@@ -32,19 +32,19 @@ const MASKS = new Int32Array(3 * (HELD_BYTES + 1)).map((_, at) => {
 
 export class FoldTable {
   count = 0
-  /** Bytes of all keys. */
+  /** Total size of all keys, in bytes. */
   used = 0
   keys = Buffer.allocUnsafe(FIRST_BYTES)
   private readonly fold: Fold
   private words = new Int32Array(FIRST_SLOTS * WORDS)
   private numbers = new Float64Array(this.words.buffer)
   private mask = FIRST_SLOTS - 1
-  /** Where keys come from, and how words are read there. */
+  /** The buffer that keys currently come from, and a view for reading words from it. */
   private source: Uint8Array = this.keys
   private view = viewOf(this.keys)
-  /** Where the last whole words begin: `byteLength` takes longer. */
+  /** Last offset at which whole words can be read. Cached, because `byteLength` is slower. */
   private last = this.view.byteLength - HELD_BYTES
-  /** For keys at the very end of their memory, where no whole word follows. */
+  /** Scratch space for keys so near the end of their buffer that whole words cannot be read. */
   private readonly margin = Buffer.alloc(2 * HELD_BYTES)
 
   constructor(fold: Fold) {
@@ -128,7 +128,7 @@ export class FoldTable {
   private grow(): void {
     const { words, numbers, keys } = this
     this.clear(words.length * 2)
-    // They come in another order than they lie there.
+    // Use a new key buffer: keys are reinserted in a different order than they are stored.
     this.keys = Buffer.allocUnsafe(keys.length)
     for (let word = 0; word < words.length; word += WORDS) {
       const from = words[word + KEY]!
@@ -173,5 +173,5 @@ export class FoldTable {
   }
 }
 
-/** It goes on behind the end of `bytes`, as far as there is memory: what does not belong to a key is masked. */
+/** Returns a view that extends past `bytes` to the end of its buffer. Bytes beyond a key are masked out. */
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset)

@@ -11,7 +11,7 @@ export class Tally {
   /** Bytes for each output, by map task. */
   private readonly parts = new Map<number, readonly number[]>()
   private readonly reduces: number
-  /** Records by key, of those that were the hottest of a map task. */
+  /** Record counts of the keys that were the most frequent in a map task. */
   private readonly hot = new Map<string, number>()
   private readonly problems: string[] = []
 

@@ -16,13 +16,13 @@ import { foldReducer, functionReducer, keepAll, type Reducer } from './reducer.t
 /** The steps of a job, ready to run. */
 export interface JobSteps {
   readonly mapper: Mapper
-  /** Its failures name no record. */
+  /** Whether map is an external program, whose failures identify no record. */
   readonly isProgram: boolean
   /** Combines while records are emitted. */
   readonly fold: Fold | null
   readonly combine: Combine | null
   readonly reducer: Reducer
-  /** Its failures name no key. */
+  /** Whether reduce is an external program, whose failures identify no key. */
   readonly isProgramReducer?: boolean
 }
 
@@ -31,13 +31,13 @@ export interface MapOrder {
   readonly start: number
   readonly end: number
   readonly origin: Origin
-  /** 0: what map gives is the output. */
+  /** Number of reduce tasks. With 0, the map output is the job's output. */
   readonly reduces: number
-  /** Positions of lines. */
+  /** Positions of the lines to skip. */
   readonly skip: readonly number[]
-  /** False: no search for the line at which a program fails. */
+  /** Whether this is the last attempt. If false, there is no search for the line on which a program fails. */
   readonly isLast?: boolean
-  /** Told of bytes that were read. */
+  /** Called with the number of bytes read. */
   readonly onProgress?: (bytes: number) => void
 }
 
@@ -52,7 +52,10 @@ export interface MapResult {
   readonly size: number
 }
 
-/** The steps of a module whose functions do all. @param isCombining - whether `reduce` combines, too */
+/**
+ * Builds the steps from a module that supplies all functions.
+ * @param isCombining - whether `reduce` also serves as the combiner
+ */
 export function stepsOf(functions: Functions, isCombining = false): JobSteps {
   const { reduce, combine } = functions
   const own = combine ?? (isCombining && typeof reduce === 'function' ? reduce : undefined)
@@ -122,7 +125,7 @@ async function fails(
   { origin }: MapOrder,
   skip: ReadonlySet<number>,
 ): Promise<boolean> {
-  // It refuses what is no number.
+  // The fold collector rejects values that are not numbers.
   const taker = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
   try {
     await mapper(batches, taker, origin, skip)

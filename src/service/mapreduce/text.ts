@@ -1,11 +1,12 @@
 /**
- * Strings of bytes that need not be UTF-8, as those of files from Windows. A byte that is not becomes the lone surrogate
- * U+DC00 + byte, and is written as that byte again. So different lines and keys stay different. Python does the same (PEP 383).
+ * Decodes bytes that may not be valid UTF-8, such as files from Windows. Each invalid byte becomes the lone surrogate
+ * U+DC00 + byte, and is encoded back to that byte. So different lines and keys stay different. Python does the same
+ * (PEP 383).
  */
 import { isUtf8 } from 'node:buffer'
 
 const ESCAPE = 0xdc00
-/** With the flag `u`, halves of pairs do not match. */
+/** Matches an escaped byte. With the `u` flag, halves of surrogate pairs do not match. */
 const ESCAPED = /([\udc80-\udcff])/u
 const ALL_ESCAPED = new RegExp(ESCAPED, 'gu')
 
@@ -39,6 +40,6 @@ export function encode(text: string): Buffer {
   )
 }
 
-/** For messages, which are UTF-8: `M\xFCller`. */
+/** Makes escaped bytes printable in UTF-8 messages: `M\xFCller`. */
 export const printable = (text: string): string =>
   text.replace(ALL_ESCAPED, one => `\\x${(one.charCodeAt(0) - ESCAPE).toString(16).toUpperCase()}`)

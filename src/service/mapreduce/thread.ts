@@ -25,7 +25,7 @@ export type ThreadTask =
       readonly skip: readonly number[]
       readonly isLast: boolean
       readonly into: string
-      /** Another machine reads it; outputs survive a loss of power anyway. */
+      /** Whether another machine reads the result. Job outputs are made durable in any case. */
       readonly isShared?: boolean
     }
   | {
@@ -36,16 +36,16 @@ export type ThreadTask =
       readonly isLast: boolean
       readonly into: string
     }
-  /** Loads its code and compiles it, and no more. */
+  /** Only loads and compiles the thread's code. */
   | { readonly kind: 'warm' }
-  /** Ends the programs that run for it. The thread ends after this. */
+  /** Stops the thread's programs. The thread then exits. */
   | { readonly kind: 'end' }
 
 export type ThreadAnswer =
   | { readonly kind: 'progress'; readonly bytes: number }
   /** Reports that a program of the task, in its own process group, has started or ended. */
   | { readonly kind: 'program'; readonly group: number; readonly isRunning: boolean }
-  /** The memory of its `currentRecord`. */
+  /** Carries the shared memory of the thread's `currentRecord`. */
   | { readonly kind: 'began'; readonly memory: SharedArrayBuffer }
   | { readonly kind: 'done'; readonly result: unknown }
   | {
@@ -92,7 +92,7 @@ async function act(task: ThreadTask): Promise<unknown> {
     }
     const encoding = utf16Of(open(path))
     if (encoding !== null) {
-      // The first task of the file does it all.
+      // The file's first task reads all of it.
       if (start > 0) start = end = open(path).size
       else {
         const source = asUtf8(open(path), encoding, `${task.into}.utf8`, onProgress)
@@ -104,7 +104,7 @@ async function act(task: ThreadTask): Promise<unknown> {
     const order = { input: open(path), start, end, skip, isLast, reduces: spec.reduces, onProgress }
     return await runMap(steps, { ...order, origin: { file: path, input } }, sink)
   } catch (error) {
-    // On a full disk, the next attempt needs its room.
+    // Delete the partial output: on a full disk, the next attempt needs the space.
     rmSync(task.into, { force: true })
     throw error
   } finally {

@@ -1,4 +1,4 @@
-/** Threads that do tasks, and stay for the next ones: a job does not wait for them to start. */
+/** A pool of task threads, kept alive so that jobs do not wait for threads to start. */
 
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
@@ -13,15 +13,15 @@ const FILE = import.meta.url.endsWith('.ts') ? '../../../dist/service/mapreduce/
 
 const END_MS = 1_000
 const LOOK_MS = 20
-/** Between two checks whether a task has moved on to another record. */
+/** Interval between checks that a task has moved to another record, in ms. */
 const RECORD_MS = 200
 
 export class Threads {
   private readonly idle: Worker[] = []
-  /** With the process groups of their programs. */
+  /** Busy threads, each with the process groups of its programs. */
   private readonly busy = new Map<Worker, Set<number>>()
 
-  /** Starts as many as there may be tasks. */
+  /** Starts threads until there are `count`. */
   warm(count: number): void {
     while (this.idle.length + this.busy.size < count) {
       const worker = this.start()
@@ -33,7 +33,7 @@ export class Threads {
   private start(): Worker {
     const worker = new Worker(new URL(FILE, import.meta.url), { execArgv: [], name: 'putnext mapreduce' })
     worker.unref()
-    // One that ends while it does nothing is not missed.
+    // Just drop a thread that exits while idle.
     const gone = (): void => {
       const at = this.idle.indexOf(worker)
       if (at >= 0) this.idle.splice(at, 1)
@@ -50,7 +50,7 @@ export class Threads {
   async run<T>(task: ThreadTask, watch: Omit<Work, 'spec'>): Promise<T> {
     const { signal, onProgress } = watch
     signal.throwIfAborted()
-    // The one that worked last has the most compiled code.
+    // The most recently used thread has the most compiled code.
     const worker = this.idle.pop() ?? this.start()
     const programs = new Set<number>()
     this.busy.set(worker, programs)
@@ -110,7 +110,7 @@ function watchRecords(
   until.addEventListener('abort', () => clearInterval(timer))
 }
 
-/** The thread ends its programs itself if it can: without it, the system would keep what is left of them. */
+/** Terminates a thread, first letting it stop its own programs if it can. Otherwise they would remain as zombies. */
 async function end(worker: Worker, programs: Set<number>): Promise<void> {
   if (programs.size > 0) {
     worker.postMessage({ kind: 'end' } satisfies ThreadTask)

@@ -1,4 +1,4 @@
-/** Has V8 compile what tasks run, before there is a task: the first ones of a thread would take half as long again. */
+/** Makes V8 compile the task code before the first task. Otherwise a thread's first tasks take 50% longer. */
 import { MemorySource, type Sink } from './bytes-source.ts'
 import type { Functions } from './functions.ts'
 import { runMap, runReduce, stepsOf } from './task.ts'
@@ -8,7 +8,7 @@ const WORDS = 20_000
 const DIFFERENT = 4_093
 const SPACE = 32
 
-/** Counts words, as most jobs do something like it. */
+/** A word count, which resembles most jobs. */
 const counting: Functions = {
   mapBytes: (bytes, from, to, emit) => {
     for (let at = from; at < to; at++) {
@@ -20,7 +20,7 @@ const counting: Functions = {
   reduce: 'sum',
 }
 
-/** Some words are short, some are long, and all come several times. */
+/** Returns sample text with short and long words, each repeated several times. */
 function textOf(): Buffer {
   const words = Array.from({ length: WORDS }, (_, at) =>
     ((at * at) % DIFFERENT).toString(36).repeat(1 + (at % 3)),

@@ -14,8 +14,8 @@ export function utf16Of(source: BytesSource): string | null {
 }
 
 /**
- * @param place - where there is room: the file there has no name, and goes with the source
- * @throws TypeError for bytes that are not of that encoding
+ * @param place - where to create the temporary file, which is unlinked and disappears with the source
+ * @throws TypeError if the bytes are invalid in that encoding
  */
 export function asUtf8(
   source: BytesSource,

@@ -1,4 +1,4 @@
-/** Does tasks of jobs for their masters, and hands out what its map tasks made. */
+/** Runs tasks for job masters, and serves the output of its map tasks. */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { Again } from '../../cluster/again.ts'
@@ -29,9 +29,9 @@ import { type FilePart, NotKept, Shuffle } from './shuffle.ts'
 import { splitsOf } from './splits.ts'
 import type { Workplace } from './workplace.ts'
 
-/** A question how a task goes is answered after this time, if nothing happens before. */
+/** Maximum time that a progress poll waits for news, in ms. */
 const ANSWER_MS = 500
-/** A task that no master asks for any more is stopped. */
+/** Time after which a task that no master polls is stopped, in ms. */
 const ORPHAN_MS = 10_000
 const FETCHES = 4
 const TEXT_SHOWN = 1_000
@@ -141,7 +141,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     if (attempt.report === null)
       await Promise.race([attempt.ended, delay(this.given.host.runtime, ANSWER_MS)])
     const { progress, task, stuck } = attempt
-    // A range is no bad record: `--skip` cannot leave it out.
+    // A range is not a bad record: `--skip` cannot skip it.
     const where = typeof stuck === 'string' ? { problem: stuck } : { bad: badRecords(task, stuck) }
     const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress, ...where })
     return { ...report, attempt: attempt.name }
@@ -280,7 +280,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     await this.given.place.remove(`${name}.`)
   }
 
-  /** Null if the store does not know it, or not with this secret. */
+  /** Returns a job; null if the store does not have it, or the secret does not match. */
   private async job(name: string, secret: Uint8Array): Promise<Job | null> {
     let job = this.jobs.get(name)
     if (job === undefined) {
@@ -300,7 +300,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     return { spec: this.xdr.decode(jobSpecXdr, value.value), number: 0n, tries: new Map() }
   }
 
-  /** Stops what no master asks for, and removes what is left of jobs that are over. */
+  /** Stops tasks that no master polls, and removes the leftovers of finished jobs. */
   private async sweep(): Promise<void> {
     for (const [name, loading] of [...this.jobs]) {
       const job = await loading.catch(() => null)
@@ -327,7 +327,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 }
 
-/** The same task, begun for a former master: it goes on for this one. */
+/** Finds a running attempt at the same task, started for a former master, so that it can continue for this one. */
 const underWay = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
   [...tries.values()].find(
     one =>

@@ -6,7 +6,7 @@ import { type Farewell, MapreduceV1Client, type Order, type Report } from './map
 import type { WorkerSeat } from './plan.ts'
 import type { MasterPlace } from './worker.ts'
 
-/** A worker answers twice a second how a task goes. */
+/** Timeout for a worker's reply, in ms. A worker reports progress twice a second. */
 const TIMEOUT_MS = 5_000
 /** Time for which a worker that does not answer gets no tasks, in ms. */
 const REST_MS = 2_000
@@ -16,7 +16,7 @@ interface Known {
   readonly incarnation: bigint
   readonly address: string
   readonly rpc: Promise<RpcClient>
-  /** 0 until it has answered. */
+  /** The worker's task slots; 0 until it has answered. */
   slots: number
   restsUntilMs: number
   isAsked: boolean
@@ -86,7 +86,7 @@ export class Workers {
     try {
       worker.slots = await new MapreduceV1Client(await worker.rpc).hello()
     } catch {
-      // It need not do this work at all.
+      // The member may not be a MapReduce worker at all.
       worker.restsUntilMs = this.nowMs + REST_MS
     }
     worker.isAsked = false

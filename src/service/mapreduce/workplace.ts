@@ -8,7 +8,7 @@ export interface Work {
   readonly spec: JobSpec
   /** Aborted when the work is no longer needed. */
   readonly signal: AbortSignal
-  /** Called with a number that grows. */
+  /** Called with an increasing progress counter. */
   readonly onProgress: (progress: number) => void
   /** Called with the record or range from which a step has not returned lately, and with null when it has. */
   readonly onStuck?: (at: StuckAt | null) => void
@@ -18,11 +18,11 @@ export interface MapWork extends Work {
   readonly file: number
   readonly start: number
   readonly end: number
-  /** Positions of lines. */
+  /** Positions of the lines to skip. */
   readonly skip: readonly number[]
   /** Whether to search for the line at which a program fails. */
   readonly isLast: boolean
-  /** Where it writes: a name of this worker, or the path of an output if there is no reduce. */
+  /** Destination: a file name on this worker, or an output path if there is no reduce step. */
   readonly into: string
 }
 
@@ -33,9 +33,9 @@ export interface MapMade {
 }
 
 export interface ReduceWork extends Work {
-  /** Sorted, in the order of the map tasks. */
+  /** The sorted runs, in the order of the map tasks. */
   readonly runs: readonly { readonly name: string; readonly offset: number; readonly size: number }[]
-  /** Keys. */
+  /** Keys to skip. */
   readonly skip: readonly string[]
   /** Whether to search for the key at which a program fails. */
   readonly isLast: boolean
@@ -44,23 +44,23 @@ export interface ReduceWork extends Work {
 }
 
 export interface Workplace {
-  /** Tasks at a time. */
+  /** Number of concurrent tasks. */
   readonly slots: number
   /** @throws RecordFailure; StackError */
   map(work: MapWork): Promise<MapMade>
   reduce(work: ReduceWork): Promise<{ readonly size: number }>
-  /** Reads what a task of this worker has written. @throws it is not there */
+  /** Reads from a file that a task on this worker wrote. @throws if the file is missing */
   read(name: string, offset: number, size: number): Promise<Uint8Array>
   /** Appends to a file of this worker. */
   append(name: string, bytes: Uint8Array): Promise<void>
-  /** Removes files of this worker that begin so. */
+  /** Removes this worker's files whose names start with `prefix`. */
   remove(prefix: string): Promise<void>
 
-  /** Makes the folder in which outputs are written, beside the one where they will be. */
+  /** Creates the draft folder in which outputs are written, next to their final folder. */
   beginOutput(draft: string): Promise<void>
   /**
-   * Makes all outputs appear at once. Doing it again changes nothing.
-   * @param parts - their names in the draft, and what they will be called
+   * Publishes all outputs atomically. Idempotent.
+   * @param parts - each output's name in the draft, and its final name
    */
   publish(
     draft: string,

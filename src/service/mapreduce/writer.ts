@@ -20,7 +20,7 @@ export class LineWriter {
   bytes = Buffer.allocUnsafe(FIRST_BYTES)
   size = 0
 
-  /** Makes room for so many bytes more. */
+  /** Makes room for `more` additional bytes. */
   reserve(more: number): void {
     if (this.size + more <= this.bytes.length) return
     const bytes = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, this.size + more))
@@ -77,7 +77,7 @@ export class LineWriter {
   }
 }
 
-/** @throws StackError for an object, whose text says nothing */
+/** @throws StackError for an object, whose string form is meaningless */
 export function emittedText(value: unknown): string {
   if (typeof value !== 'object' && typeof value !== 'function') return String(value)
   throw new StackError('ERR_BAD_ARGUMENT', 'an emitted key or value is an object', {
@@ -92,13 +92,13 @@ const badLine = (isTab: boolean): StackError =>
     { hint: 'emit JSON.stringify(...) of it' },
   )
 
-/** @throws StackError a key would not come back as it was */
+/** @throws StackError if the key contains a tab or a line ending */
 export function checkKey(key: string): void {
   const [found] = /[\t\n\r]/.exec(key) ?? []
   if (found !== undefined) throw badLine(found === '\t')
 }
 
-/** @throws StackError a key or value would not come back as it was */
+/** @throws StackError if the key contains a tab, or the key or value a line ending */
 export function checkLine(bytes: Uint8Array, from: number, keyTo: number, to: number): void {
   for (let at = from; at < to; at++) {
     const byte = bytes[at]!

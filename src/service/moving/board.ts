@@ -1,4 +1,4 @@
-/** Where a service is and could be, as the store has it, and what a node has to do about that. */
+/** Mirrors from the store where a service runs and could run, and derives what a node must do. */
 import type { Mirrored } from '../../cluster/mirror.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
@@ -8,15 +8,15 @@ import { readStoredPlace, type ServiceKeys } from './stored.ts'
 export class ServiceBoard implements Mirrored {
   readonly keys: ServiceKeys
   revision = 0n
-  /** Where it is to run. */
+  /** Where the service should run. */
   home: Place | null = null
   /** Revision of the last change of {@link home}; 0 if there is none. */
   homeRevision = 0n
   /** The node that runs it. */
   running: Place | null = null
-  /** The last node that ran it, as far as this board has seen. */
+  /** The last node that ran the service, as far as this board has seen. */
   ranOn: string | null = null
-  /** Nodes that can run it, and their trouble if they could not. */
+  /** Candidate nodes, each with its error if it failed to run the service. */
   readonly candidates = new Map<string, string>()
   private readonly xdr: XdrBytes
 
@@ -54,7 +54,7 @@ export class ServiceBoard implements Mirrored {
     }
   }
 
-  /** Whether a node is there, and was able to start it. */
+  /** Whether a node is a candidate and has not failed to start the service. */
   isReady(node: string): boolean {
     return this.candidates.get(node) === ''
   }
@@ -81,7 +81,7 @@ export class ServiceBoard implements Mirrored {
  */
 export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
 
-/** @param runs - whether this node runs it */
+/** @param runs - whether this node runs the service */
 export function dutyOf(board: ServiceBoard, node: string, runs: boolean): Duty {
   const { home, running, next } = board
   if (!runs) return running === null && next === node ? 'begin' : 'none'

@@ -1,4 +1,4 @@
-/** Declares the service `programs`: services of a user's own that move between nodes. */
+/** Declares the service `programs`: user services that move between nodes. */
 
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'

@@ -1,4 +1,4 @@
-/** A client of a service that is called by name: it goes where the service goes. */
+/** A client that calls a service by name, and follows it when it moves. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient } from '../../rpc/client.ts'
 import type { RpcClientOptions } from '../../rpc/client-options.ts'
@@ -7,7 +7,7 @@ import { StreamChannel } from '../../rpc/stream-channel.ts'
 import type { Instance } from '../naming/instance.ts'
 import type { Names } from '../naming/names.ts'
 
-/** For a call: when a node dies, the next one begins ten seconds later. */
+/** Call timeout, in ms. When a node dies, the next one takes over ten seconds later. */
 const TIMEOUT_MS = 30_000
 
 /**
@@ -39,7 +39,7 @@ const newest = (instances: readonly Instance[]): Instance | undefined =>
     .sort((a, b) => (a.number < b.number ? 1 : -1))[0]
 
 class Way {
-  /** Ends the look at the names. */
+  /** Stops watching the names. */
   stop: () => void = () => {}
   private readonly host: SocketHost
   private readonly names: Names
@@ -85,7 +85,7 @@ class Way {
     return this.channel
   }
 
-  /** A node that died says nothing on its connections. */
+  /** Reports the connection as reset, since a dead node does not close its connections. */
   private gone(): void {
     this.stop()
     const why = `this instance of ${this.service} is gone`

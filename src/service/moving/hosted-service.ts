@@ -24,7 +24,7 @@ import { readSessions, readState, serviceKeys, storedPlace, storedSessions, stor
 
 export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
   readonly store: StoreClient
-  /** Where it takes calls; one is chosen by default. */
+  /** Port to listen on. Default: any free port. */
   readonly port?: number
   /** How long the service is down after its node has died; 10 seconds by default. */
   readonly ttlMs?: number
@@ -33,15 +33,15 @@ export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
    * starting.
    */
   readonly latest?: () => Awaitable<ServiceModule>
-  /** Told what a log should have. */
+  /** Called with events to log. */
   readonly onEvent?: InstancePlace['onEvent']
 }
 
-/** Between two attempts to reach the store. */
+/** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
-/** A node that could not start a service is no candidate for so long. */
+/** How long a node that failed to start a service is not a candidate, in ms. */
 const FAILED_MS = 10_000
-/** For the end of a node: calls have five seconds of it. */
+/** Timeout for closing when the node stops, in ms. Running calls get five seconds of it. */
 const CLOSE_MS = 10_000
 
 export class HostedService {
@@ -53,13 +53,13 @@ export class HostedService {
   private readonly board: ServiceBoard
   private readonly mirror: Mirror
   private readonly again: Again
-  /** This node can run it as long as this lasts. */
+  /** The lease under which this node is a candidate. */
   private seat: KeptLease | null = null
   private instance: ServiceInstance | null = null
-  /** It has run here. */
+  /** The last module version that ran on this node. */
   private proven: ServiceModule | null = null
   private retryAt: Instant | null = null
-  /** A wish to have it here that is older was tried, in vain. */
+  /** Requests to move here that are older than this revision were already tried, and failed. */
   private failedRevision = 0n
   private acting: Promise<void> = Promise.resolve()
   private isOver = false
@@ -84,7 +84,7 @@ export class HostedService {
     this.again.now()
   }
 
-  /** Whether this node runs it. */
+  /** Whether this node runs the service. */
   get isRunning(): boolean {
     return this.instance !== null
   }
@@ -115,7 +115,7 @@ export class HostedService {
     else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
   }
 
-  /** Tells others that this node can run it. */
+  /** Registers this node as a candidate for the service. */
   private async enter(): Promise<void> {
     const askedAt = this.time.clock.now()
     const grant = await this.store.grant({ ttlMs: this.ttlMs, savepoint: false })
@@ -134,7 +134,7 @@ export class HostedService {
     await this.store.put(this.board.keys.at + node, value, { lease: grant.lease, holder: grant })
   }
 
-  /** Another node may run it from now on. */
+  /** Handles the loss of the lease: another node may run the service from now on. */
   private lost(): void {
     const { instance, place } = this
     this.instance = null
@@ -201,7 +201,7 @@ export class HostedService {
       const begin = (module: ServiceModule): Promise<ServiceInstance> =>
         ServiceInstance.start({ ...place, module }, store, revision, seat, left)
       instance = await this.start(begin, former)
-      // They say nothing of what runs from now on: an instance that dies leaves none.
+      // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
       if (sessions !== null) await store.remove(keys.sessions)
       await instance.open(sessions === null ? [] : readSessions(xdr, sessions.value))
       await store.put(keys.running, here, { lease: seat.grant.lease })
@@ -214,7 +214,7 @@ export class HostedService {
     }
   }
 
-  /** With the module as it is now. @param former - goes on if that does not start */
+  /** Starts an instance from the latest module. @param former - fallback if the latest module fails to start */
   private async start(
     begin: (module: ServiceModule) => Promise<ServiceInstance>,
     former: ServiceModule | null,
@@ -301,7 +301,7 @@ export class HostedService {
     await instance.end()
   }
 
-  /** It does not go where it was to. */
+  /** Cancels a move and keeps the service on this node. */
   private async keep(why: string): Promise<void> {
     const { board, place, xdr } = this
     const { keys, homeRevision } = board
@@ -310,11 +310,11 @@ export class HostedService {
     place.onEvent('warn', 'service.stays', `${place.name} stays here: ${why}`)
   }
 
-  /** Ends it here; its state waits in the store for another node, or for the next start of this one. */
+  /** Stops the service here. Its state stays in the store for another node, or for this node's next start. */
   async close(): Promise<void> {
     if (this.isOver) return
     this.stopLooking()
-    // A store that does not answer keeps no node from ending.
+    // An unresponsive store must not block the node's shutdown.
     await within(this.time, CLOSE_MS, this.leave())
   }
 
@@ -329,11 +329,11 @@ export class HostedService {
         place.onEvent('error', 'service.unsaved', `the state of ${place.name} is lost: ${errorText(error)}`)
         await instance.end()
       }
-    // If the store is away, it ends by itself.
+    // If the store is unreachable, the lease expires by itself.
     await seat?.release().catch(() => {})
   }
 
-  /** As if its node's process died. */
+  /** Stops as if the node's process had died. */
   abandon(): void {
     this.stopLooking()
     this.instance?.abandon()

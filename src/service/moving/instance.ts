@@ -1,4 +1,4 @@
-/** One life of a service on a node: from what the instance before it left, to what the next one gets. */
+/** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -13,7 +13,7 @@ import type { Registration } from '../naming/registration.ts'
 import { STATE_BYTES, type State } from './moving-types.ts'
 import type { ServiceContext, ServiceModule, StartedService } from './service.ts'
 
-/** Less than the end of a node waits for. */
+/** Timeout for saving, in ms. Shorter than a closing node waits. */
 const SAVE_MS = 8_000
 
 export interface InstancePlace {
@@ -23,12 +23,12 @@ export interface InstancePlace {
   readonly module: ServiceModule
   readonly host: SocketHost
   readonly names: Names
-  /** 0: one is chosen. */
+  /** Port to listen on; 0 for any free port. */
   readonly port: number
   readonly onEvent: (level: 'info' | 'warn' | 'error', event: string, text: string) => void
 }
 
-/** For calls that run when the service is to move. */
+/** Time that running calls get to finish when the service moves, in ms. */
 const GRACE_MS = 5_000
 
 export class ServiceInstance {
@@ -78,7 +78,10 @@ export class ServiceInstance {
     return new ServiceInstance(place, number, kept, started)
   }
 
-  /** Takes calls, and can be found. @param sessions - of the clients of the instance before */
+  /**
+   * Starts accepting calls, and registers the service's name.
+   * @param sessions - the client sessions of the previous instance
+   */
   async open(sessions: readonly SavedSession[]): Promise<void> {
     const { host, names, name, node, port, onEvent } = this.place
     const server = new RpcServer(host, {
@@ -91,7 +94,10 @@ export class ServiceInstance {
     this.registration = await names.register(name, { name: node, port: at!.port })
   }
 
-  /** A program that was stopped for too long does not run a call that another instance may have run. */
+  /**
+   * Fences the handlers, so that a process that was paused too long does not run a call that another instance may have
+   * run.
+   */
   private fenced(service: RpcService): RpcService {
     const { kept } = this
     const handlers = service.handlers.map(handler => ({
@@ -114,7 +120,10 @@ export class ServiceInstance {
     return sessions
   }
 
-  /** Behind {@link shut}. @throws what the service throws, StackError `ERR_MSG_TOO_LONG` */
+  /**
+   * Saves the service's state. Call it after {@link shut}.
+   * @throws any error from the service; StackError `ERR_MSG_TOO_LONG`
+   */
   async save(): Promise<State | null> {
     const { started, place } = this
     if (started.save === undefined) return null
@@ -148,7 +157,7 @@ export class ServiceInstance {
     void this.server?.close()
   }
 
-  /** For good: at once, whatever it does. */
+  /** Stops the instance immediately and permanently, whatever it is doing. */
   async end(): Promise<void> {
     const { name, onEvent } = this.place
     void this.registration?.close().catch(() => {})

@@ -1,4 +1,4 @@
-/** Services as a person sees them: where they run, and where they are to run. */
+/** The operator's view of services: where they run, and where they should run. */
 import { StackError } from '../../base/errors.ts'
 import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
@@ -9,11 +9,11 @@ import { PLACES, serviceKeys, storedPlace } from './stored.ts'
 
 export interface ServiceView {
   readonly name: string
-  /** The node that runs it; null if none does. */
+  /** The node that runs the service; null if none does. */
   readonly node: string | null
-  /** Nodes that can run it. */
+  /** Nodes that can run the service. */
   readonly candidates: readonly string[]
-  /** By node: why it could not run there. */
+  /** Why the service failed to run, by node. */
   readonly troubles: Readonly<Record<string, string>>
 }
 
@@ -36,8 +36,9 @@ const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceVie
 
 /**
  * Moves a service to another node, with its state.
- * @returns when it runs there
- * @throws StackError `ERR_NOT_FOUND` there is no such service, or that node cannot run it; `ERR_HOST` it stays where it is, or could not start there
+ * @returns once it runs there
+ * @throws StackError `ERR_NOT_FOUND` if there is no such service, or that node cannot run it; `ERR_HOST` if the service
+ * stays where it is, or fails to start there
  */
 export async function moveService(store: StoreClient, name: string, node: string): Promise<void> {
   const xdr = new XdrBytes()

@@ -1,4 +1,4 @@
-/** The file of a service of a user's own. */
+/** The file of a user's service. */
 
 import { statSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
@@ -31,7 +31,10 @@ export class ProgramFile {
     return this.loaded.module
   }
 
-  /** Loads it anew if it was edited. One that is gone stays as it was. @throws StackError `ERR_BAD_CONFIG` */
+  /**
+   * Returns the module, reloaded if its file was edited. If the file is gone, keeps the loaded version.
+   * @throws StackError `ERR_BAD_CONFIG`
+   */
   async latest(): Promise<ServiceModule> {
     const changedMs = changeOf(this.loaded.path)
     if (changedMs !== undefined && changedMs !== this.loaded.changedMs)

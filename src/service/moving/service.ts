@@ -1,4 +1,4 @@
-/** A service as its author writes it: once, for whatever stack and node it runs on. */
+/** The interface for service authors. A service is written once and runs on any stack and node. */
 
 import type { SocketHost } from '../../rpc/index.ts'
 import type { Awaitable, RpcService } from '../../rpc/stub-types.ts'
@@ -7,17 +7,17 @@ import type { Names } from '../naming/names.ts'
 
 /** The context that a service gets when it starts. */
 export interface ServiceContext {
-  /** Its sockets and its time: a node, the kernel's sockets, or a node in virtual time. */
+  /** Provides the service's sockets and clock: a node, the kernel's sockets, or a node in virtual time. */
   readonly host: SocketHost
   /** Finds other services. */
   readonly names: Names
-  /** For what has to survive a crash. Refuses changes once another instance may run. */
+  /** Store for state that must survive a crash. It refuses changes once another instance may run. */
   readonly store: StoreClient
   /** The state that the previous instance saved; null for the first one. */
   readonly state: Uint8Array | null
   /** {@link ServiceModule.stateVersion} of the instance that saved the state. */
   readonly stateVersion: number
-  /** Larger for each instance. Show it to resources that are not in the store, see `Fence`. */
+  /** Fencing token, larger for each instance. Pass it to resources outside the store; see `Fence`. */
   readonly number: bigint
   /** Aborted as soon as another instance may run. */
   readonly signal: AbortSignal
@@ -32,7 +32,7 @@ export interface StartedService {
    * seconds, during which the service cannot be called.
    */
   readonly save?: () => Awaitable<Uint8Array>
-  /** Ends what else it has begun. */
+  /** Stops anything else that the service started. */
   readonly close?: () => Awaitable<void>
 }
 

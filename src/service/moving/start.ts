@@ -1,4 +1,4 @@
-/** Starts the services of a user's own that a node can run. */
+/** Starts the user services that a node can run. */
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { names as naming } from '../naming/declaration.ts'
 import { HostedService } from './hosted-service.ts'
@@ -6,7 +6,7 @@ import { ProgramFile } from './program-file.ts'
 
 export interface ProgramConfig {
   readonly module: string
-  /** One is chosen without it. */
+  /** Port to listen on. Default: any free port. */
   readonly port?: number | undefined
 }
 

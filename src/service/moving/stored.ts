@@ -26,7 +26,7 @@ export interface ServiceKeys {
   readonly prefix: string
   readonly home: string
   readonly running: string
-  /** Behind it comes the name of a node. */
+  /** Key prefix, followed by a node's name. */
   readonly at: string
   readonly state: string
   readonly sessions: string
@@ -44,7 +44,7 @@ export function serviceKeys(service: string): ServiceKeys {
 export const storedPlace = (xdr: XdrBytes, node: string, trouble = ''): Uint8Array =>
   xdr.encode(storedPlaceXdr, { format: 1, place: { node, trouble: cut(trouble) } })
 
-/** One character has three bytes at the most. */
+/** Truncates an error text to fit. A character takes at most three bytes. */
 const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
 
 /** @returns null if this version cannot read it */
@@ -85,7 +85,7 @@ export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): U
   return xdr.encode(storedSessionsXdr, { format: 1, sessions: fitting })
 }
 
-/** @returns none if this version cannot read them */
+/** @returns an empty list if this version cannot read the sessions */
 export function readSessions(xdr: XdrBytes, value: Uint8Array): SavedSession[] {
   try {
     return xdr.decode(storedSessionsXdr, value).sessions.map(({ request, handle, oldest, calls }) => ({

@@ -1,4 +1,4 @@
-/** All instances as the store has them, change by change. */
+/** A local mirror of all instances in the store, updated change by change. */
 
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
@@ -12,22 +12,22 @@ const NONE: readonly Instance[] = []
 const inOrder = (a: Instance, b: Instance): number => a.priority - b.priority || (a.name < b.name ? -1 : 1)
 
 export class Book {
-  /** By service and name. */
+  /** Instances by service and name. */
   private readonly known = new Map<string, Map<string, Instance>>()
   /** Cached lists, built on demand for the services that were requested since they changed. */
   private readonly lists = new Map<string, readonly Instance[]>()
   private all: ReadonlyMap<string, readonly Instance[]> | null = null
-  /** Everything up to here is known. */
+  /** Revision up to which all changes are applied. */
   revision = 0n
   private readonly xdr = new XdrBytes()
 
-  /** As of now, each in the order of priorities and names. */
+  /** The current instances of each service, sorted by priority and name. */
   get services(): ReadonlyMap<string, readonly Instance[]> {
     this.all ??= new Map([...this.known.keys()].map(service => [service, this.of(service)]))
     return this.all
   }
 
-  /** In the order of priorities and names: the same array until something changes. */
+  /** Returns a service's instances, sorted by priority and name. The array is reused until something changes. */
   of(service: string): readonly Instance[] {
     const known = this.known.get(service)
     if (known === undefined) return NONE
@@ -43,7 +43,7 @@ export class Book {
     return this.known.get(service)?.get(name) ?? null
   }
 
-  /** Everything, as of a revision. @returns the services that have changed */
+  /** Replaces the contents with a snapshot at `revision`. @returns the services that changed */
   load(values: readonly KeyValue[], revision: bigint): Set<string> {
     const before = [...this.known.keys()]
     this.known.clear()
@@ -57,7 +57,7 @@ export class Book {
     return new Set([...before, ...this.known.keys()])
   }
 
-  /** @returns the service that has changed; null if it is none */
+  /** @returns the service that changed; null if none did */
   apply(now: KeyValue): string | null {
     const place = placeOf(now.key)
     if (place === null) return null
@@ -91,7 +91,7 @@ export class Book {
   }
 }
 
-/** @returns null for what no `Names` has written */
+/** @returns null for a key that `Names` did not write */
 function placeOf(key: string): readonly [service: string, name: string] | null {
   const [service, name, ...more] = key.slice(PREFIX.length).split('/')
   return isLabel(service) && isLabel(name) && more.length === 0 ? [service, name] : null

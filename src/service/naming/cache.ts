@@ -15,7 +15,7 @@ import { Book, PREFIX } from './book.ts'
 
 /** How long an answer keeps the cache valid. */
 export const CACHE_MS = 10_000
-/** The store is asked for changes again after this time, if there was none. */
+/** Maximum time that one request to the store waits for changes, in ms. */
 const ASK_MS = 3_000
 /**
  * Delay in ms after a change before the next request: the store notifies the other clients meanwhile, and further
@@ -33,9 +33,9 @@ type Listener = (changed: ReadonlySet<string>) => void
 export class NameCache implements Mirrored {
   readonly keys = { prefix: PREFIX }
   readonly book = new Book()
-  /** Told when it stops being valid, and when it is valid again. */
+  /** Called when the cache becomes invalid, and when it becomes valid again. */
   onValid: (isValid: boolean) => void = () => {}
-  /** Told the keys of instances after each revision that changed some; null: all was read anew. */
+  /** Called with the keys of the changed instances after each revision; with null after a full reload. */
   onInstances: (keys: readonly string[] | null) => void = () => {}
   private readonly mirror: Mirror
   private readonly time: NamesTime
@@ -45,7 +45,7 @@ export class NameCache implements Mirrored {
   private readonly waiting = new Set<() => void>()
   private isOver = false
   private know: () => void = () => {}
-  /** Resolves when it was read once. */
+  /** Resolves after the first load. */
   readonly known = new Promise<void>(resolve => {
     this.know = resolve
   })
@@ -60,13 +60,16 @@ export class NameCache implements Mirrored {
     return this.validUntil !== null && this.time.clock.now() < this.validUntil
   }
 
-  /** Calls back after each revision that changed something, with the services. @returns ends that */
+  /**
+   * Calls `listener` with the changed services after each revision that changed any.
+   * @returns a function that removes the listener
+   */
   listen(listener: Listener): () => void {
     this.listeners.add(listener)
     return () => void this.listeners.delete(listener)
   }
 
-  /** Until {@link end}. */
+  /** Keeps the cache up to date until {@link end}. */
   run(): Promise<void> {
     return this.mirror.run()
   }
@@ -118,7 +121,7 @@ export class NameCache implements Mirrored {
       }
   }
 
-  /** @returns whether it is valid and knows that revision: as soon as it does, or after that time */
+  /** Waits up to `waitMs` for the cache to be valid and to include `revision`. @returns whether it does */
   async until(revision: bigint, waitMs: number): Promise<boolean> {
     const isThere = (): boolean => this.isValid && this.book.revision >= revision
     if (isThere() || this.isOver) return isThere()
@@ -139,7 +142,7 @@ export class NameCache implements Mirrored {
     return isThere()
   }
 
-  /** The program goes on for this. */
+  /** Keeps the process alive until `wait` resolves. */
   private async held(wait: Promise<void>): Promise<void> {
     const { keepalive } = this.time
     keepalive?.ref()

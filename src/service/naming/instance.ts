@@ -1,4 +1,4 @@
-/** An instance of a service: as programs have it, and as the store has it. */
+/** A service instance, in the form that programs use and the form that the store keeps. */
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
@@ -8,15 +8,15 @@ import { ADDRESSES, type Health, storedXdr, TEXT_BYTES, TEXTS } from './naming-t
 export type InstanceHealth = 'well' | 'ill' | 'leaving'
 
 export interface Instance {
-  /** `web`: a label of DNS. */
+  /** Service name, a DNS label such as `web`. */
   readonly service: string
-  /** Unique in its service; a label of DNS. */
+  /** Instance name, a DNS label that is unique within the service. */
   readonly name: string
-  /** IPv4 and IPv6. */
+  /** The instance's IPv4 and IPv6 addresses. */
   readonly addresses: readonly string[]
   readonly port: number
   readonly protocol: 'tcp' | 'udp'
-  /** How much it gets, compared with others of its priority; 0 for a spare one. */
+  /** Share of traffic relative to other instances of the same priority; 0 for a spare instance. */
   readonly weight: number
   /** Instances with priority 0 come first. */
   readonly priority: number
@@ -31,7 +31,7 @@ export type InstanceFields = Omit<Instance, 'number'>
 
 const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
-/** DNS also has the service `web` as the label `_web`. */
+/** Maximum length of a service name. One less than a DNS label, because `web` also appears as `_web`. */
 const SERVICE_LETTERS_MAX = 62
 const WORD_MAX = 65_535
 const TEXT_NAME = /^[\x20-\x3c\x3e-\x7e]{1,63}$/
@@ -90,7 +90,7 @@ export function checkDescribed(given: InstanceFields): void {
 const isWord = (value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= 0 && Number(value) <= WORD_MAX
 
-/** DNS has each as one string of `name=value`. */
+/** Maximum size of one text entry, in bytes. DNS carries each as a single `name=value` string. */
 const TEXT_STRING_BYTES = Math.min(255, TEXT_BYTES)
 
 function checkText(text: InstanceFields['text']): void {

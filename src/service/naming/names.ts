@@ -9,13 +9,13 @@ import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 import { KeptRegistration, type Registration } from './registration.ts'
 
 export interface NamesOptions {
-  /** Name of an instance that is given none. */
+  /** Default name for instances. */
   readonly name?: string
   /** Default addresses of an instance. */
   readonly addresses?: () => readonly string[]
-  /** How long an instance is found after its program has died; 10 seconds by default. */
+  /** How long an instance stays registered after its program has died, in ms. Default: 10 seconds. */
   readonly ttlMs?: number
-  /** Told what a log should have. */
+  /** Called with events to log. */
   readonly onEvent?: (level: 'info' | 'warn', name: string, text: string) => void
 }
 
@@ -23,7 +23,7 @@ export type InstanceOptions = Partial<Omit<InstanceFields, 'service' | 'port'>> 
 
 const OPTIONS = ['name', 'addresses', 'ttlMs', 'onEvent'] as const
 const INSTANCE = ['name', 'addresses', 'port', 'protocol', 'weight', 'priority', 'health', 'text'] as const
-/** For the store to forget what is closed. */
+/** Timeout for removing the registrations from the store on close, in ms. */
 const CLOSE_MS = 2_000
 /** Longest time that `find()` waits for a store that does not answer. */
 const FIND_MS = 5_000
@@ -33,7 +33,7 @@ export class Names {
   private readonly time: NamesTime
   private readonly options: NamesOptions
   private readonly cache: NameCache
-  /** By their keys in the store: two are there while one replaces the other. */
+  /** This program's registrations, by store key. A key has two while one replaces the other. */
   private readonly own = new Map<string, readonly KeptRegistration[]>()
 
   /** @param time - a node's `runtime` */
@@ -72,8 +72,8 @@ export class Names {
   }
 
   /**
-   * Lets others find an instance, until it is closed or this program dies. An earlier instance of the same name is replaced.
-   * @throws StackError `ERR_BAD_ARGUMENT`; or the store does not answer
+   * Registers an instance until it is closed or this program dies. Replaces an earlier instance of the same name.
+   * @throws StackError `ERR_BAD_ARGUMENT`, or if the store does not answer
    */
   async register(service: string, options: InstanceOptions): Promise<Registration> {
     need(
@@ -98,9 +98,9 @@ export class Names {
   }
 
   /**
-   * Knows all that was registered and changed here before.
-   * @returns its instances, also those that are not well, in the order of their priorities and names
-   * @throws StackError `ERR_TIMED_OUT` the store does not answer
+   * Finds a service's instances. The result reflects all earlier registrations and updates made through this object.
+   * @returns the instances, including unhealthy ones, sorted by priority and name
+   * @throws StackError `ERR_TIMED_OUT` if the store does not answer
    */
   async find(service: string): Promise<readonly Instance[]> {
     checkLabel(service, 'a service')
@@ -144,7 +144,7 @@ export class Names {
     }
   }
 
-  /** Tells of all changes, with the services that have changed. @returns ends that */
+  /** Calls `told` with the changed services after every change. @returns a function that stops watching */
   watchAll(onChange: (changed: ReadonlySet<string>) => void): () => void {
     return this.cache.listen(onChange)
   }
@@ -165,10 +165,10 @@ export class Names {
     this.options.onEvent?.(level, name, text)
   }
 
-  /** Ends its registrations, too. */
+  /** Stops watching, and closes all of this program's registrations. */
   async close(): Promise<void> {
     this.cache.end()
-    // If the store is away, they end by themselves.
+    // If the store is unreachable, the registrations expire by themselves.
     const closed = Promise.all([...this.own.values()].flat().map(made => made.close().catch(() => {})))
     await within(this.time, CLOSE_MS, closed)
   }

@@ -1,4 +1,7 @@
-/** An instance that this program has registered: it is in the store as long as its lease, and again if that was lost. */
+/**
+ * An instance that this program has registered. It stays in the store while its lease lasts, and is registered again if
+ * the lease is lost.
+ */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { anyAborted } from '../../cluster/again.ts'
@@ -16,9 +19,9 @@ export interface Registration {
   readonly instance: Instance
   /** Aborted when it is closed, or when another program has registered this name since. */
   readonly signal: AbortSignal
-  /** Changes what others see. @throws StackError as soon as {@link signal} is aborted */
+  /** Updates the registered instance. @throws StackError once {@link signal} is aborted */
   update(changes: InstanceUpdate): Promise<void>
-  /** Others do not find it any more. */
+  /** Unregisters the instance. */
   close(): Promise<void>
 }
 
@@ -26,21 +29,21 @@ export interface RegistrationPlace {
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly ttlMs: number
-  /** Told why it was lost. */
+  /** Called with the reason when the registration is lost. */
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
-  /** It is registered again, and may have been replaced since. */
+  /** Called after registering again. The instance may have been replaced since. */
   readonly onAgain: (made: KeptRegistration) => void
 }
 
-/** Attempts to take a name that others take, too. */
+/** Maximum attempts to claim a contended name. */
 const ATTEMPTS_MAX = 10
-/** Between two attempts to reach the store. */
+/** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
 
 export class KeptRegistration implements Registration {
   private readonly place: RegistrationPlace
   private readonly xdr = new XdrBytes()
-  /** In the store. */
+  /** The instance's key in the store. */
   readonly key: string
   private readonly over = new AbortController()
   private described: InstanceFields
@@ -57,7 +60,7 @@ export class KeptRegistration implements Registration {
     this.key = keyOfInstance(described.service, described.name)
   }
 
-  /** Takes a name, also from an earlier life that the store has not given up yet. */
+  /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
   static async make(place: RegistrationPlace, described: InstanceFields): Promise<KeptRegistration> {
     const made = new KeptRegistration(place, described)
     for (let attempt = 1; ; attempt++)
@@ -66,7 +69,7 @@ export class KeptRegistration implements Registration {
         void made.stay()
         return made
       } catch (error) {
-        // The store has so much to do that the lease ended before anything was written under it.
+        // The store is so busy that the lease expired before anything was written under it.
         const isLate = error instanceof StoreRefusal && error.reason === 'lease-missing'
         if (!isLate || attempt === ATTEMPTS_MAX) throw error
       }
@@ -80,7 +83,7 @@ export class KeptRegistration implements Registration {
     return this.over.signal
   }
 
-  /** The store has something else at this name, as of a revision. */
+  /** Treats the registration as lost if, at `revision`, the store has something else under this name. */
   compare(found: Instance | null, revision: bigint): void {
     if (revision >= this.number && found?.number !== this.number) this.kept?.lose()
   }
@@ -160,7 +163,7 @@ export class KeptRegistration implements Registration {
     await this.inTurn(async () => {
       this.signal.throwIfAborted()
       const { kept, key, number } = this
-      // While it is out, it comes back as it is now.
+      // While unregistered, write nothing: registering again uses the current description.
       if (kept === null || kept.signal.aborted) return
       const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
       const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])

@@ -1,4 +1,4 @@
-/** Services by name, for programs on a node: they are known as soon as their store can be reached. */
+/** Service naming for programs on a node. Names become available once their store is reachable. */
 
 import { delay } from '../../base/delay.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -12,7 +12,7 @@ interface NamesConfig {
   readonly announce: Readonly<Record<string, number>>
 }
 
-/** Between two attempts to announce a service. */
+/** Delay between attempts to announce a service, in ms. */
 const RETRY_MS = 5_000
 
 export class NodeNames {
@@ -20,7 +20,7 @@ export class NodeNames {
   readonly store: StoreClient
   /** The node's label: the name of its instances. */
   readonly label: string
-  /** Resolves when others find the services of the configuration. */
+  /** Resolves once the configured services are registered. */
   readonly announced: Promise<unknown>
   private isClosed = false
 
@@ -42,7 +42,7 @@ export class NodeNames {
     )
   }
 
-  /** The store may come later than this node. */
+  /** Registers a service, with retries: the store may start later than this node. */
   private async announce(runtime: Runtime, service: string, port: number): Promise<void> {
     while (!this.isClosed)
       try {
@@ -61,7 +61,7 @@ export class NodeNames {
   }
 }
 
-/** The name of a node, as one that DNS knows, too: `Build_7` is `build-7`. */
+/** Converts a node name to a DNS label: `Build_7` becomes `build-7`. */
 export const labelOf = (name: string): string =>
   name
     .toLowerCase()

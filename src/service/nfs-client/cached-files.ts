@@ -1,6 +1,7 @@
 /**
- * Whole files of a server with a cache, for programs that go on while it is away. A server of ours says by leases that a cached file is still right; with
- * others each read compares attributes (close-to-open consistency).
+ * Cached access to a server's whole files, for programs that must keep working while it is unreachable. A Putnext
+ * server guarantees with leases that a cached file is still valid. With other servers, each read compares attributes
+ * (close-to-open consistency).
  */
 import { delay } from '../../base/delay.ts'
 import type { StackError } from '../../base/errors.ts'
@@ -21,7 +22,7 @@ const CACHED_FILES = 4_096
 const SEEN_FILES = 65_536
 const PATIENCE_MS = 5_000
 const RETRY_MS = 1_000
-/** Leases say nothing of changes that do not come through the server: so often it is asked anyway. */
+/** Interval at which a leased file is revalidated anyway, in ms. Leases do not cover changes that bypass the server. */
 const CHECKED_MS = 30_000
 
 /**
@@ -29,18 +30,21 @@ const CHECKED_MS = 30_000
  */
 export interface Conflict {
   readonly path: string
-  /** Where this client's version is now; the other one stays at `path`. Null if the server did not take it: see `error`. */
+  /** Path of this client's version; the other version stays at `path`. Null if the server rejected it; see `error`. */
   readonly copy: string | null
   readonly bytes: Uint8Array
   readonly error: StackError | null
 }
 
 export interface CachedFilesOptions extends FilesOptions {
-  /** A folder for changes that wait for the server: a program that ends meanwhile leaves them there, and the next one with the same folder sends them. */
+  /**
+   * Folder for changes not yet sent to the server. If the program exits first, the next one that uses this folder sends
+   * them.
+   */
   readonly directory: string
-  /** Bytes of files that are kept, 64 MiB. */
+  /** Maximum size of the cache, in bytes. Default: 64 MiB. */
   readonly cacheBytes?: number
-  /** Bytes of changes that wait for a server that is away, in memory too: 64 MiB. */
+  /** Maximum size of unsent changes, in bytes. They are also held in memory. Default: 64 MiB. */
   readonly changesBytes?: number
   readonly onConflict: (conflict: Conflict) => void
 }
@@ -48,20 +52,20 @@ export interface CachedFilesOptions extends FilesOptions {
 interface Cached {
   readonly bytes: Uint8Array
   readonly version: string
-  /** Null: ask the server each time. */
+  /** Leases that keep this entry valid; null if the server must be asked each time. */
   readonly held: readonly Held[] | null
-  /** When the server was asked. */
+  /** When the entry was last validated with the server. */
   readonly checkedAt: Instant
 }
 
 export class CachedFiles {
-  /** For everything else; what it changes is seen here as any other client's change. */
+  /** Uncached access, for all other operations. The cache treats its changes like another client's. */
   readonly files: Files
   private readonly leases: HeldFiles
   private readonly options: CachedFilesOptions
-  /** Used last comes last. */
+  /** Cached files, least recently used first. */
   private readonly cached = new Map<string, Cached>()
-  /** Versions that this client has read or written last. */
+  /** The version of each file that this client last read or wrote. */
   private readonly seen = new Map<string, string>()
   private readonly changes: KeptChanges
   private bytes = 0
@@ -76,7 +80,10 @@ export class CachedFiles {
     if (changes.first() !== null) this.sending = this.send()
   }
 
-  /** As `Files.connect`. A server that is silent for `patienceMs`, 5,000 here, counts as away. */
+  /**
+   * Connects like `Files.connect`. A server that does not answer within `patienceMs` (here 5,000 by default) counts as
+   * unreachable.
+   */
   static async connect(host: SocketHost, place: string, options: CachedFilesOptions): Promise<CachedFiles> {
     const files = await Files.connect(host, place, { patienceMs: PATIENCE_MS, ...options })
     let changes: KeptChanges | null = null
@@ -92,12 +99,15 @@ export class CachedFiles {
     }
   }
 
-  /** Files whose changes wait for the server. */
+  /** Paths of the files with unsent changes. */
   get waiting(): readonly string[] {
     return this.changes.paths
   }
 
-  /** A whole file: from the cache if that is known to be right, or if the server is away. Do not change the bytes. */
+  /**
+   * Reads a whole file, from the cache if that is known to be valid or the server is unreachable. Do not modify the
+   * result.
+   */
   async read(path: string): Promise<Uint8Array> {
     const kept = this.changes.get(path)
     if (kept !== undefined) return kept.bytes
@@ -133,7 +143,7 @@ export class CachedFiles {
     const version = fileVersion(spot.attributes)
     const bytes = cached?.version === version ? cached.bytes : await this.files.read(path)
     const now: Cached = { bytes, version, held: isSame ? held : null, checkedAt }
-    // A write of this client that ended meanwhile is newer.
+    // Do not overwrite a newer version that this client wrote meanwhile.
     if (this.seen.get(path) === seen) this.keep(path, now)
     return now
   }
@@ -169,7 +179,7 @@ export class CachedFiles {
     return version
   }
 
-  /** @returns when no change waits any more, or `close` was called */
+  /** @returns once all changes are sent, or `close` was called */
   async synced(): Promise<void> {
     while (this.sending !== null) await this.sending
   }
@@ -209,7 +219,7 @@ export class CachedFiles {
       isOurs = sent.length > 0 && sent.includes(sumOf(found))
     }
     if (isOurs) {
-      // The newest one goes: if no answer comes, it is known of this one that the server may have it.
+      // Send the newest version, and mark it as sent first: without a reply, the server may still have it.
       const latest = this.changes.get(path) ?? change
       latest.isSent = true
       return this.put(path, latest.bytes)

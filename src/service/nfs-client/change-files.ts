@@ -16,11 +16,11 @@ const NAME = /^([0-9a-f]+)-[0-9a-f]{32}\.change(\.new)?$/
 const LINE_END = 10
 
 export interface StoredChange {
-  /** As it was connected to: changes for others stay where they are. */
+  /** The server, as given when connecting. Changes for other servers are left alone. */
   readonly server: string
   readonly path: string
   readonly base: string | null
-  /** Sums of earlier versions that the server may have. */
+  /** Checksums of earlier versions that the server may have. */
   readonly sent?: readonly string[]
   readonly bytes: Uint8Array
 }
@@ -36,7 +36,7 @@ export class ChangeFiles {
     this.mark = mark
   }
 
-  /** Makes the folder if it is not there. @throws StackError why it cannot be used */
+  /** Opens the folder, creating it if necessary. @throws StackError if the folder cannot be used */
   static async open(folder: string, server: string): Promise<ChangeFiles> {
     await explained(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
     return new ChangeFiles(folder, server, await explained(folder, OwnerMark.set(folder)))
@@ -68,7 +68,7 @@ export class ChangeFiles {
     return changes
   }
 
-  /** On stable storage when it resolves; it replaces an earlier one of the same path. */
+  /** Stores a change durably, replacing any earlier change to the same path. */
   async put(change: Omit<StoredChange, 'server'>): Promise<void> {
     const { path, base, sent, bytes } = change
     const place = this.placeOf(path)

@@ -12,34 +12,35 @@ import type { Item, SourceTree, TargetTree } from './tree.ts'
 export type CopyPlace = string | { readonly files: Files; readonly path: string }
 
 export interface CopyOptions {
-  /** Directories too, with all that is in them. */
+  /** Whether to copy directories and their contents. */
   readonly recursive?: boolean
   /** Copies get the times of their originals, and their permissions whatever the umask is. */
   readonly preserve?: boolean
   readonly onProgress?: (progress: CopyProgress) => void
-  /** Ends it; files that are complete stay. */
+  /** Aborts the copy. Completed files are kept. */
   readonly signal?: AbortSignal
 }
 
 interface Seat {
   readonly parent: Item<unknown>
-  /** null: what a directory holds goes into `parent` itself. */
+  /** Name of the copy; null puts a directory's contents directly into `parent`. */
   readonly name: string | null
 }
 
 /** One end of a copy: a tree, and how its paths are looked up. */
 interface End extends SourceTree<unknown>, TargetTree<unknown> {
-  /** Symbolic links are followed. */
+  /** Looks up a path, following symbolic links. */
   find(path: string): Promise<Item<unknown> | null>
-  /** Where a file is that was found, which may be where a link led. */
+  /** Returns the directory and name of a found file, which may be a link's target. */
   seat(file: Item<unknown>): Promise<Seat>
 }
 
 /**
- * Copies a file or a directory. If the target is a directory, the copy gets its old name in there. Files are replaced, whole or not at all; what a
- * directory has beside them stays. Permissions are kept, symbolic links stay links, and devices, sockets and pipes are left out.
- * @returns what was copied, and which files of a directory could not be
- * @throws StackError if nothing could be copied, or if it makes no sense to go on, as with a full disk
+ * Copies a file or directory. If the target is a directory, the copy goes into it under its original name. Files are
+ * replaced atomically; other files in a target directory are kept. Permissions are kept, symbolic links stay links, and
+ * devices, sockets and pipes are skipped.
+ * @returns what was copied, and which files of a directory failed
+ * @throws StackError if nothing could be copied, or if continuing is pointless, as with a full disk
  */
 export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOptions = {}): Promise<Copied> {
   const [source, target] = [endOf(from, to), endOf(to, from)]
@@ -65,7 +66,7 @@ export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOpt
   return copy.run(item, parent, name)
 }
 
-/** Copies several files or directories into a directory. One that cannot be copied keeps no others back. */
+/** Copies several files or directories into a directory. A failure of one does not stop the others. */
 export async function copyAllFiles(
   sources: readonly CopyPlace[],
   to: CopyPlace,
@@ -128,7 +129,7 @@ async function seatOf(
   return { parent, name: toWireName(lastName(path)) }
 }
 
-/** A link that was followed keeps its own name. */
+/** Returns the copy's name. A followed link keeps its own name, not its target's. */
 function nameFrom(ownName: string, item: Item<unknown>): string {
   const name = toWireName(ownName)
   return name === '' || isVague(name) ? item.name : name

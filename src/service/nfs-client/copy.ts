@@ -3,7 +3,7 @@ import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { isDraft } from './replacing.ts'
 import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
 
-/** Files that are copied at the same time: small ones wait for answers, not for bytes. */
+/** Number of files copied concurrently. Small files are limited by latency, not bandwidth. */
 const AT_ONCE = 8
 /** As with cp(1): a copy must not run with another user's rights, so setuid and similar bits are dropped. */
 const PERMISSIONS = 0o777
@@ -11,7 +11,7 @@ const PERMISSIONS = 0o777
 export interface CopyProgress {
   readonly files: number
   readonly bytes: number
-  /** Begun last. */
+  /** Path of the file most recently started. */
   readonly path: string
 }
 
@@ -19,7 +19,7 @@ export interface Copied {
   files: number
   directories: number
   bytes: number
-  /** Devices, sockets and pipes. */
+  /** Paths of the skipped devices, sockets and pipes. */
   readonly skipped: string[]
   /** Files and directories of a directory that could not be copied, with the reason. */
   readonly failed: { readonly path: string; readonly error: StackError }[]
@@ -63,9 +63,9 @@ export class Copy<S, T> {
   }
 
   /**
-   * Copies a file, or a directory with all that is in it. Each file is there whole or not at all.
-   * @param name - that it gets in `parent`; null puts what a directory holds into `parent` itself
-   * @throws what nothing of it could be copied for, or what ended it; files that are complete stay
+   * Copies a file, or a directory with its contents. Each file appears atomically.
+   * @param name - the copy's name in `parent`; null puts a directory's contents directly into `parent`
+   * @throws the error that prevented or ended the copy; completed files are kept
    */
   async run(item: Item<S>, parent: Item<T>, name: string | null): Promise<Copied> {
     this.into = parent.id
@@ -78,7 +78,7 @@ export class Copy<S, T> {
     }
     await Promise.all(this.running)
     if (this.failure !== null) throw this.failure
-    // Inner ones first: the mode of an outer one may bar the way to them.
+    // Inner directories first: an outer one's mode may block access to them.
     for (const { original, copy } of this.directories.reverse())
       await this.orNot(original, () => this.preserve(original, copy, null))
     const { failed, files, directories } = this.done
@@ -114,7 +114,7 @@ export class Copy<S, T> {
       if (!isDraft(each.name)) await this.one(each, directory, each.name)
   }
 
-  /** @throws what has to end the copy */
+  /** @throws only errors that must end the whole copy */
   private async orNot({ path }: Item<S>, act: () => Promise<void>): Promise<void> {
     try {
       await act()
@@ -176,7 +176,7 @@ export class Copy<S, T> {
     this.onProgress({ files, bytes, path })
   }
 
-  /** @throws what ended the copy */
+  /** @throws the error that ended the copy, if any */
   private check(): void {
     if (this.failure !== null) throw this.failure
     if (this.signal?.aborted === true)
@@ -184,7 +184,7 @@ export class Copy<S, T> {
   }
 }
 
-/** @throws StackError if a directory would get a copy of itself, which would get one, and so on */
+/** @throws StackError if a directory would be copied into itself */
 function checkApart(item: Item<unknown>, target: Item<unknown>): void {
   if (item.type === 'directory' && item.id === target.id) throw intoItself(item)
 }

@@ -11,7 +11,7 @@ import { Volume } from './volume.ts'
 const AUTH_NONE = 0
 const AUTH_SYS = 1
 
-/** Depth up to which an export is looked for that the server does not list. */
+/** Maximum path depth searched for an export that the server does not list. */
 const UNLISTED_DEPTH_MAX = 16
 
 const NOT_YOU = {
@@ -20,7 +20,7 @@ const NOT_YOU = {
 }
 
 export interface ExportInfo {
-  /** `/data`. */
+  /** Export path, such as `/data`. */
   readonly path: string
   /** The hosts that may mount it, as the server lists them; empty means all. */
   readonly hosts: readonly string[]
@@ -46,7 +46,7 @@ export class Exports {
     return this.listed
   }
 
-  /** @returns the export that a path is in, and the names from there, as on the wire */
+  /** @returns the export that contains a path, and the remaining path segments in wire form */
   async find(path: string): Promise<{ volume: Volume; names: string[] }> {
     const names = pathNames(path)
     const volume = await this.volumeOf(names, path)
@@ -66,7 +66,7 @@ export class Exports {
         if (best !== '/' || !(error instanceof FilesError)) throw error
         failure = error
       }
-    // Others list nothing, or not all. Then only MOUNT shows which part of the path is the export.
+    // Some servers list no exports, or not all. Then only trying MOUNT shows which prefix of the path is the export.
     for (let depth = 1; depth <= Math.min(names.length, UNLISTED_DEPTH_MAX); depth++) {
       const place = `/${names.slice(0, depth).join('/')}`
       try {
@@ -95,7 +95,7 @@ export class Exports {
     return volume
   }
 
-  /** The server knows its handle no more, and may export something else by now. */
+  /** Forgets an export whose handle is stale. The server's exports may have changed too. */
   forget({ name }: Volume): void {
     this.listed = null
     this.unlisted.delete(name)
@@ -105,7 +105,7 @@ export class Exports {
   private async mount(name: string): Promise<Volume> {
     const answer = await this.link.askMount(async mount => {
       const answer = await mount.mnt(toWireName(name))
-      // The server's list is for people; files are used without it.
+      // Unmount at once: the server's mount list is only informational, and the handle stays valid.
       if (answer.fhsStatus === Mountstat3.MNT3_OK) await mount.umnt(toWireName(name)).catch(() => {})
       return answer
     })
@@ -120,7 +120,7 @@ export class Exports {
   }
 }
 
-/** The longest one that holds the path. */
+/** Returns the longest export that contains the path. */
 function bestOf(exports: readonly string[], names: readonly string[]): string | null {
   let best: string | null = null
   let most = -1
@@ -134,13 +134,13 @@ function bestOf(exports: readonly string[], names: readonly string[]): string | 
   return best
 }
 
-/** Perhaps since the call did not come from a port of root's. */
+/** Whether the server denied access, possibly because the call did not come from a privileged port. */
 function isRefused(error: unknown): boolean {
   if (error instanceof RpcError) return error.status?.startsWith('AUTH_') === true
   return isStatus(error, 'NFS3ERR_ACCES', 'NFS3ERR_PERM')
 }
 
-/** Lets a refusal pass. @throws the error if the server did not answer */
+/** Ignores a refusal by the server. @throws the error if the server did not answer */
 function unlessAway(error: unknown): void {
   const reason = error instanceof RpcError || !(error instanceof Error) ? error : error.cause
   const isAnswer = reason instanceof RpcError ? reason.outcome === 'answered' : error instanceof FilesError

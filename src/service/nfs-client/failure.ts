@@ -10,7 +10,7 @@ const USER =
   'the server decides by user and group, and many map root to the user nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
 const FREE = 'remove files there, then do it again: nothing half written is left at the target'
 
-/** By the numbers of `nfsstat3`; those of `mountstat3` mean the same. */
+/** Error code, message and hint for each `nfsstat3` value. `mountstat3` values have the same meanings. */
 const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string, hint?: string]>> = {
   [Nfsstat3.NFS3ERR_PERM]: ['ERR_ACCESS', 'only its owner may do that', USER],
   [Nfsstat3.NFS3ERR_NOENT]: [
@@ -88,7 +88,7 @@ export class FilesError extends StackError {
   readonly status: StatusName | null
   readonly path: string
 
-  /** @param other - for people, where more is known than the status says */
+  /** @param other - a more specific message and hint than the status's default */
   constructor(status: number, path: string, other?: { readonly text: string; readonly hint: string }) {
     const [code, usual, advice] = MEANINGS[status] ?? ['ERR_HOST', 'the server failed']
     const { text, hint } = other ?? { text: usual, hint: advice }

@@ -5,17 +5,17 @@ export type FileType = 'file' | 'directory' | 'link' | 'device' | 'socket' | 'pi
 
 export interface FileStat {
   readonly type: FileType
-  /** Bytes. */
+  /** Size in bytes. */
   readonly size: number
   /** Permissions, as `0o644`. */
   readonly mode: number
   readonly uid: number
   readonly gid: number
-  /** Names that it has. */
+  /** Number of hard links. */
   readonly links: number
-  /** The same for all names of a file, and for no other file of its file system. */
+  /** File ID (inode number), unique within the file system. */
   readonly id: bigint
-  /** Milliseconds since 1970. */
+  /** Access time, in ms since 1970. */
   readonly accessedMs: number
   readonly modifiedMs: number
   readonly changedMs: number

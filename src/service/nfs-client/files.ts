@@ -21,7 +21,7 @@ import { FileWriter } from './writing.ts'
 
 /** Most bytes that {@link Files.read} returns in one piece. */
 const READ_BYTES_MAX = 2 ** 31
-/** A file that is replaced while it is read is read anew so often. */
+/** Maximum attempts to read a file that keeps being replaced during the read. */
 const READS_MAX = 8
 
 export interface FileEntry extends FileStat {
@@ -32,13 +32,13 @@ export interface FileEntry extends FileStat {
 export interface Space {
   readonly total: number
   readonly free: number
-  /** Free for the caller. */
+  /** Free space available to the caller. */
   readonly available: number
 }
 
 export interface ReadRange {
   readonly start?: number
-  /** The first byte that is not read. */
+  /** End offset, exclusive. */
   readonly end?: number
 }
 
@@ -59,9 +59,9 @@ export class Files {
   }
 
   /**
-   * @param host - a node, `kernelHost()`, or what `attach(path)` returned
+   * @param host - a node, `kernelHost()`, or the result of `attach(path)`
    * @param place - `nfs://HOST[:PORT]/EXPORT/PATH`
-   * @throws StackError why the server cannot be reached, at once
+   * @throws StackError immediately if the server is unreachable
    */
   static async connect(
     host: SocketHost,
@@ -96,7 +96,7 @@ export class Files {
     return statOf((await this.find(path)).attributes)
   }
 
-  /** As {@link stat}, of a symbolic link itself. */
+  /** Like {@link stat}, but does not follow a final symbolic link. */
   async linkStat(path: string): Promise<FileStat> {
     return statOf((await this.find(path, false)).attributes)
   }
@@ -136,7 +136,10 @@ export class Files {
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes)
   }
 
-  /** The bytes in order, as views of what was received, without a copy. Free each one when you are done: there are no more than the stack's memory holds. */
+  /**
+   * Yields a file's bytes in order, as zero-copy views of the received data. Free each view after use: they hold the
+   * stack's limited memory.
+   */
   async *chunks(path: string, { start = 0, end }: ReadRange = {}): AsyncGenerator<XdrOpaque> {
     const { volume, handle, attributes } = await this.find(path)
     if (attributes.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
@@ -144,7 +147,8 @@ export class Files {
   }
 
   /**
-   * Writes a whole file, or nothing: it gets its name when all bytes are on stable storage. Until then they are in `.putnext-…` beside it.
+   * Writes a whole file atomically. The data goes to a temporary `.putnext-…` file next to it, which is renamed once it
+   * is on stable storage.
    * @param source - lent until the promise is settled
    * @param mode - permissions of a new file
    */
@@ -163,7 +167,7 @@ export class Files {
     return replaceFile(seat, source, mode, this.runtime, { isTold: isReported })
   }
 
-  /** Changes bytes of a file that is there, or adds some. @returns when they are on stable storage */
+  /** Overwrites or extends part of an existing file. @returns once the bytes are on stable storage */
   async writeAt(path: string, offset: number, bytes: Uint8Array): Promise<void> {
     const { volume, handle } = await this.find(path)
     const writer = new FileWriter(volume, handle, path)
@@ -187,7 +191,7 @@ export class Files {
     await volume.mkdir(dir, name, mode, path)
   }
 
-  /** @param target - what the link says */
+  /** @param target - the path that the link points to */
   async symlink(target: string, path: string): Promise<void> {
     const { volume, dir, name } = await this.seat(path, false)
     await volume.symlink(dir, name, toWireName(target), path)
@@ -213,7 +217,10 @@ export class Files {
     else await volume.remove(dir, name, path)
   }
 
-  /** Removes a directory with all that is in it. Symbolic links go, and what they lead to stays. @returns how many files and directories that were */
+  /**
+   * Removes a directory recursively. Symbolic links are removed, not followed.
+   * @returns the number of files and directories removed
+   */
   async removeTree(path: string): Promise<number> {
     const { volume, dir, name, handle } = await this.find(path, false)
     if (dir === null)
@@ -241,7 +248,7 @@ export class Files {
 
   // ---- for code that copies directories, or caches files
 
-  /** The connection that NFS has, for calls of other programs at the same server. */
+  /** Returns the NFS connection, for calling other RPC programs on the same server. */
   async caller(): Promise<RpcCaller> {
     return (await this.link.caller()).caller
   }
@@ -268,12 +275,12 @@ export class Files {
     })
   }
 
-  /** Where a file is, or is to be. */
+  /** Finds the directory and name of a file, which need not exist yet. */
   seat(path: string, follows: boolean): Promise<FileSlot> {
     return this.within(path, (volume, names) => seatOf(volume, names, path, follows))
   }
 
-  /** The handle of an export that was made anew is another one. */
+  /** Runs `act` in a path's export, and retries if the export was recreated and so has a new handle. */
   private async within<R>(path: string, act: (volume: Volume, names: string[]) => Promise<R>): Promise<R> {
     for (let isAgain = false; ; isAgain = true) {
       const { volume, names } = await this.exported.find(this.full(path))

@@ -6,11 +6,11 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { type Begun, CacheV1Client } from '../nfs/cache/cache-types.ts'
 import type { NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
 
-/** Clocks may differ in speed: a lease ends a tenth earlier here than at the server. */
+/** Fraction of the server's lease term that the client relies on. The 10% margin allows for clock drift. */
 const OWN_PART = 0.9
 const PAUSE_MS = 500
 
-/** Good until the server wants it back, or says nothing for too long. */
+/** A lease on a file. Valid until the server recalls it, or stays unresponsive for too long. */
 export interface Held {
   isCalled: boolean
 }
@@ -23,13 +23,13 @@ export class HeldFiles {
   private goodUntil = 0
   private isClosed = false
 
-  /** @param caller - the connection of NFS */
+  /** @param caller - the NFS connection */
   constructor(caller: RpcCaller, runtime: Runtime) {
     this.cache = new CacheV1Client(caller)
     this.runtime = runtime
   }
 
-  /** @returns whether the server gives leases */
+  /** @returns whether the server grants leases */
   async begin(): Promise<boolean> {
     const sentAt = this.runtime.clock.now()
     const session = await this.cache.begin().catch(() => null)
@@ -48,7 +48,7 @@ export class HeldFiles {
     return this.runtime.clock.now() < this.goodUntil && held.every(({ isCalled }) => !isCalled)
   }
 
-  /** @returns null if the server gives no lease of all of them now */
+  /** @returns null if the server does not grant a lease on every file */
   async hold(files: readonly NfsFh3[]): Promise<readonly Held[] | null> {
     const { session } = this
     if (session === null) return null
@@ -60,7 +60,7 @@ export class HeldFiles {
     const key = keyOf(data)
     const known = this.held.get(key)
     if (known !== undefined) return known
-    // From now on, since it may be called back before the answer is looked at.
+    // Record the lease first: a recall may arrive before the reply is processed.
     const held: Held = { isCalled: false }
     this.held.set(key, held)
     const isGiven = await this.cache.hold(session.session, data).catch(() => false)
@@ -84,7 +84,7 @@ export class HeldFiles {
       number = called.number
       for (const file of called.files) this.drop(keyOf(file))
     }
-    // The server is another one by now, or took this client for dead.
+    // The server was replaced, or considered this client dead.
     for (const key of [...this.held.keys()]) this.drop(key)
     this.session = null
     while (!this.isClosed && !(await this.begin())) await delay(this.runtime, PAUSE_MS)

@@ -10,7 +10,7 @@ export interface KeptChange {
   readonly bytes: Uint8Array
   /** Version of the server's file that this client saw last; null if it saw none. */
   readonly base: string | null
-  /** Sums of earlier versions that the server may have taken without an answer. */
+  /** Checksums of earlier versions that the server may have accepted without replying. */
   readonly sent: readonly string[]
   /** Whether the server may already have this version. */
   isSent: boolean
@@ -21,7 +21,7 @@ export class KeptChanges {
   private readonly maxBytes: number
   private readonly changes = new Map<string, KeptChange>()
   private bytes = 0
-  /** Files are written and removed one after the other. */
+  /** Serializes the writing and removal of change files. */
   private storing: Promise<unknown> = Promise.resolve()
 
   private constructor(files: ChangeFiles, maxBytes: number) {
@@ -29,7 +29,7 @@ export class KeptChanges {
     this.maxBytes = maxBytes
   }
 
-  /** @returns with what an earlier program has left for the same server @throws StackError */
+  /** @returns the changes, including any that an earlier program left for the same server @throws StackError */
   static async open(folder: string, server: string, maxBytes: number): Promise<KeptChanges> {
     const files = await ChangeFiles.open(folder, server)
     const kept = new KeptChanges(files, maxBytes)
@@ -54,9 +54,9 @@ export class KeptChanges {
   }
 
   /**
-   * On stable storage when it resolves.
+   * Keeps a change. It is on stable storage when the promise resolves.
    * @param isSent - whether the server may have it already
-   * @throws StackError `ERR_NO_BUFFERS`, `ERR_DISK_FULL`, `ERR_ACCESS`: what was kept before stays
+   * @throws StackError `ERR_NO_BUFFERS`, `ERR_DISK_FULL`, `ERR_ACCESS`; earlier changes are kept then
    */
   async keep(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
     const old = this.changes.get(path)
@@ -69,7 +69,7 @@ export class KeptChanges {
           hint: 'wait for the server with synced(), or allow more by changesBytes',
         },
       )
-    // The last version counts, and what it is based on is what the first one was.
+    // Keep the latest content, but the base version of the first unsent change.
     const change =
       old === undefined
         ? { bytes, base, sent: [], isSent }
@@ -89,7 +89,7 @@ export class KeptChanges {
     else this.changes.set(path, change)
   }
 
-  /** Makes the file say what is in memory by then. */
+  /** Queues an update of the change file to the state then in memory. */
   private store(path: string): Promise<void> {
     const stored = this.storing.then(() => {
       const change = this.changes.get(path)
@@ -106,18 +106,21 @@ export class KeptChanges {
     return null
   }
 
-  /** It is at the server, unless there is a newer one by now. @param version - of what the server has, on which a newer one is based */
+  /**
+   * Records that the server has a change, and drops it unless a newer one exists.
+   * @param version - the server's version, which becomes the base of any newer change
+   */
   async done(path: string, change: KeptChange, version: string | null): Promise<void> {
     const now = this.changes.get(path)
     if (now === undefined) return
-    // If the server refused it, the earlier ones may still be there.
+    // If the server refused this change, it may still have one of the earlier versions.
     const sent = version === change.base ? now.sent : []
     this.set(path, now === change ? undefined : { ...now, base: version, sent })
-    // If its file stays, the next program finds that the server has it.
+    // A leftover file is harmless: the next program finds that the server already has the change.
     await this.store(path).catch(() => {})
   }
 
-  /** When all files are as they are to stay. */
+  /** Waits for pending writes to the change files, then closes. */
   async close(): Promise<void> {
     await this.storing
     await this.files.close()

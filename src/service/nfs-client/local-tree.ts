@@ -30,7 +30,7 @@ const CHUNK_BYTES = 1024 * 1024
 const BLOCK_BYTES = 4_096
 const BIG = { bigint: true } as const
 
-/** Places are paths, one character a byte. */
+/** The local file system as a copy tree. Locations are paths with one character per byte. */
 export class LocalTree implements SourceTree<string>, TargetTree<string> {
   readonly keeps = false
   private readonly runtime: Runtime
@@ -39,7 +39,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     this.runtime = runtime
   }
 
-  /** @param path - as people write it; a link is followed @returns null if nothing is there */
+  /** @param path - as the user gave it; a symbolic link is followed @returns null if it does not exist */
   async find(path: string): Promise<Item<string> | null> {
     let place = toWireName(path)
     let found = await statsAt(place)
@@ -56,7 +56,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return { parent: itemOf(above, '', await explained(above, stat(raw(above), BIG))), name: nameOf(real) }
   }
 
-  /** A command line has no bytes that are no UTF-8, so a name with such is known by what is left of it. */
+  /** Finds a name that is not valid UTF-8 by its lossy form, since a command line cannot carry the invalid bytes. */
   private async meant(place: string): Promise<string> {
     const above = place.replace(/[^/]*\/*$/, '')
     const names = await readdir(raw(above || '.'), { encoding: 'latin1' }).catch(() => [])
@@ -110,7 +110,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
       if (error.code !== 'EEXIST') throw failure(place, error)
     })
     const found = itemOf(place, name, await explained(place, lstat(raw(place), BIG)))
-    // A link here would lead what comes from the server to wherever it says.
+    // Refuse a symbolic link here: it would redirect the server's files to an arbitrary place.
     if (found.type !== 'directory')
       throw new StackError('ERR_ALREADY', `${found.path} is there already, and is not a directory`, {
         hint: 'move it away, or name another target',
@@ -182,7 +182,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 }
 
-/** Node sets whole microseconds and cuts off the rest, so it gets a little more. */
+/** Converts a time to seconds, plus a small margin because Node truncates to whole microseconds. */
 const secondsOf = ({ seconds, nseconds }: Nfstime3): number =>
   seconds + Math.floor(nseconds / 1_000) / 1_000_000 + 0.000_000_4
 

@@ -1,4 +1,4 @@
-/** How a program locks a file on a file server of ours, whatever NFS client it writes with. */
+/** Locks a file on a Putnext file server, whichever NFS client the program writes with. */
 import { formatAddress, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -9,15 +9,20 @@ import { type LeaseOptions, Leases } from '../../store/lease/leases.ts'
 import { LOCK_CALLERS, LOCKS } from '../nfs/file-locks.ts'
 import { storedCallersXdr, storedLockXdr } from '../nfs/locks-types.ts'
 
-/** A server that takes over needs ten seconds, and changes that are under way have to end. */
+/**
+ * Timeout for a lock to be granted, in ms. A server failover takes ten seconds, and changes in progress must finish.
+ */
 const GRANT_MS = 30_000
 
 export interface FileLockOptions extends LeaseOptions {
   /** Address from which the holder's NFS client calls; any by default. */
   readonly address?: string
-  /** Name of its machine, as the client's credentials have it; any by default. One of the two is needed. */
+  /**
+   * The holder's machine name, as in its NFS client's credentials; any by default. Either this or `address` is
+   * required.
+   */
   readonly machine?: string
-  /** Told if no client has called from `address` yet, with the addresses from which some have: perhaps one of them is meant. */
+  /** Called if no client has called from `address` yet. Gets the addresses that have, in case one of them was meant. */
   readonly onStranger?: (callers: readonly string[]) => void
 }
 
@@ -70,7 +75,7 @@ export async function lockFile(
   }
 }
 
-/** @returns an address as the server sees it: of several ways to write it, one would lock out the holder too */
+/** @returns the address in the server's canonical form; any other spelling would lock out the holder too */
 function addressIn(text: string): string {
   const address = parseAddress(text)
   if (address !== null) return formatAddress(address).replace(/^::ffff:/, '')

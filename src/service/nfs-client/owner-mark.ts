@@ -1,6 +1,7 @@
 /**
- * Tells other programs which files of a shared folder have an owner that runs: a socket in the folder, on which the kernel refuses connections when the process is gone.
- * The number of a process would not do: after a restart, and in every container, another process may have it.
+ * Shows other programs whether the owner of files in a shared folder is still running. The mark is a socket in the
+ * folder, which refuses connections once its process is gone. A process ID would not work: it may be reused after a
+ * restart, or in another container.
  */
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -8,7 +9,7 @@ import { connect, createServer, type Server } from 'node:net'
 
 const nameOf = (id: string): string => `${id}.owner`
 
-/** The kernel takes paths of 107 bytes for sockets; this one is short, whatever the folder is called. */
+/** Returns a short socket path through /proc, since the kernel limits socket paths to 107 bytes. */
 const placeOf = (folder: FileHandle, id: string): string => `/proc/self/fd/${folder.fd}/${nameOf(id)}`
 
 export class OwnerMark {
@@ -39,7 +40,7 @@ export class OwnerMark {
     return new OwnerMark(id, folder, server)
   }
 
-  /** @returns whether the process that has set this mark still runs; if not, its mark is gone afterwards */
+  /** @returns whether the process that set mark `id` is still running; if not, the mark is removed */
   async runs(id: string): Promise<boolean> {
     if (id === this.id) return true
     const path = placeOf(this.folder, id)

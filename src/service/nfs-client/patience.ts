@@ -10,9 +10,9 @@ import type { RpcCaller, RpcCallOptions, RpcProcedure } from '../../rpc/stub-typ
 import type { Runtime } from '../../streams/runtime.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 
-/** A server that says nothing for so long is worth a word. */
+/** Time without a reply after which the wait is reported, in ms. */
 const SILENCE_MS = 2_000
-/** Between two questions whether a slow server is ready (NFS3ERR_JUKEBOX), and before a lost call is made again. */
+/** Delay before retrying after NFS3ERR_JUKEBOX, or after a lost call, in ms. */
 const PAUSE_MS = 100
 const PAUSE_MAX_MS = 5_000
 
@@ -23,18 +23,18 @@ const PAUSE_MAX_MS = 5_000
 export type WaitReason = 'away' | 'busy'
 
 export interface PatienceOptions {
-  /** The server's, for people. */
+  /** The server's name, for messages. */
   readonly name: string
-  /** Milliseconds that a call waits for a server that is away. */
+  /** How long a call waits for an unreachable server, in ms. */
   readonly patienceMs: number
-  /** Ends all calls. */
+  /** Aborts all calls. */
   readonly signal: AbortSignal | undefined
   /** Called with the reason when a call has waited for two seconds, and with `null` when the wait is over. */
   readonly onWaiting: ((reason: WaitReason | null) => void) | undefined
 }
 
 export class PatientCaller implements RpcCaller {
-  /** For calls that wait on purpose. */
+  /** The underlying caller, for calls that block by design. */
   readonly caller: RpcCaller
   private readonly runtime: Runtime
   private readonly options: PatienceOptions

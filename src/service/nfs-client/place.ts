@@ -1,11 +1,11 @@
-/** Where files are, as people write it: `nfs://HOST[:PORT]/EXPORT/PATH`. */
+/** The location of files, as users write it: `nfs://HOST[:PORT]/EXPORT/PATH`. */
 import { StackError } from '../../base/errors.ts'
 
 export interface FilesPlace {
   /** A name or an IP address; a zone may follow, as in `fe80::1%eth0`. */
   readonly host: string
   readonly port: number | null
-  /** `/` for the server itself. Written as it is: nothing in it stands for another character. */
+  /** The path, taken literally without percent-decoding; `/` for the server itself. */
   readonly path: string
 }
 
@@ -24,7 +24,7 @@ export function readPlace(text: string): FilesPlace {
   return { host: found[1]!.replace(/^\[(.*)\]$/, '$1'), port, path: found[3] ?? '/' }
 }
 
-/** The names of a path; those that say nothing are left out. */
+/** Splits a path into segments, dropping empty ones and `.`. */
 export function pathNames(path: string): string[] {
   return path.split('/').filter(name => name !== '' && name !== '.')
 }

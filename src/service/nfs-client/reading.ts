@@ -3,7 +3,7 @@ import type { XdrOpaque } from '../../rpc/xdr/opaque.ts'
 import type { NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
 import type { Volume } from './volume.ts'
 
-/** READs that are under way for one reader. */
+/** Maximum READs in flight per reader. */
 const AHEAD = 4
 
 interface Piece {
@@ -12,9 +12,9 @@ interface Piece {
 }
 
 /**
- * @param size - as far as it is known to go: beyond it nothing is read ahead
+ * @param size - the file's known size; nothing beyond it is read ahead
  * @param end - where to stop; the end of the file by default
- * @returns views of what came, without a copy: each is the taker's to free
+ * @returns zero-copy views of the received data; the caller must free each
  */
 export async function* readViews(
   volume: Volume,

@@ -13,7 +13,7 @@ import type { FoundFile, Volume } from './volume.ts'
 
 interface RemotePlace extends FoundFile {
   readonly volume: Volume
-  /** Its directory, of what was found by its path. */
+  /** The parent directory, if the file was found by its path. */
   readonly dir?: NfsFh3 | null
 }
 
@@ -27,7 +27,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     this.runtime = runtime
   }
 
-  /** @returns null if nothing is there */
+  /** @returns null if the path does not exist */
   async find(path: string): Promise<Item<RemotePlace> | null> {
     try {
       const { volume, dir, name, handle, attributes } = await this.files.find(path)

@@ -1,11 +1,11 @@
-/** A directory with all that is in it, taken away. */
+/** Removes a directory recursively. */
 
 import { fromWireName } from '../nfs/protocol/names.ts'
 import { Ftype3, type NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
 import { isStatus } from './failure.ts'
 import type { Volume } from './volume.ts'
 
-/** Files that are removed at the same time. */
+/** Number of files removed concurrently. */
 const AT_ONCE = 16
 
 /** @returns how many files and directories were removed @throws FilesError */

@@ -1,4 +1,4 @@
-/** A file that appears whole or not at all. */
+/** Replaces a file atomically. */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -11,28 +11,28 @@ import type { Volume } from './volume.ts'
 import type { FileSlot } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
-/** Bytes, at once or piece by piece. */
+/** A file's content: one buffer, or a stream of pieces. */
 export type FileSource = Uint8Array | AsyncIterable<Uint8Array>
 
-/** How files begin that are not complete. */
+/** Name prefix of temporary files. */
 export const DRAFT = '.putnext-'
 /** Time limit for cleaning up after a failure, in ms: the server may be unreachable. */
 const TIDY_MS = 2_000
 const TIDY_TIMES = 3
 const TIDY_PAUSE_MS = 25
-/** That are remembered. */
+/** Maximum number of leftover temporary files remembered for cleanup. */
 const DRAFTS_MAX = 1_024
 
 export interface ReplaceOptions {
   /** Whether to fetch the new file's attributes from the server and return them. */
   readonly isTold?: boolean
-  /** Long runs of zeros are not sent, and take no room there. */
+  /** Whether to skip long runs of zeros, leaving holes on the server. */
   readonly hasHoles?: boolean
 }
 
 /**
- * @returns the attributes of the new file, just before it got its name; null unless they were asked for
- * @throws FilesError; nothing is left at the server then, if that can be reached
+ * @returns the new file's attributes from just before the rename; null unless requested
+ * @throws FilesError; nothing is left on the server then, if it is reachable
  */
 export async function replaceFile(
   { volume, dir, name, path, attributes }: FileSlot,
@@ -87,14 +87,14 @@ export function draftName({ identity }: Runtime): string {
   return `${DRAFT}${word()}${word()}`
 }
 
-/** The server is back: what could not be removed then can be now. If it refuses, it does so for good. */
+/** Removes the temporary files left while the server was unreachable. A refusal is final, and is not retried. */
 async function removeDrafts({ drafts, nfs }: Volume): Promise<void> {
   for (const draft of drafts.splice(0))
     await nfs.remove({ object: draft }, { timeoutMs: TIDY_MS }).catch(() => drafts.push(draft))
 }
 
 /**
- * @param more - how often to look again for a file that the server may still be making
+ * @param more - how many more times to check for a file that the server may still be creating
  * @returns whether nothing is left
  */
 async function tidy(

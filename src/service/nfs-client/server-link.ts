@@ -17,11 +17,11 @@ const VERSION = 3
 /** Default port of NFS. */
 const NFS_PORT = 2_049
 const RPCBIND_PORT = 111
-/** How long the first answer of a server may take: one that died just now has another one take over ten seconds later. */
+/** Timeout for a server's first reply, in ms. If it has just died, its successor takes over ten seconds later. */
 const FIRST_MS = 20_000
 const RPCBIND_MS = 3_000
 const RECORD_BYTES_MAX = 4 * 1024 * 1024
-/** Ports that only root may use on a Unix system; those below are for well-known services. */
+/** Range of privileged source ports. Lower ports are for well-known services. */
 const SECURE_PORT_MIN = 600
 const SECURE_PORT_MAX = 1_023
 const SECURE_PORTS_TRIED = 8
@@ -29,25 +29,28 @@ const PATIENCE_MS = 120_000
 const NOBODY = 65_534
 
 export interface FilesOptions {
-  /** User and group that the server takes the caller for; those of this process by default. */
+  /** User and group IDs sent to the server. Default: those of this process. */
   readonly uid?: number
   readonly gid?: number
-  /** More groups, 16 at most. */
+  /** Supplementary group IDs; at most 16. */
   readonly gids?: readonly number[]
-  /** Port of the MOUNT protocol, where it is not that of NFS and no rpcbind knows it. */
+  /** Port of the MOUNT protocol. Needed only if it differs from the NFS port and is not registered with rpcbind. */
   readonly mountPort?: number
-  /** Port of rpcbind, 111. */
+  /** Port of rpcbind. Default: 111. */
   readonly rpcbindPort?: number
-  /** Whether calls come from a port below 1024, which only root may use: some servers demand it. By default they do if the server refuses others. */
+  /**
+   * Whether to call from a privileged port (below 1024), which some servers require. Default: only if the server
+   * refuses other ports.
+   */
   readonly securePort?: boolean
-  /** Milliseconds that a call waits for a server that is away, 120,000 by default. */
+  /** How long a call waits for an unreachable server, in ms. Default: 120,000. */
   readonly patienceMs?: number
   /**
    * Called after two seconds of waiting: `away` if the server does not answer, `busy` if it defers the call, usually
    * because a file is locked. Called with `null` when the wait is over.
    */
   readonly onWaiting?: (reason: WaitReason | null) => void
-  /** Ends what is being done. */
+  /** Aborts operations in progress. */
   readonly signal?: AbortSignal
 }
 
@@ -59,7 +62,7 @@ export class ServerLink {
   private readonly clients = new Set<RpcClient>()
   private isSecure: boolean
   private nextPort: number
-  /** From any port, and from those of root. */
+  /** Connections, keyed by whether they use a privileged port. */
   private readonly callers = new Map<boolean, Promise<PatientCaller>>()
 
   constructor(host: SocketHost, address: string, port: number | null, options: FilesOptions) {
@@ -71,7 +74,7 @@ export class ServerLink {
     this.nextPort = SECURE_PORT_MIN + host.runtime.random.below(SECURE_PORT_MAX - SECURE_PORT_MIN)
   }
 
-  /** For people. */
+  /** The server's name, for messages. */
   get name(): string {
     return this.port === null ? this.address : `${this.address} port ${this.port}`
   }
@@ -99,7 +102,7 @@ export class ServerLink {
     try {
       return await this.askMountAt(this.port, ask)
     } catch (error) {
-      // Most servers have it at a port of its own.
+      // Most servers run MOUNT on a separate port.
       if (!(error instanceof RpcError) || error.status !== 'PROG_UNAVAIL') throw error
       return this.askMountAt(null, ask)
     }
@@ -169,7 +172,7 @@ export class ServerLink {
       error.code === 'ERR_NOT_FOUND'
         ? error.hint
         : 'check the address, and that an NFS server runs there; its port can be named'
-    // The connection was there, and nothing came that is an answer.
+    // The connection was established, but no valid reply arrived.
     const isSilent = error instanceof RpcError && error.outcome === 'unknown'
     const why = isSilent
       ? 'something takes connections there, but answers no calls'
@@ -189,7 +192,7 @@ export class ServerLink {
     }
   }
 
-  /** Each connection has another one: of the last one the other side may still remember something. */
+  /** Returns a different port for each connection, since the server may still have state for the previous one. */
   private securePort(): number {
     this.nextPort = this.nextPort >= SECURE_PORT_MAX ? SECURE_PORT_MIN : this.nextPort + 1
     return this.nextPort
@@ -210,7 +213,7 @@ export class ServerLink {
     }
   }
 
-  /** Calls that wait end. */
+  /** Closes all connections, ending any pending calls. */
   close(): void {
     for (const client of this.clients) client.close()
     this.clients.clear()

@@ -18,36 +18,36 @@ export interface Item<P> {
   readonly name: string
   readonly type: FileType
   readonly size: number
-  /** It takes less room than it has bytes. */
+  /** Whether the file is sparse. */
   readonly hasHoles: boolean
   readonly mode: number
   readonly times: FileTimes
-  /** The same for the same directory, however it was reached. */
+  /** Identifies a directory, regardless of the path by which it was reached. */
   readonly id: string
   /** The handle by which its tree finds it. */
   readonly place: P
-  /** For people. */
+  /** Path for messages. */
   readonly path: string
 }
 
 export type FileLike = Pick<Item<unknown>, 'mode' | 'hasHoles'>
 
-/** Smaller ones are written: each costs a call. */
+/** Minimum hole size, in bytes. Smaller holes are written as zeros, since each hole costs a call. */
 export const HOLE_BYTES_MIN = 64 * 1024
 
 export interface SourceTree<P> {
   list(directory: Item<P>): Promise<readonly Item<P>[]>
   readlink(link: Item<P>): Promise<string>
-  /** @param keeps - whether the bytes must last beyond the next ones */
+  /** @param keeps - whether each piece must stay valid after the next one is read */
   bytes(file: Item<P>, keeps: boolean): AsyncIterable<FileChunk>
 }
 
 export interface TargetTree<P> {
-  /** Whether it holds the bytes of a file until all of them are written. */
+  /** Whether the target holds on to a file's pieces until all of them are written. */
   readonly keeps: boolean
   /** Makes a directory, or enters the one that is there. */
   directory(parent: Item<P>, name: string, mode: number): Promise<Item<P>>
-  /** Writes a whole file, or nothing. @param like - what it is a copy of: its permissions, and whether it has holes */
+  /** Writes a whole file atomically. @param like - the original's permissions, and whether it has holes */
   file(parent: Item<P>, name: string, like: FileLike, source: AsyncIterable<FileChunk>): Promise<void>
   link(parent: Item<P>, name: string, target: string): Promise<void>
   /** Gives a copy the times and permissions of its original. @param name - null for `parent` itself */

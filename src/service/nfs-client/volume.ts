@@ -1,4 +1,7 @@
-/** One mounted export: the procedures of NFS by handles, each answered or thrown as {@link FilesError}. Names are as on the wire. */
+/**
+ * One mounted export: NFS procedures on file handles, which throw {@link FilesError} on failure. Names are in wire
+ * form.
+ */
 import { StackError } from '../../base/errors.ts'
 import {
   Createmode3,
@@ -18,12 +21,12 @@ import type { PatientCaller } from './patience.ts'
 import { nfsOf } from './server-link.ts'
 import type { FileTimes } from './tree.ts'
 
-/** Bytes of one READ or WRITE, if the server takes as many. */
+/** Size of one READ or WRITE, in bytes, unless the server's limit is lower. */
 const TRANSFER_BYTES = 1024 * 1024
 const LIST_BYTES = 256 * 1024
-/** Names of a directory that are taken. */
+/** Maximum entries accepted from one directory. */
 const NAMES_MAX = 1_000_000
-/** A directory that changes all the time is read anew so often. */
+/** Maximum attempts to list a directory that keeps changing. */
 const LISTINGS_MAX = 4
 const NO_VERIFIER = new Uint8Array(8)
 
@@ -49,13 +52,13 @@ type Answer = { readonly status: number }
 type Done<R> = Extract<R, { readonly status: typeof Nfsstat3.NFS3_OK }>
 
 export class Volume {
-  /** As it was mounted: `/data`. */
+  /** The mounted path, such as `/data`. */
   readonly name: string
   readonly root: NfsFh3
   readonly nfs: NfsV3Client
   readonly readBytes: number
   readonly writeBytes: number
-  /** Files that were not completed, and could not be removed while the server was away. */
+  /** Temporary files that could not be removed while the server was unreachable. */
   readonly drafts: { readonly dir: NfsFh3; readonly name: string }[] = []
   private readonly caller: PatientCaller
 
@@ -68,7 +71,7 @@ export class Volume {
     this.writeBytes = Math.min(TRANSFER_BYTES, wtmax || TRANSFER_BYTES)
   }
 
-  /** @param root - as the MOUNT protocol gave it */
+  /** @param root - root handle from the MOUNT protocol */
   static async open(name: string, root: NfsFh3, caller: PatientCaller): Promise<Volume> {
     const { answer } = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
     if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, name)
@@ -83,9 +86,9 @@ export class Volume {
   }
 
   /**
-   * A change that a lost connection may have done twice.
-   * @param second - what the server says to the second one then
-   * @returns null if it was done by the first
+   * Makes a change that may be sent twice if the connection is lost.
+   * @param second - the status that the server returns for a repeat
+   * @returns null if the first attempt made the change
    */
   private async change<R extends Answer>(
     path: string,
@@ -126,7 +129,7 @@ export class Volume {
     return (await this.ask(path, () => this.nfs.readlink({ symlink }))).resok.data
   }
 
-  /** Makes an empty file, or opens the one that is there. @param isNew - it must not be there */
+  /** Creates an empty file, or opens an existing one. @param isNew - fail if the file exists */
   async create(dir: NfsFh3, name: string, mode: number, path: string, isNew = false): Promise<FoundFile> {
     const objAttributes = withMode(mode)
     const how = { mode: isNew ? Createmode3.GUARDED : Createmode3.UNCHECKED, objAttributes }
@@ -174,7 +177,7 @@ export class Volume {
     await this.ask(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
   }
 
-  /** @param mode - null leaves it as it is */
+  /** @param mode - null leaves the mode unchanged */
   async setTimes(
     object: NfsFh3,
     { atime, mtime }: FileTimes,
@@ -200,7 +203,7 @@ export class Volume {
       try {
         return await this.listOnce(dir, path)
       } catch (error) {
-        // It changed, and the server cannot go on where it was.
+        // The directory changed and the cookie is no longer valid, so start over.
         if (times >= LISTINGS_MAX || !isStatus(error, 'NFS3ERR_BAD_COOKIE')) throw error
       }
     }
@@ -234,7 +237,7 @@ export class Volume {
     }
   }
 
-  /** @returns null if it is gone meanwhile */
+  /** @returns null if the entry has since been removed */
   private async entry(
     dir: NfsFh3,
     name: string,
@@ -296,7 +299,7 @@ function withMode(mode: number): Sattr3 {
   return { ...UNCHANGED, mode: { setIt: true, mode: mode & 0o7777 } }
 }
 
-/** A server that sends such a name would lead a copy out of the directory that it is for. */
+/** Rejects names with which a server could make a copy escape its target directory. */
 function checkName(name: string, path: string): void {
   if (name !== '' && !name.includes('/') && !name.includes('\0')) return
   throw new StackError(

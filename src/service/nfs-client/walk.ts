@@ -1,4 +1,4 @@
-/** From a path to a file: a LOOKUP for each name, and symbolic links as far as they stay in the export. */
+/** Resolves a path to a file: one LOOKUP per name, following symbolic links that stay within the export. */
 import { StackError } from '../../base/errors.ts'
 import { alike, isVague } from '../nfs/protocol/names.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -6,24 +6,24 @@ import { FilesError, isStatus } from './failure.ts'
 import { pathNames } from './place.ts'
 import type { FoundFile, Listed, Volume } from './volume.ts'
 
-/** Symbolic links on one way, as Linux has it. */
+/** Maximum symbolic links followed in one path, as on Linux. */
 const LINKS_MAX = 40
 const NO_DIRECTORY = {
   text: 'the directory that it is to be in is not there',
   hint: 'make that directory first, as with "putnext fs mkdir -p"',
 }
 
-/** A file, and the directory where it has its name; null for the root of an export. */
+/** A file with its parent directory and name. `dir` is null for the root of an export. */
 export interface FileLocation extends FoundFile {
   readonly volume: Volume
   readonly dir: NfsFh3 | null
   readonly name: string
   readonly path: string
-  /** The directories on the way, from the root of the export, and the file; null if symbolic links were followed. */
+  /** Handles of the directories from the export's root down, then of the file; null if symbolic links were followed. */
   readonly way: readonly NfsFh3[] | null
 }
 
-/** Where a file is, or is to be. */
+/** The directory and name of a file, which need not exist yet. */
 export interface FileSlot {
   readonly volume: Volume
   readonly dir: NfsFh3
@@ -33,7 +33,11 @@ export interface FileSlot {
   readonly attributes: Fattr3 | null
 }
 
-/** @param names - as on the wire @param follows - whether a link at the end is followed, too @throws FilesError */
+/**
+ * @param names - path segments in wire form
+ * @param follows - whether to follow a final symbolic link too
+ * @throws FilesError
+ */
 export async function walk(
   volume: Volume,
   names: readonly string[],
@@ -85,7 +89,7 @@ async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): 
   }
 }
 
-/** @throws FilesError unless its directory is there; StackError for the root of an export */
+/** @throws FilesError if the parent directory does not exist; StackError for the root of an export */
 export async function seatOf(
   volume: Volume,
   names: readonly string[],
@@ -112,13 +116,13 @@ export async function seatOf(
   })
   const target = follows ? await linkAt(volume, dir, name, path) : null
   if (target === null) return { volume, dir, name, path, attributes: null }
-  // A file is made where a link leads that leads to nothing yet, as open(2) does.
+  // As with open(2), a dangling link creates the file at its target.
   if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
   if (links >= LINKS_MAX) throw tooManyLinks(path)
   return seatOf(volume, [...above, ...pathNames(target)], path, follows, links + 1)
 }
 
-/** @returns what a symbolic link says; null if there is none of this name */
+/** @returns a symbolic link's target; null if `name` is not a symbolic link */
 async function linkAt(volume: Volume, dir: NfsFh3, name: string, path: string): Promise<string | null> {
   try {
     const { handle, attributes } = await volume.lookup(dir, name, path)

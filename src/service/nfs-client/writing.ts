@@ -1,17 +1,17 @@
 /**
- * Bytes on their way to stable storage (RFC 1813 §3.3.7, §3.3.21, §4.8): unstable WRITEs, several at a time, then a COMMIT. If the verifier says that
- * the server was another one in between, what it may have lost is sent again.
+ * Writes data to stable storage (RFC 1813 §3.3.7, §3.3.21, §4.8): several unstable WRITEs at a time, then a COMMIT. If
+ * the verifier shows that the server restarted in between, data that it may have lost is resent.
  */
 import { StackError } from '../../base/errors.ts'
 import { XdrOpaque } from '../../rpc/xdr/opaque.ts'
 import { type NfsFh3, StableHow } from '../nfs/protocol/nfs3-types.ts'
 import type { Volume } from './volume.ts'
 
-/** WRITEs that are under way for one file. */
+/** Maximum WRITEs in flight per file. */
 const WRITES = 4
-/** Bytes that wait for a COMMIT: they stay in memory until then. */
+/** Maximum uncommitted bytes. They stay in memory until the COMMIT. */
 const UNCOMMITTED_BYTES = 32 * 1024 * 1024
-/** A server that restarts each time before it has committed. */
+/** Maximum COMMIT attempts, in case the server restarts before each one. */
 const COMMITS_MAX = 16
 
 interface Piece {
@@ -83,7 +83,7 @@ export class FileWriter {
     }
   }
 
-  /** @returns when all of it is on stable storage @throws what a WRITE failed with */
+  /** @returns once all data is on stable storage @throws the error of a failed WRITE */
   async commit(): Promise<void> {
     const { volume, file, path } = this
     for (let times = 0; times < COMMITS_MAX; times++) {

@@ -11,7 +11,7 @@ import {
 
 const SECOND_NS = 1_000_000_000n
 const FORMAT = 0o170000
-/** No object: Biome rewrites octal keys, and gets them wrong. */
+/** A Map rather than an object, because Biome rewrites octal keys incorrectly. */
 const TYPES = new Map<number, Ftype3>([
   [0o100000, Ftype3.NF3REG],
   [0o040000, Ftype3.NF3DIR],
@@ -22,7 +22,7 @@ const TYPES = new Map<number, Ftype3>([
   [0o010000, Ftype3.NF3FIFO],
 ])
 
-/** Times before 1970 have no form on the wire. */
+/** Converts a time. Times before 1970 cannot be represented, and become 0. */
 export function nfsTimeOf(ns: bigint): Nfstime3 {
   if (ns < 0n) return { seconds: 0, nseconds: 0 }
   return { seconds: Number(BigInt.asUintN(32, ns / SECOND_NS)), nseconds: Number(ns % SECOND_NS) }
@@ -32,7 +32,7 @@ export function typeOf(mode: bigint): Ftype3 {
   return TYPES.get(Number(mode) & FORMAT) ?? Ftype3.NF3REG
 }
 
-/** @param fsid - which file system; the same on every server of an export */
+/** @param fsid - file system ID; the same on every server of an export */
 export function attributesOf(stats: BigIntStats, fsid: bigint): Fattr3 {
   const { rdev } = stats
   return {
@@ -43,7 +43,7 @@ export function attributesOf(stats: BigIntStats, fsid: bigint): Fattr3 {
     gid: Number(stats.gid),
     size: Number(stats.size),
     used: Number(stats.blocks) * 512,
-    // As makedev(3) of Linux puts them together.
+    // Split major and minor as Linux's makedev(3) combines them.
     rdev: {
       specdata1: Number(((rdev >> 8n) & 0xfffn) | ((rdev >> 32n) & 0xfffff000n)),
       specdata2: Number((rdev & 0xffn) | ((rdev >> 12n) & 0xffffff00n)),

@@ -1,4 +1,7 @@
-/** The user on whose behalf a call is made. The server takes that identity for the call, and the kernel decides what it may do. */
+/**
+ * The user on whose behalf a call is made. The server assumes that identity for the call, and the kernel checks
+ * permissions.
+ */
 import { constants } from 'node:fs'
 import { fileCalls, hasCode, type Identity } from '../../host/file-calls.ts'
 import type { RpcPrincipal } from '../../rpc/principal.ts'
@@ -27,5 +30,9 @@ export function mayAccess(user: Identity, fd: number, mode: number): boolean {
   }
 }
 
-/** False without root, and in a user namespace that has only one user. @param fd - any open file */
+/**
+ * Whether the process can assume other users' identities. False without root, and in a user namespace with only one
+ * user.
+ * @param fd - any open file
+ */
 export const canActAsOthers = (fd: number): boolean => mayAccess(NOBODY, fd, constants.F_OK)

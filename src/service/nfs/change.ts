@@ -1,5 +1,5 @@
 /**
- * Attributes of a file from before a change. A client takes them as a promise that no other client changed the file in
+ * A file's attributes from before a change. A client reads them as a guarantee that no other client changed the file in
  * between, so they are reported only if no other call did.
  */
 import type { BigIntStats } from 'node:fs'
@@ -7,7 +7,7 @@ import type { BigIntStats } from 'node:fs'
 /** Shared by the calls that use one file at the same time. */
 export interface FileUse {
   calls: number
-  /** Changes that are under way, and all that have begun. */
+  /** Number of changes in progress, and of changes ever begun. */
   changing: number
   changes: number
 }

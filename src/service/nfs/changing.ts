@@ -36,7 +36,7 @@ export function changingProcedures(
         file => ({ objWcc: wccOf(file) }),
       ),
     remove: ({ object }, context) => unlink(object, context, Nfsstat3.NFS3ERR_ISDIR, false),
-    // RFC 1813 §3.3.13 tells "." and ".." apart.
+    // RFC 1813 §3.3.13 gives "." and ".." different errors.
     rmdir: ({ object }, context) =>
       unlink(object, context, object.name === '.' ? Nfsstat3.NFS3ERR_INVAL : Nfsstat3.NFS3ERR_EXIST, true),
     rename: ({ from, to }, context) => {
@@ -82,7 +82,7 @@ async function move(source: CallTarget, from: string, target: CallTarget, to: st
   source.begin()
   if (!isWithin) target.begin()
   await fileCalls.rename(source.caller, source.fd, from, target.fd, to).later()
-  // The tree remembers the new name, which saves a search. Another call may have removed it already.
+  // Look up the new name so that the tree remembers it, which saves a search. Another call may have removed it already.
   const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
   moved?.release()
   await syncPlace(target.fd)

@@ -6,7 +6,7 @@ const PIECE = 1024 * 1024
 /** Smallest hole of most file systems, in bytes. */
 const BLOCK = 4_096
 
-/** @param check - called before each piece; throws to end it */
+/** @param check - called before each piece; throws to abort the copy */
 export async function copySparse(source: Buffer, target: Buffer, check: () => void): Promise<void> {
   await using from = await open(source, 'r')
   await using to = await open(target, 'w', 0o600)

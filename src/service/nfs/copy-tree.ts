@@ -1,7 +1,9 @@
 /**
- * A copy of a directory with all that is in it. Where the file system can, a copy shares its blocks with the file. Holes stay holes. Files that have not
- * changed since an earlier copy are hard links to that one. Sockets, pipes and devices are left out.
- * Each file is opened once, from its open directory: a client that replaces a name by a symbolic link cannot redirect the copy.
+ * Copies a directory recursively. Where the file system supports it, a copy shares its blocks with the original. Holes
+ * are preserved. Files unchanged since an earlier copy become hard links to that copy. Sockets, pipes and devices are
+ * skipped.
+ * Each file is opened once, relative to its open directory, so a client cannot redirect the copy by replacing a name
+ * with a symbolic link.
  */
 import { type BigIntStats, constants, openSync } from 'node:fs'
 import { copyFile, link, lstat, mkdir, readdir, symlink, unlink } from 'node:fs/promises'
@@ -9,9 +11,9 @@ import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../ho
 import { copySparse } from './copy-sparse.ts'
 import { itself, PLACE, statsOf, syncPlace, withFile } from './host-files.ts'
 
-/** A file that changes while it is copied is copied again, so often. */
+/** Maximum attempts to copy a file that changes during the copy. */
 const TRIES = 3
-/** The clock of a file system may tick in steps of some milliseconds. */
+/** Margin for timestamp granularity: a file system's clock may tick in steps of several milliseconds. */
 const TICK_NS = 50_000_000n
 /** Unit of `blocks` in a file's stat, in bytes. */
 const BLOCK_UNIT = 512n
@@ -22,13 +24,13 @@ const IS_SUPERUSER = process.getuid?.() === 0
 export interface CopyTreeOptions {
   /** An earlier copy, and when that was begun; null if there is none. */
   readonly earlier: { readonly path: string; readonly beganMs: number } | null
-  /** Whether a name in the directory itself is left out. */
+  /** Returns whether to skip a name in the top directory. */
   readonly without: (name: string) => boolean
-  /** Called before each entry. @throws to end it */
+  /** Called before each entry. @throws to abort the copy */
   readonly check: () => void
 }
 
-/** @param to - is not there yet @throws as the calls that it makes; what was copied by then stays */
+/** @param to - must not exist yet @throws any file system error; files already copied are kept */
 export async function copyTree(from: string, to: string, options: CopyTreeOptions): Promise<void> {
   const { earlier, without, check } = options
   const copier = new Copier(earlier === null ? null : BigInt(Math.floor(earlier.beganMs)) * 1_000_000n, check)
@@ -78,7 +80,7 @@ class Copier {
     } else if (stats.isFile() && !(await this.shares(stats, to, earlier))) await this.file(from, to, stats)
   }
 
-  /** @returns whether the earlier copy is as good, and is at `to` now */
+  /** @returns whether the earlier copy is still current, and has been linked to `to` */
   private async shares(stats: BigIntStats, to: Buffer, earlier: Buffer | null): Promise<boolean> {
     const { earlierNs } = this
     if (earlier === null || earlierNs === null || stats.ctimeNs >= earlierNs - TICK_NS) return false
@@ -123,7 +125,7 @@ function isCloned(from: Buffer, to: Buffer): Promise<boolean> {
 function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<void> {
   const noList = nullIf('ENODATA', 'ENOTSUP')
   return withFile(openSync(to, PLACE), async fd => {
-    // In a user namespace, the owner of a file may have no number.
+    // In a user namespace, a file's owner may be unmapped.
     if (IS_SUPERUSER)
       await fileCalls
         .chown(OWN_IDENTITY, fd, Number(stats.uid), Number(stats.gid))

@@ -7,13 +7,15 @@ import { link, lstat, open, readFile, stat, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { sync, syncPath } from './host-files.ts'
 
-/** Clients do not see it. */
+/** Name of the key file, which is hidden from clients. */
 export const KEY_FILE = '.putnext-nfs-key'
-/** Written while clients have leases for their caches: the next server of the directory waits for those that it does not know. */
+/**
+ * Marker file written while clients hold cache leases, so that the directory's next server waits for them to expire.
+ */
 export const LEASES_FILE = `${KEY_FILE}.leases`
 /** The clients that have called: see `former-clients`. */
 export const CLIENTS_FILE = `${KEY_FILE}.clients`
-/** Hosts that may hold locks: see `locking-hosts`. */
+/** File that lists the hosts that may hold locks; see `locking-hosts`. */
 export const LOCKS_FILE = `${KEY_FILE}.locks`
 const KEY_BYTES = 16
 const GROUP_AND_OTHERS = 0o077
@@ -23,7 +25,7 @@ export async function keyIn(directory: string): Promise<Uint8Array> {
   return (await read(path)) ?? (await make(path)) ?? (await derived(directory))
 }
 
-/** Whether only this process's user can have read or written the key. Anybody else who knows it can make up handles. */
+/** Whether only this process's user can have read or written the key. Any other user who knows it can forge handles. */
 export async function isKeySecret(directory: string): Promise<boolean> {
   const stats = await lstat(join(directory, KEY_FILE)).catch(() => null)
   if (stats?.isFile() !== true || stats.size !== KEY_BYTES) return false
@@ -53,7 +55,7 @@ async function make(path: string): Promise<Uint8Array | null> {
   } finally {
     await unlink(draft).catch(() => {})
   }
-  // Clients keep handles that only this key can read, also over a loss of power.
+  // Sync the key: clients keep their handles across a power loss, and only this key can validate them.
   await syncPath(dirname(path))
   return read(path)
 }

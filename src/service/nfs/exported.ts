@@ -26,12 +26,12 @@ export interface ExportOptions {
 }
 
 export interface SnapshotOptions {
-  /** Milliseconds between two. */
+  /** Interval between snapshots, in ms. */
   readonly every: number
   readonly keep: number
 }
 
-/** Where its snapshots are: read-only for clients. */
+/** Directory of an export's snapshots; read-only for clients. */
 export const SNAPSHOTS = '.snapshots'
 /** Prefix of snapshots that are being made or removed. */
 export const DRAFT = '.draft-'
@@ -45,7 +45,7 @@ export class Exported {
   readonly reads = new ThreadChoice()
   readonly writes = new ThreadChoice()
   readonly handles: HandleMaker
-  /** False if the process may not take other users' identities: then every call is made as its own user. */
+  /** False if the process may not assume other users' identities. Every call then runs as the process's own user. */
   readonly actsAsCallers: boolean
   private readonly squash: Squash
   private readonly hosts: readonly Prefix[] | null
@@ -64,7 +64,7 @@ export class Exported {
     this.hasSnapshots = options.snapshots !== undefined
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` what is wrong with its directory; `ERR_PERMISSION` */
+  /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` for the export's directory; `ERR_PERMISSION` */
   static async open(name: string, options: ExportOptions): Promise<Exported> {
     const { directory } = options
     if (process.platform !== 'linux') throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux')
@@ -91,7 +91,8 @@ export class Exported {
       )
     }
     const key = await keyIn(directory)
-    // A made-up handle of the kernel would reach any file of the file system; a search stays inside the export.
+    // Use kernel handles only with a secret key: a forged one could reach any file on the file system, while a search
+    // stays inside the export.
     if (await isKeySecret(directory)) tree.useKernelHandles()
     return new Exported(name, options, tree, key)
   }
@@ -136,7 +137,10 @@ export class Exported {
     return kernel === null ? this.tree.handleOf(file, make) : make()
   }
 
-  /** Devices have other numbers on other machines, so the export's own file system is named after the export. */
+  /**
+   * Returns a file's fsid. Device numbers differ between machines, so the export's own file system uses the export's
+   * ID.
+   */
   fsidOf({ dev }: BigIntStats): bigint {
     const own = BigInt.asUintN(32, BigInt(this.id))
     return dev === this.tree.root.stats.dev ? own : (BigInt.asUintN(32, dev) << 32n) | own

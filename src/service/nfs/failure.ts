@@ -1,4 +1,4 @@
-/** Errors of the file system as the protocol has them (RFC 1813 §2.6). */
+/** Maps errno names to NFS statuses (RFC 1813 §2.6). */
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 
 export type FailedStatus = Exclude<Nfsstat3, typeof Nfsstat3.NFS3_OK>
@@ -39,7 +39,7 @@ const STATUS_OF_ERRNO: Readonly<Record<string, FailedStatus>> = {
   ENOTSUP: Nfsstat3.NFS3ERR_NOTSUPP,
   EOPNOTSUPP: Nfsstat3.NFS3ERR_NOTSUPP,
   ENOSYS: Nfsstat3.NFS3ERR_NOTSUPP,
-  // This process or this machine has too many files open, or no memory: later it may go.
+  // Out of file descriptors or memory: a retry may succeed later.
   EMFILE: Nfsstat3.NFS3ERR_JUKEBOX,
   ENFILE: Nfsstat3.NFS3ERR_JUKEBOX,
   ENOMEM: Nfsstat3.NFS3ERR_JUKEBOX,

@@ -1,4 +1,4 @@
-/** Bytes of files, straight into blocks of the arena and out of those in which they came. */
+/** Reads files directly into arena blocks, and writes them directly from received blocks. */
 
 import { readv, readvSync } from 'node:fs'
 import { delay } from '../../base/delay.ts'
@@ -13,12 +13,12 @@ import type { ThreadChoice } from './spot.ts'
 
 /** Bytes of a file in one block: whole pages, which the kernel copies fastest. */
 const PIECE_BYTES = 64 * 1024
-/** How long a read waits for a free block, and how often it looks. */
+/** How long a read waits for a free block, and how often it checks. */
 const WAIT_MS = 5_000
 const LOOK_MS = 1
 
 export interface ReadBytes {
-  /** Null for none. */
+  /** The data; null if no bytes were read. */
   readonly mp: Mblk | null
   readonly length: number
 }
@@ -56,7 +56,10 @@ function readInto(spot: ThreadChoice, fd: number, pieces: Uint8Array[], offset: 
   )
 }
 
-/** @returns empty blocks for up to `count` bytes, with `wptr` where those end; null if there is none to spare */
+/**
+ * @returns unfilled blocks for up to `count` bytes, with `wptr` at the end of that space; null if no block can be
+ * spared
+ */
 function allocate({ arena }: Runtime, count: number): Mblk | null {
   let head: Mblk | null = null
   let tail: Mblk | null = null

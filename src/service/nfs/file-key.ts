@@ -20,7 +20,7 @@ export class Mount {
   private readonly id: number | undefined
   private readonly device: bigint
 
-  /** @param path - where it is mounted in the export. Unlike a device number, this is the same on every server. */
+  /** @param path - the mount point within the export. Unlike a device number, it is the same on every server. */
   constructor(root: number, path: string, outer: Mount | null) {
     this.outer = outer
     this.label = path
@@ -29,14 +29,14 @@ export class Mount {
     this.device = statsOf(root).dev
   }
 
-  /** @returns null if the file is on another mount; `kernel` is null if no handle lasts on this file system */
+  /** @returns null if the file is on another mount; `kernel` is null if this file system has no persistent handles */
   identify(fd: number, stats: BigIntStats): { key: string; kernel: KernelHandle | null } | null {
     const handle = this.handleOf(fd)
     if (handle?.mountId !== this.id) return null
     if (handle === null && stats.isDirectory() && stats.dev !== this.device) return null
     // The handles of FUSE last only while the kernel has the file in its cache.
     const kernel = this.type === FUSE ? null : handle
-    // A file of overlayfs gets a new time of birth when it is first written.
+    // On overlayfs, a file gets a new birth time when it is first written.
     const birth = this.type === OVERLAY ? 0n : stats.birthtimeNs
     const own = kernel === null ? `${stats.ino} ${birth}` : `${kernel.type}:${kernel.bytes}`
     const hash = createHash('sha256').update(`${this.label}\0${own}`, 'latin1').digest()
@@ -48,7 +48,9 @@ export class Mount {
   }
 }
 
-/** The key in handles of format 1: inode number and time of birth. Null if the file system keeps no such time. */
+/**
+ * Returns a file's key for format 1 handles: inode number and birth time. Null if the file system has no birth time.
+ */
 export function formerKeyOf({ ino, birthtimeNs }: BigIntStats): string | null {
   if (birthtimeNs === 0n) return null
   const key = Buffer.alloc(KEY_BYTES)

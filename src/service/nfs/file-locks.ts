@@ -21,7 +21,7 @@ import type { Changing, ExportPath } from './site.ts'
 
 export const LOCKS = 'nfs-lock/'
 export const LOCK_CALLERS = 'nfs-callers/'
-/** Between two looks whether changes have ended that others had begun. */
+/** Polling interval while waiting for other clients' changes to finish, in ms. */
 const LOOK_MS = 5
 
 interface Known {
@@ -33,7 +33,7 @@ interface Known {
 export class FileLocks implements Mirrored {
   readonly keys = { prefix: LOCKS }
   revision = 0n
-  /** Changes that are under way. */
+  /** Changes in progress. */
   readonly changing = new Set<Changing>()
   /** Addresses from which clients have called; null if that is not known yet. */
   callers: () => readonly string[] | null = () => null
@@ -41,14 +41,14 @@ export class FileLocks implements Mirrored {
   private readonly time: LeaseTime
   private readonly mirror: Mirror
   private readonly xdr = new XdrBytes()
-  /** By `EXPORT/PATH`, as bytes. */
+  /** Locks by `EXPORT/PATH`, in wire form. */
   private readonly locks = new Map<string, Known>()
-  /** As clients mount them. */
+  /** Export names in wire form, as clients mount them. */
   private readonly exports: readonly string[]
   private readonly loaded: Promise<void>
   private isLoaded: () => void = () => {}
 
-  /** @param exports - of this server: it locks nothing else */
+  /** @param exports - this server's exports; it handles locks only for these */
   constructor(store: StoreClient, time: LeaseTime, exports: readonly string[]) {
     this.exports = exports.map(toWireName)
     this.store = store
@@ -60,7 +60,7 @@ export class FileLocks implements Mirrored {
     void this.mirror.run()
   }
 
-  /** Until then it knows of no lock. */
+  /** Resolves once the locks are loaded from the store. No lock is known before that. */
   ready(): Promise<void> {
     return this.loaded
   }
@@ -107,7 +107,7 @@ export class FileLocks implements Mirrored {
     this.revision = revision
   }
 
-  /** @param stored - with `createRevision` 0 if it is gone */
+  /** @param stored - has `createRevision` 0 if the lock was deleted */
   private take({ key, value, createRevision, modRevision, lease }: KeyValue): void {
     const path = key.slice(LOCKS.length)
     this.locks.delete(path)
@@ -125,7 +125,10 @@ export class FileLocks implements Mirrored {
     if (!lock.isGranted && isOurs) void this.grant(path, known)
   }
 
-  /** From now on others are refused; the lock holds when what they had begun has ended. */
+  /**
+   * Grants a lock. Other clients are refused from now on; the lock takes effect once their changes in progress have
+   * finished.
+   */
   private async grant(path: string, { lock, revision, lease }: Known): Promise<void> {
     const before = this.changesOf(path, lock)
     while (before.some(change => this.changing.has(change))) await delay(this.time, LOOK_MS)
@@ -138,7 +141,7 @@ export class FileLocks implements Mirrored {
       const known = this.xdr.encode(storedCallersXdr, { format: 1, callers: callers.slice(0, CALLERS) })
       steps.push(put(LOCK_CALLERS + path, known, lease))
     }
-    // If the store is away, its client asks again.
+    // If the store is unreachable, the lock's client asks again.
     await doIf(this.store, [unchanged(key, revision)], steps).catch(() => {})
   }
 

@@ -1,7 +1,8 @@
 /**
- * Tells the clients of a server that was killed. Its connections ended without a word, since its stack did too, and a client that only waits for an answer
- * sends nothing by which it would learn of that. So the next server begins a connection to each, from its own port: the client answers for the old
- * connection, and the stack resets that (RFC 9293 §3.5.1). Then the client calls again.
+ * Resets the connections that clients still have to a killed server. Its stack died with it and sent no resets, and a
+ * client that only waits for a reply sends nothing that would reveal this. So the next server connects to each client
+ * from its own port. The client answers for the old connection, and the stack resets that (RFC 9293 §3.5.1). The client
+ * then retries.
  */
 import { readFile, rename } from 'node:fs/promises'
 import { after, milliseconds } from '../../base/time.ts'
@@ -14,7 +15,7 @@ import { CLIENTS, storedClientsXdr } from './clients-types.ts'
 import { createOwnFile } from './host-files.ts'
 import { RECORD_BYTES_MAX } from './looking.ts'
 
-/** As long as an answer may take on a slow link. */
+/** Timeout for a client's response, in ms; enough for a slow link. */
 const PATIENCE_MS = 3_000
 
 export class FormerClients {
@@ -34,8 +35,8 @@ export class FormerClients {
   }
 
   /**
-   * @param port - of the server, which listens there
-   * @param virtualAddress - where clients may have found the last server, which was another node
+   * @param port - the port on which the server listens
+   * @param virtualAddress - the address at which clients may have reached the previous server, on another node
    */
   async notify(rpc: RpcServer, port: number, virtualAddress?: string): Promise<void> {
     const bytes = await this.former
@@ -60,7 +61,7 @@ export class FormerClients {
     return [...new Set([...this.seen].reverse().map(clientAddress))]
   }
 
-  /** A client calls. @param client - address and port */
+  /** Records that a client has called. @param client - address and port */
   remember(client: string): void {
     if (this.isAbandoned) return
     this.seen.delete(client)
@@ -70,7 +71,7 @@ export class FormerClients {
     this.writing ??= this.write()
   }
 
-  /** Writes nothing more. */
+  /** Stops writing the list of clients. */
   abandon(): void {
     this.isAbandoned = true
     this.isStale = false
@@ -106,7 +107,8 @@ export class FormerClients {
         timers.cancel(timer)
         channel.close()
       }
-      // It calls again from the same port, just now: that is its new connection, and its first call may be there already.
+      // The client is reconnecting from the same port right now. This is its new connection, and its first call may
+      // have arrived already.
       channel.onOpen = () => {
         timers.cancel(timer)
         rpc.accept(channel)
@@ -120,7 +122,7 @@ export class FormerClients {
     while (this.isStale) {
       this.isStale = false
       const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen] })
-      // A directory that cannot be written to has no such file.
+      // In an unwritable directory, the file is simply not kept.
       await createOwnFile(`${this.file}.new`)
         .then(draft => draft.writeFile(bytes).finally(() => draft.close()))
         .then(() => rename(`${this.file}.new`, this.file))
@@ -130,6 +132,6 @@ export class FormerClients {
   }
 }
 
-/** @param peer - with its port, as calls name it */
+/** @param peer - address and port, as in a call's `peer` */
 export const clientAddress = (peer: string): string =>
   peer.replace(/:\d+$/, '').replace(/^\[(?:::ffff:)?(.*)\]$/, '$1')

@@ -22,7 +22,7 @@ const KEY_AT = 8
 const HEAD_BYTES = KEY_AT + KEY_BYTES
 const HASH_BYTES = 8
 const LOCATOR_BYTES_MAX = 64 - HEAD_BYTES - HASH_BYTES
-/** Names that a handle has hints for. */
+/** Maximum path segments for which a handle has hints. */
 export const HINTS_MAX = 32
 
 export interface HandleParts {
@@ -31,14 +31,14 @@ export interface HandleParts {
   readonly isFormer: boolean
   readonly isFrozen: boolean
   readonly kernel: KernelHandle | null
-  /** {@link nameHint} of each name from the root of the export to the file; null with a handle of the kernel. */
+  /** {@link nameHint} of each name from the export's root to the file; null for a kernel handle. */
   readonly hints: readonly number[] | null
 }
 
 export const fitsInHandle = ({ type, bytes }: KernelHandle): boolean =>
   type > 0 && type < 256 && bytes.length <= LOCATOR_BYTES_MAX
 
-/** One byte of a name. */
+/** Returns a one-byte hash of a name. */
 export function nameHint(name: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193)
@@ -52,7 +52,7 @@ export function exportIdOf(name: string): number {
   return hash | 0
 }
 
-/** The export that a handle claims to be for; null if it has no format of ours. */
+/** Returns the export ID that a handle claims; null if the handle is not in one of our formats. */
 export function exportIdIn(handle: Uint8Array): number | null {
   if (handle[0] !== FORMAT && handle[0] !== FORMER_FORMAT) return null
   return handle.length === sizeOf(handle[1] ?? 0) ? bufferOf(handle).readInt32BE(4) : null
@@ -66,7 +66,8 @@ export class HandleMaker {
 
   /**
    * @param secret - 16 bytes
-   * @param rootKey - of the export's directory. A copy of that has the same secret, but must not accept the same handles.
+   * @param rootKey - key of the export's directory. A copy of the directory has the same secret, but must not accept
+   * the same handles.
    */
   constructor(exportId: number, secret: Uint8Array, rootKey: string) {
     this.exportId = exportId
@@ -89,7 +90,7 @@ export class HandleMaker {
     return handle
   }
 
-  /** @returns null if no server of this directory made it */
+  /** @returns null if the handle was not issued by a server of this directory */
   read(handle: Uint8Array): HandleParts | null {
     if (exportIdIn(handle) !== this.exportId) return null
     const bytes = bufferOf(handle)

@@ -1,4 +1,4 @@
-/** Holes of sparse files, which take no room. NFS cannot say where they are, so blocks of zeros count as holes too. */
+/** Finds holes in sparse files. NFS cannot report where they are, so blocks of zeros count as holes too. */
 import type { FileHandle } from 'node:fs/promises'
 import { fileCalls, hasCode } from '../../host/file-calls.ts'
 

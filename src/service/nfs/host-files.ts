@@ -1,16 +1,19 @@
-/** Calls about open files. Descriptors are numbers here, since most come from the shim. */
+/** Helpers for open files. They use numeric descriptors, since most come from the shim. */
 import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync, openSync } from 'node:fs'
 import { type FileHandle, open as openPath, unlink } from 'node:fs/promises'
 import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 
-/** Flags that open a file of any type without side effects; of a symbolic link, the link itself. */
+/** Flags that open a file of any type without side effects. A symbolic link is opened itself, not followed. */
 export const PLACE = O_PATH | constants.O_NOFOLLOW
-/** Fails at once if a local program has a lease of the file (fcntl(2)), instead of blocking the node. */
+/**
+ * Flags for reading. Opening fails instead of blocking the node if a local program holds a lease on the file
+ * (fcntl(2)).
+ */
 export const READING = constants.O_RDONLY | constants.O_NONBLOCK
 export const WRITING = constants.O_WRONLY | constants.O_NONBLOCK
 const OWNER_READS_AND_WRITES = 0o600
 
-/** A path to an open file, whatever it is called by now. */
+/** Returns a path to an open file that works even after a rename. */
 export const itself = (fd: number): string => `/proc/self/fd/${fd}`
 
 /** Does not wait for a disk: an open file has its attributes in memory. */
@@ -33,7 +36,10 @@ export function reopen(fd: number, flags: number): number {
   }
 }
 
-/** Makes one of the server's files anew. The owner of the directory may have put a symbolic link in its place. */
+/**
+ * Recreates one of the server's own files. Unlinks it first, since the directory's owner may have put a symbolic link
+ * there.
+ */
 export async function createOwnFile(path: string): Promise<FileHandle> {
   await unlink(path).catch(() => {})
   return openPath(path, 'wx', 0o600)
@@ -54,10 +60,13 @@ const finished = (call: typeof fsync | typeof fdatasync, fd: number): Promise<vo
 /** Writes a file to stable storage, with all attributes. */
 export const sync = (fd: number): Promise<void> => finished(fsync, fd)
 export const syncPath = async (path: string): Promise<void> => withFile(openSync(path, 'r'), sync)
-/** The same for its bytes, and what it takes to read them. */
+/** Writes a file's data to stable storage, with only the metadata needed to read it. */
 export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
 
-/** The same for a descriptor of `O_PATH`. Links, sockets and devices cannot be opened for it: the kernel writes them soon. */
+/**
+ * Like `sync`, for an `O_PATH` descriptor. Skips links, sockets and devices, which cannot be opened for syncing; the
+ * kernel writes them soon anyway.
+ */
 export async function syncPlace(fd: number): Promise<void> {
   const stats = fstatSync(fd)
   if (stats.isFile() || stats.isDirectory()) await withFile(reopen(fd, READING), sync)

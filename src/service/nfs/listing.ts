@@ -18,7 +18,7 @@ import { attributesIn, type CallTarget, type NfsSite } from './site.ts'
 
 /** Most directories whose sorted names are cached for clients that ask for the next part. */
 const LISTINGS_MAX = 16
-/** Files that are opened in one turn of the event loop. */
+/** Maximum files opened in one turn of the event loop. */
 const TOGETHER = 32
 const VERIFIER = new Uint8Array(8)
 const SELF = 1
@@ -37,7 +37,7 @@ interface Named {
 }
 
 interface Listing {
-  /** When the directory changed last. */
+  /** When the directory last changed. */
   readonly stamp: string
   readonly names: readonly Named[]
 }
@@ -65,9 +65,9 @@ export class Listings {
   }
 
   /**
-   * Entries behind a cookie.
-   * @param fits - whether an answer may have so many bytes of names, and so many in all
-   * @param more - bytes of an entry beside its name
+   * Returns the entries after a cookie.
+   * @param fits - whether a reply may have this many bytes of names, and this many in total
+   * @param more - bytes per entry in addition to its name
    */
   private async part(
     target: CallTarget,
@@ -109,7 +109,7 @@ export class Listings {
     const key = target.id
     const kept = this.kept.get(key)
     this.kept.delete(key)
-    // A clock that ticks slowly may give two changes one time: what changed just now is read again.
+    // With a coarse clock, two changes may get the same timestamp. So reread a directory that changed very recently.
     const isSettled = BigInt(Date.now()) * 1_000_000n - ctimeNs > 100_000_000n
     const listing =
       kept?.stamp === stamp ? kept : { stamp: isSettled ? stamp : '', names: await this.read(target) }
@@ -125,7 +125,7 @@ export class Listings {
       .map(name => ({ name, cookie: hashOf(name) }))
       .sort((a, b) => a.cookie - b.cookie || (a.name < b.name ? -1 : 1))
     let last = FIRST - 1
-    // Two names with the same hash follow each other.
+    // Names with the same hash get consecutive cookies.
     for (const one of named) last = one.cookie = Math.max(one.cookie, last + 1)
     return [{ name: '.', cookie: SELF }, { name: '..', cookie: PARENT }, ...named]
   }
@@ -158,7 +158,7 @@ function firstBehind(names: readonly Named[], cookie: bigint): number {
   return low
 }
 
-/** 53 bits. */
+/** Returns a 53-bit hash of a name. */
 function hashOf(name: string): number {
   let [a, b] = [0x811c9dc5, 0x9e3779b9]
   for (let i = 0; i < name.length; i++) {

@@ -27,7 +27,7 @@ import { attributesIn, type CallTarget, type NfsSite } from './site.ts'
 
 /** Largest READ or WRITE, in bytes; larger ones would keep others waiting for blocks. */
 const TRANSFER_BYTES_MAX = 1024 * 1024
-/** The same over UDP: the largest power of two that fits into a datagram. */
+/** Maximum transfer size over UDP: the largest power of two that fits in a datagram. */
 const DATAGRAM_TRANSFER_BYTES_MAX = 32 * 1024
 /** Size of a call or reply that carries the largest transfer, in bytes. */
 export const RECORD_BYTES_MAX = TRANSFER_BYTES_MAX + 4_096
@@ -37,13 +37,13 @@ const LINKS_MAX = 32_000
 /** Largest file size: the largest safe integer of JavaScript. */
 const FILE_BYTES_MAX = BigInt(Number.MAX_SAFE_INTEGER)
 
-/** Most bytes of a file or listing that the answer to a call can carry. */
+/** Returns the maximum bytes of file or listing data that a call's reply can carry. */
 export function transferBytesOf(context: RpcContext): number {
   const isDatagram = context instanceof ServerCall && context.envelope !== null
   return isDatagram ? DATAGRAM_TRANSFER_BYTES_MAX : TRANSFER_BYTES_MAX
 }
 
-/** The text of a symbolic link. @throws NfsFailure NFS3ERR_INVAL for any other file */
+/** Returns a symbolic link's target. @throws NfsFailure NFS3ERR_INVAL for any other file */
 export function targetOf({ file, fd }: CallTarget): Promise<string> {
   if (!file.stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
   return fileCalls.readlink(fd).later()

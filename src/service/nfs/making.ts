@@ -21,7 +21,7 @@ const SPECIAL_TYPES = new Map<Ftype3, number>([
   [Ftype3.NF3SOCK, constants.S_IFSOCK],
   [Ftype3.NF3FIFO, constants.S_IFIFO],
 ])
-/** Some file systems keep no more of a time. */
+/** Limits a time to 31 bits, since some file systems store no more. */
 const TIME_MASK = 0x7fff_ffff
 
 type Described = Pick<nfs.CREATE3resok, 'obj' | 'objAttributes'>
@@ -29,7 +29,7 @@ type Described = Pick<nfs.CREATE3resok, 'obj' | 'objAttributes'>
 export function makingProcedures(
   site: NfsSite,
 ): Pick<NfsV3Service, 'create' | 'mkdir' | 'symlink' | 'mknod' | 'link'> {
-  /** @param act - makes the file, or finds the right one there */
+  /** @param act - creates the file, or finds the matching existing one */
   const make = <T>(
     { dir, name }: nfs.Diropargs3,
     context: RpcContext,
@@ -107,7 +107,7 @@ async function create(directory: CallTarget, name: string, how: nfs.CREATE3args[
   if (how.mode === Createmode3.GUARDED) throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
   return (await directory.lookUp(name)).during(async found => {
     const { stats } = found.file
-    // An exclusive call that comes again finds the file that it made.
+    // A retransmitted exclusive CREATE finds the file that it created.
     if (!stats.isFile() || (how.mode === Createmode3.EXCLUSIVE && !hasTimes(stats, wanted)))
       throw new NfsFailure(Nfsstat3.NFS3ERR_EXIST)
     // As open(2) with O_CREAT and O_TRUNC.
@@ -135,7 +135,10 @@ function describe(file: CallTarget): Described {
 const modeOf = ({ mode }: nfs.Sattr3, otherwise: number): number =>
   mode.setIt ? mode.mode & 0o7777 : otherwise
 
-/** Gives a new file the attributes that it could not be made with, or removes it. @param made - released */
+/**
+ * Sets the attributes that could not be set at creation, and removes the new file if that fails.
+ * @param made - released
+ */
 function complete(
   directory: CallTarget,
   name: string,
@@ -146,7 +149,7 @@ function complete(
   return made.during(async () => {
     try {
       await undoUmask(directory, made, modeOf(wanted, 0))
-      // Some clients always send an owner. It counts only from root.
+      // Some clients always send an owner. Honour it only from root.
       const { uid, gid } = caller[0] === 0 ? wanted : NOTHING_SET
       // A new owner clears the set-ID bits of a file, so the mode is set again.
       const mode = (uid.setIt || gid.setIt) && file.stats.isFile() ? wanted.mode : NOTHING_SET.mode
@@ -162,7 +165,10 @@ function complete(
   })
 }
 
-/** The kernel has applied the umask of this process, unless the directory has a default access control list. */
+/**
+ * Restores the mode bits that the kernel cleared with this process's umask. No umask applies if the directory has a
+ * default ACL.
+ */
 async function undoUmask(
   directory: CallTarget,
   { caller, fd, file }: CallTarget,

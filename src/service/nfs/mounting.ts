@@ -19,9 +19,9 @@ import { toWireName } from './protocol/names.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { CallTarget, type NfsSite } from './site.ts'
 
-/** Mounts that are remembered; of more, the oldest are forgotten. */
+/** Maximum mounts remembered. Beyond it, the oldest are forgotten. */
 const MOUNTS_MAX = 1_024
-/** Symbolic links on one way, as Linux has it. */
+/** Maximum symbolic links followed in one path, as on Linux. */
 const LINKS_MAX = 40
 const KNOWN_STATUS = new Set<number>(Object.values(Mountstat3))
 
@@ -43,7 +43,7 @@ export class Mounting implements MountV3Service {
     } catch (error) {
       const status = nfsStatusOf(error)
       if (status === null) throw error
-      // Both protocols have the same numbers, as far as this one has them.
+      // MOUNT's status values are a subset of NFS's.
       const isKnown = KNOWN_STATUS.has(status)
       return { fhsStatus: (isKnown ? status : Mountstat3.MNT3ERR_SERVERFAULT) as never }
     }

@@ -4,13 +4,13 @@ import type { Mount } from './file-key.ts'
 
 /** A file of an export, open for one call. */
 export interface OpenFile {
-  /** Usually of `O_PATH`. The receiver of the file closes it. */
+  /** Descriptor, usually opened with `O_PATH`. The receiver of the file closes it. */
   readonly fd: number
   /** Attributes at the time of opening. */
   readonly stats: BigIntStats
   readonly key: string
   readonly kernel: KernelHandle | null
   readonly mount: Mount
-  /** Names from the root of the export on, one character for each byte; null if they are not known. */
+  /** Path segments from the export's root, with one character per byte; null if unknown. */
   readonly path: readonly string[] | null
 }

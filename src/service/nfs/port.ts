@@ -1,2 +1,2 @@
-/** Where file servers listen, and the MOUNT protocol with them. */
+/** The port for both NFS and the MOUNT protocol. */
 export const NFS_PORT = 2_049

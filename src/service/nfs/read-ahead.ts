@@ -1,6 +1,6 @@
 /**
- * Reads what comes next while a client is still busy with what it has: most read a file from its beginning to its end, and ask for one piece after the
- * other.
+ * Reads the next piece of a file while the client processes the current one. Most clients read sequentially, one piece
+ * at a time.
  */
 
 import type { BigIntStats } from 'node:fs'
@@ -11,7 +11,7 @@ import { type ReadBytes, readBlocks } from './file-blocks.ts'
 import { READING, withFile } from './host-files.ts'
 import type { CallTarget } from './site.ts'
 
-/** Files that something is read ahead of, a piece each; those that were read last. */
+/** Maximum files with a read-ahead piece, one each. The most recently read files are kept. */
 const FILES_MAX = 8
 
 interface Ahead {
@@ -60,7 +60,7 @@ export class ReadAhead {
     })
   }
 
-  /** Drops what was read ahead of a file. */
+  /** Drops a file's read-ahead piece. */
   forget(id: string): void {
     void this.pieces.get(id)?.bytes.then(free)
     this.pieces.delete(id)
@@ -84,7 +84,7 @@ export class ReadAhead {
     if (this.pieces.size > FILES_MAX) this.forget(this.pieces.keys().next().value!)
   }
 
-  /** When the stack has sent what it has now: the client is to have its answer first. */
+  /** Resolves once the stack has sent its pending output, so that the client gets its reply first. */
   private answered(): Promise<void> {
     return delay(this.runtime, 0)
   }

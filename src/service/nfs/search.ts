@@ -1,6 +1,6 @@
 /**
- * Finds a file that the kernel cannot open by handle, and that is not where it was seen last. The hints of its handle
- * show the way. If it was renamed, the whole export is searched, for one file at a time.
+ * Finds a file that the kernel cannot open by handle and that is no longer where it was last seen. The hints in its
+ * handle guide the search. If it was renamed, the whole export is searched, for one file at a time.
  */
 import { closeSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
@@ -16,18 +16,18 @@ interface SearchedTree {
   openKnown(key: string): Promise<OpenFile | null>
 }
 
-/** Files whose names a tree remembers: those used last. */
+/** Maximum files whose names a tree remembers. The most recently used are kept. */
 export const KNOWN_MAX = 262_144
-/** Names that one search reads. */
+/** Maximum names read in one search. */
 const NAMES_MAX = 1_000_000
-/** After a search that saw and remembered every file, unknown files count as gone for so long, in ms. */
+/** How long unknown files count as gone after a search that saw and remembered every file, in ms. */
 const PAUSE_MS = 5_000
-/** Files and directories that are gone by now, or that the server may not read. */
+/** Ignores errors for files and directories that are gone, or that the server may not read. */
 const unreadable = nullIf('ENOENT', 'ENOTDIR', 'EACCES', 'ESTALE')
 
 interface Query {
   readonly matches: (file: OpenFile) => boolean
-  /** Null searches everywhere. */
+  /** Name hints that guide the search; null to search everywhere. */
   readonly hints: readonly number[] | null
   namesLeft: number
 }
@@ -56,7 +56,10 @@ export class Search {
     return found
   }
 
-  /** A key of format 1 also fits the copies of its file in snapshots of Btrfs, so it counts only where the hints lead. */
+  /**
+   * Finds a file by a format 1 key. Such a key also matches copies in Btrfs snapshots, so it is accepted only where the
+   * hints lead.
+   */
   async findFormer(formerKey: string, hints: readonly number[]): Promise<OpenFile | null> {
     const { tree, formerKeys } = this
     if (hints.length === 0) return tree.openKnown(tree.root.key)
@@ -70,7 +73,7 @@ export class Search {
   }
 
   private async everywhere(key: string, query: Query): Promise<OpenFile | null> {
-    // The search before this one may have seen it.
+    // The previous search may have found this file.
     const seen = await this.tree.openKnown(key)
     if (seen !== null || performance.now() - this.inVainAt < PAUSE_MS) return seen
     const found = await this.below(this.tree.root, 0, query)

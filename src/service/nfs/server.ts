@@ -24,9 +24,9 @@ import { type Guard, NfsSite } from './site.ts'
 import { Snapshots } from './snapshots.ts'
 import { NfsTransfer } from './transfer.ts'
 
-/** How often pieces that were read ahead in vain are freed. */
+/** Interval at which unused read-ahead pieces are freed, in seconds. */
 const SWEEP_SECONDS = 10
-/** Calls of one connection that are begun: the others stay in the connection, and close its window. */
+/** Maximum concurrent calls per connection. Further calls stay unread, which closes the TCP window. */
 const CALLS_OF_CONNECTION = 16
 /**
  * Limit on the calls of all connections: so high that no connection waits for another, since a call that waited long
@@ -35,13 +35,13 @@ const CALLS_OF_CONNECTION = 16
 const CALLS = 1_000_000
 
 export interface NfsServerOptions {
-  /** By name: clients mount `/NAME`. */
+  /** Exports by name. Clients mount `/NAME`. */
   readonly exports: Readonly<Record<string, ExportOptions>>
   readonly port?: number
   readonly address?: string | undefined
-  /** One that other servers may have had: see `shared-server`. */
+  /** A virtual address that other servers may have held before; see `shared-server`. */
   readonly virtualAddress?: string | undefined
-  /** How long a change waits for a client that has the file in its cache and is silent: 6,000. */
+  /** How long a change waits for an unresponsive client that has the file cached, in ms. Default: 6,000. */
   readonly leaseMs?: number
 }
 
@@ -51,9 +51,9 @@ export class NfsServer {
   readonly rpc: RpcServer
   readonly exports: readonly Exported[]
   places: readonly RpcListening[] = []
-  /** By name of the export, of those that have any. */
+  /** Snapshots by export name, for the exports that have them. */
   readonly snapshots = new Map<string, Snapshots>()
-  /** Its `recover` is to be called when rpcbind knows this server. */
+  /** The lock manager. Call its `recover` once this server is registered with rpcbind. */
   readonly locks: LockManager
   private isReplaced = false
   private readonly host: SocketHost
@@ -92,7 +92,7 @@ export class NfsServer {
     this.sweep()
   }
 
-  /** @throws StackError what is wrong with a directory; `ERR_ADDR_IN_USE` */
+  /** @throws StackError if a directory cannot be used; `ERR_ADDR_IN_USE` */
   static async start(host: SocketHost, options: NfsServerOptions, guard = admitAll()): Promise<NfsServer> {
     const exports: Exported[] = []
     try {
@@ -125,7 +125,7 @@ export class NfsServer {
     return this.clients.addresses
   }
 
-  /** Another server has them: what the directory says of clients is its affair from now on. */
+  /** Stops recording clients in the directory, because another server has taken them over. */
   forgetClients(): void {
     this.isReplaced = true
     this.clients.abandon()
@@ -167,7 +167,7 @@ export class NfsServer {
   }
 }
 
-/** Says what differs where privileges are missing. */
+/** Warns about the limitations that missing privileges cause. */
 function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
   if (exports.some(({ actsAsCallers }) => !actsAsCallers))
     runtime.event(
@@ -187,7 +187,7 @@ function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
     )
 }
 
-/** Each procedure belongs to one of the parts. */
+/** Assembles the NFS service from its groups of procedures. */
 function proceduresOf(site: NfsSite, transfer: NfsTransfer): NfsV3Service {
   const listings = new Listings(site)
   return {

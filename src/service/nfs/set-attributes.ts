@@ -14,7 +14,7 @@ export const NOTHING_SET: Sattr3 = {
   mtime: { setIt: TimeHow.DONT_CHANGE },
 }
 
-/** In this order: a new size or owner clears bits of the mode, and a new size changes the times. */
+/** The order matters: a new size or owner clears mode bits, and a new size changes the times. */
 export async function setAttributes(target: CallTarget, wanted: Sattr3): Promise<void> {
   const { caller, fd, file } = target
   const { mode, uid, gid, size, atime, mtime } = wanted
@@ -24,7 +24,7 @@ export async function setAttributes(target: CallTarget, wanted: Sattr3): Promise
     await withFile(target.openContent(WRITING), writer =>
       fileCalls.truncate(caller, writer, size.size).later(),
     )
-    // That has set the time. To set it alone once more, the caller would have to own the file.
+    // Setting the size has already updated the time. Setting the time alone again would require owning the file.
     if (modified === TIME_NOW && accessed === TIME_UNCHANGED) modified = TIME_UNCHANGED
   }
   if (uid.setIt || gid.setIt)

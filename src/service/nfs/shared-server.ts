@@ -1,6 +1,7 @@
 /**
- * A file server that several nodes can be. The one with the lease `nfs/NAME` serves; when that ends, the next one does. Handles stay good if both have the
- * same file system, and clients send again what the first had not brought to stable storage.
+ * A file server with failover between nodes. The node that holds the lease `nfs/NAME` serves; when the lease ends, the
+ * next one takes over. Handles stay valid if both use the same file system, and clients resend data that the first had
+ * not committed.
  */
 import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -15,21 +16,21 @@ import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { NfsServer, type NfsServerOptions } from './server.ts'
 import type { Guard } from './site.ts'
 
-/** After a server could not be started. */
+/** Delay before retrying after the server failed to start, in ms. */
 const RETRY_MS = 2_000
 /** Delay in ms before reporting that this node is waiting for its turn. */
 const WAITING_MS = 1_000
 
 export interface SharedServerOptions extends NfsServerOptions {
   readonly name: string
-  /** Called before this node begins to serve, and as soon as it may not any more. */
+  /** Called before this node starts serving, and as soon as it may no longer serve. */
   readonly onTurn: (isMine: boolean) => void
-  /** Called when this node serves; what it returns, when it does not any more. */
+  /** Called when this node starts serving. The function it returns is called when serving stops. */
   readonly onServing: (server: NfsServer) => Promise<() => Promise<void>>
-  /** Called when its turn ended before this node did. */
+  /** Called when this node loses the lease while it is still running. */
   readonly onLost: (why: unknown) => void
   readonly onTrouble: (error: unknown) => void
-  /** Another node serves, or has until a short time ago. */
+  /** Called when another node is serving, or was until recently. */
   readonly onWaiting: () => void
 }
 
@@ -97,7 +98,8 @@ export class SharedNfsServer {
       try {
         const stopped = await options.onServing(server)
         await anyAborted(this.ending.signal, lease.signal)
-        // Another node may serve by now. A server that ends in order says so to its clients first.
+        // If the lease is lost, another node may be serving by now. In a graceful shutdown, the server notifies its
+        // clients first.
         if (lease.signal.aborted) {
           server.forgetClients()
           options.onLost(lease.signal.reason)
@@ -120,7 +122,7 @@ function guardOf(lease: Lease, locks: FileLocks): Guard {
       try {
         lease.check()
       } catch {
-        // Another node serves by now: clients ask again, and find that one.
+        // Another node is serving by now. Clients retry and reach that node.
         throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
       }
     },

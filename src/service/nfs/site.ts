@@ -18,10 +18,10 @@ import { READING, reopen, statsOf } from './host-files.ts'
 import type { OpenFile } from './open-file.ts'
 import { type NfsFh3, Nfsstat3, type PostOpAttr, type WccData } from './protocol/nfs3-types.ts'
 
-/** Names from the root of an export on; null if they are not known. */
+/** Path segments from an export's root; null if unknown. */
 export type ExportPath = OpenFile['path']
 
-/** A change that is under way. */
+/** A change in progress. */
 export interface Changing {
   readonly exported: Exported
   readonly path: ExportPath
@@ -41,15 +41,15 @@ export interface Guard {
 
 const NAME_BYTES_MAX = 255
 const LOOK_MS = 1
-/** Peers whose address was read from text. */
+/** Maximum number of cached parsed peer addresses. */
 const PEERS_MAX = 4_096
 
-/** The file that a call is about, and its caller. It is open until {@link release}. */
+/** The file that a call refers to, and the caller. The file stays open until {@link release}. */
 export class CallTarget {
   readonly exported: Exported
   readonly file: OpenFile
   readonly fd: number
-  /** The same for all handles of the file, and different for every other file of the server. */
+  /** Identifies the file within the server; the same for all its handles. */
   readonly id: string
   readonly use: FileUse
   readonly isFrozen: boolean
@@ -86,7 +86,7 @@ export class CallTarget {
     return attributes.postOpAttr(stats, this.exported.fsidOf(stats))
   }
 
-  /** A file of this directory; a symbolic link is found itself. @throws NfsFailure; as open(2) */
+  /** Looks up a name in this directory, without following a symbolic link. @throws NfsFailure; as open(2) */
   async lookUp(name: string, user: Identity = this.caller): Promise<CallTarget> {
     this.checkName(name)
     if (this.exported.isReserved(this.file, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_NOENT)
@@ -98,7 +98,11 @@ export class CallTarget {
     return new CallTarget(this.site, this.exported, file, this.context, this.isFrozen)
   }
 
-  /** Opens the bytes of a regular file as the caller. @param flags - `READING` or `WRITING` @returns a descriptor to close */
+  /**
+   * Opens a regular file's content as the caller.
+   * @param flags - `READING` or `WRITING`
+   * @returns a descriptor, which must be closed
+   */
   openContent(flags: number): number {
     const { caller, fd } = this
     const { stats } = this.file
@@ -125,8 +129,8 @@ export class CallTarget {
   }
 
   /**
-   * Called right before each change, after whatever had to be waited for.
-   * @param name - of this directory, if the change is about one
+   * Checks that a change is allowed. Call it directly before each change, after any waiting.
+   * @param name - the entry of this directory that changes, if any
    * @param isWhole - everything below it is moved or removed too
    * @throws NfsFailure
    */
@@ -177,7 +181,7 @@ export class CallTarget {
     closeSync(this.fd)
   }
 
-  /** Releases it after `act`. */
+  /** Runs `act`, then releases this target. */
   async during<T>(act: (target: CallTarget) => Promise<T> | T): Promise<T> {
     try {
       return await act(this)
@@ -201,7 +205,7 @@ export class NfsSite {
   readonly runtime: Runtime
   readonly exports: ReadonlyMap<number, Exported>
   readonly guard: Guard
-  /** Told of each client that calls for the first time, by address and port. */
+  /** Called with the address and port of each client that calls for the first time. */
   onPeer: (peer: string) => void = () => {}
   /** Called with {@link CallTarget.id} before a file changes. */
   onChange: (id: string) => void = () => {}
@@ -238,22 +242,22 @@ export class NfsSite {
     const id = exportIdIn(data)
     if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_BADHANDLE)
     const exported = this.exports.get(id)
-    // It was exported once.
+    // The handle is for an export that no longer exists.
     if (exported === undefined) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
     if (!this.admits(exported, context)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
     this.guard.admit(exported)
     const parts = exported.handles.read(data)
-    // It is made up, or from a directory that had this name before.
+    // The handle is forged, or from a directory that was exported under this name before.
     if (parts === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
     const file = await exported.tree.open(parts)
-    // A handle with hints depends on the name, so after a restart clients must get the one that they have.
+    // Remember the client's handle: one with hints depends on the name, and must stay the same after a restart.
     if (parts.kernel === null && !parts.isFormer) exported.tree.handleOf(file, () => Uint8Array.from(data))
     return new CallTarget(this, exported, file, context, parts.isFrozen)
   }
 
   /**
    * Answers a call about a file.
-   * @param refuse - makes the answer of a call that fails; `target` is null if the handle leads nowhere
+   * @param refuse - builds the reply for a failed call; `target` is null if the handle does not resolve
    */
   async answer<R>(
     handle: NfsFh3,

@@ -10,7 +10,7 @@ import { KEY_FILE } from './export-key.ts'
 import { DRAFT, type Exported, SNAPSHOTS, type SnapshotOptions } from './exported.ts'
 import { syncPath } from './host-files.ts'
 
-/** As 2030-01-31T12-00-00Z. */
+/** Matches a snapshot name such as 2030-01-31T12-00-00Z. */
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z$/
 
 export class Snapshots {
@@ -21,12 +21,12 @@ export class Snapshots {
   private readonly admit: () => void
   private readonly timer = new Timer(() => this.due())
   private readonly ending = new AbortController()
-  /** In the names of its drafts: another server may be making one. */
+  /** Random tag for this server's draft names, since another server may be making a snapshot too. */
   private readonly mark = randomBytes(6).toString('hex')
   private working: Promise<string | null> | null = null
   private isSlow = false
 
-  /** @param admit - throws if another server has its turn */
+  /** @param admit - throws if another server has taken over */
   constructor(
     runtime: Runtime,
     exported: Pick<Exported, 'name' | 'directory'>,
@@ -40,20 +40,20 @@ export class Snapshots {
     this.admit = admit
   }
 
-  /** The first is due when the last one is old enough, whichever server made that. */
+  /** Schedules the first snapshot one interval after the latest existing one, whichever server made it. */
   async start(): Promise<void> {
     const now = this.runtime.wallMs()
     const last = (await this.names()).findLast(name => timeOf(name) <= now)
     this.arm(last === undefined ? 0 : Math.max(0, this.options.every - (now - timeOf(last))))
   }
 
-  /** Oldest first. */
+  /** Returns the snapshot names, oldest first. */
   async names(): Promise<string[]> {
     const names = await readdir(this.place).catch(() => [])
     return names.filter(name => NAME.test(name)).sort()
   }
 
-  /** One that is late is left out, so that the disk is at rest between two. */
+  /** Takes a scheduled snapshot. Skips it if the previous one is still running, so that the disk rests in between. */
   private due(): void {
     this.arm(this.options.every)
     if (this.working === null) void this.take()
@@ -64,7 +64,10 @@ export class Snapshots {
     }
   }
 
-  /** Makes one, or waits for the one in the making, and removes those that are too many. @returns its name; null if it could not be made */
+  /**
+   * Takes a snapshot, or waits for the one in progress, and removes surplus ones.
+   * @returns its name; null if it failed
+   */
   take(): Promise<string | null> {
     this.working ??= this.tryToMake().finally(() => {
       this.working = null
@@ -94,7 +97,7 @@ export class Snapshots {
     if (!this.ending.signal.aborted) timers.arm(this.timer, after(clock.now(), milliseconds(ms)))
   }
 
-  /** Called right before each change: another server may have its turn by now. */
+  /** Call directly before each change: another server may have taken over. */
   private readonly check = (): void => {
     this.ending.signal.throwIfAborted()
     this.admit()
@@ -123,7 +126,7 @@ export class Snapshots {
     for (const name of await readdir(place)) if (name.startsWith(DRAFT)) await this.remove(name)
     const names = await this.names()
     const name = nameOf(this.runtime.wallMs())
-    // Two in one second are one.
+    // A snapshot for this second already exists.
     if (names.includes(name)) return name
     const last = names.findLast(each => each < name)
     const earlier = last === undefined ? null : { path: join(place, last), beganMs: timeOf(last) }
@@ -135,7 +138,7 @@ export class Snapshots {
       // Once the name is visible, the snapshot is complete, even after a crash.
       await rename(draft, join(place, name))
     } catch (error) {
-      // A full disk gets its room back at once. A node that ends does not wait for that.
+      // Remove the draft at once to free a full disk, unless the node is shutting down.
       if (this.mayGoOn()) await rm(draft, { recursive: true, force: true })
       throw error
     }
@@ -144,7 +147,10 @@ export class Snapshots {
     return name
   }
 
-  /** A name from the future is of a wrong clock. It goes first: else it would stay for years, in the place of others. */
+  /**
+   * Removes surplus snapshots. Names in the future come from a wrong clock and go first; otherwise they would displace
+   * others for years.
+   */
   private async removeOldest(names: readonly string[], newest: string): Promise<void> {
     const future = names.filter(name => name > newest)
     const past = names.filter(name => name <= newest)

@@ -5,12 +5,15 @@
  */
 import type { FileCall } from '../../host/file-calls.ts'
 
-/** As long as the node may stand still for one call: a mebibyte takes a fraction of it, or half where the memory for it has to be found first. */
+/**
+ * Maximum time that one call may block the node, in ms. A mebibyte takes a fraction of it, or half if its memory must
+ * be allocated first.
+ */
 const SPOT_MS_MAX = 4
 
 /** The choice for calls of one kind to one file system. */
 export class ThreadChoice {
-  /** How long the last two took: one that is slow says little about the next. */
+  /** Durations of the last two calls, in ms. A single slow call says little about the next. */
   private lastMs = 0
   private beforeMs = 0
   private readonly clockMs: () => number
@@ -27,8 +30,8 @@ export class ThreadChoice {
   }
 
   /**
-   * @param now - makes the call at once
-   * @param aside - the same in another thread
+   * @param now - makes the call synchronously
+   * @param aside - makes the same call on another thread
    */
   async call<T>(now: () => T, aside: () => Promise<T>): Promise<T> {
     const start = this.clockMs()

@@ -1,4 +1,4 @@
-/** The file server of a node: started with it, or when its turn comes, and entered in the node's rpcbind. */
+/** A node's file server: started with the node or on failover, and registered with the node's rpcbind. */
 
 import { StackError } from '../../base/errors.ts'
 import { RpcbindClient, RpcRegistration } from '../../rpc/index.ts'
@@ -19,7 +19,7 @@ export interface NfsConfig {
   readonly storePort: number
   /** Name of the service: among nodes with the same name, one serves. */
   readonly name: string
-  /** The node that serves answers for it. */
+  /** Virtual address held by the node that is serving. */
   readonly virtualAddress?: string | undefined
 }
 
@@ -88,7 +88,7 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
   return () => server.close()
 }
 
-/** @returns takes the entries away */
+/** @returns a function that removes the entries */
 async function register(
   { kernel }: NfsConfig,
   { host, find }: ServiceContext,

@@ -1,6 +1,6 @@
 /**
- * READ, WRITE and COMMIT (RFC 1813 §3.3.6, §3.3.7, §3.3.21). Bytes of an unstable write are lost if the machine fails before COMMIT. Clients notice by
- * the verifier, which is another one in each life of the server, and after each failure of a disk; then they send them again.
+ * READ, WRITE and COMMIT (RFC 1813 §3.3.6, §3.3.7, §3.3.21). Unstable writes are lost if the machine fails before
+ * COMMIT. The verifier changes with each server start and after each disk failure, which makes clients resend them.
  */
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
@@ -14,7 +14,7 @@ import { ReadAhead } from './read-ahead.ts'
 import { attributesIn, type NfsSite, wccOf } from './site.ts'
 
 export class NfsTransfer {
-  /** To be cleared now and then, and at the end. */
+  /** The read-ahead cache. Clear it periodically, and on close. */
   readonly ahead: ReadAhead
   private readonly site: NfsSite
   private verifier: Uint8Array
@@ -56,7 +56,7 @@ export class NfsTransfer {
         await target.locate()
         target.needChangeable()
         const { verifier } = this
-        // The file is open for writing during this call only: no program can be started from it meanwhile (ETXTBSY).
+        // Open the file for writing only during this call: while it is open, it cannot be executed (ETXTBSY).
         const written = await withFile(target.openContent(WRITING), async fd => {
           target.begin()
           const bytes = await writePieces(
@@ -90,7 +90,10 @@ export class NfsTransfer {
     )
   }
 
-  /** After a failure the kernel takes the pages that it could not write for clean: the next sync would succeed. */
+  /**
+   * Waits for a sync and handles its failure. The kernel marks pages that it failed to write as clean, so the next sync
+   * would succeed.
+   */
   private async stabilize(syncing: Promise<void>): Promise<void> {
     try {
       await syncing

@@ -21,9 +21,9 @@ import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { KNOWN_MAX, Search } from './search.ts'
 import { ThreadChoice } from './spot.ts'
 
-/** Depth at which a chain of remembered names is taken for a circle. */
+/** Depth at which a chain of remembered names is treated as a cycle. */
 const DEPTH_MAX = 4_096
-/** Names that fit into one path of the kernel, however long each is. */
+/** Number of names that always fit in one kernel path, however long each is. */
 const NAMES_AT_ONCE = 15
 const DELETED = ' (deleted)'
 
@@ -32,7 +32,7 @@ interface Sighting {
   readonly directory: string
   readonly name: string
   readonly mount: Mount
-  /** Stays the same when the file is renamed: clients take another handle for another file. */
+  /** The file's handle. It survives a rename, since clients treat a different handle as a different file. */
   handle: Uint8Array | null
 }
 
@@ -40,12 +40,12 @@ export class Tree {
   readonly root: OpenFile
   /** The root, open for open_by_handle_at(2); -1 if that is not used. */
   private mountFd = -1
-  /** By key; the last seen comes last. */
+  /** Remembered files by key, least recently seen first. */
   private readonly known = new Map<string, Sighting>()
   private readonly lookups = new ThreadChoice()
   private readonly search: Search
 
-  /** @param isHidden - whether a search through everything leaves out a name of the root @throws as open(2) */
+  /** @param isHidden - whether a full search skips a name in the root @throws as open(2) */
   constructor(directory: string, isHidden: (name: string) => boolean) {
     const fd = openSync(directory, O_PATH | constants.O_DIRECTORY)
     const mount = new Mount(fd, '', null)
@@ -69,7 +69,7 @@ export class Tree {
     return isUsable && fitsInHandle(kernel) ? kernel : null
   }
 
-  /** @returns the handle that clients have of a file; `make` is called if they have none */
+  /** @returns the handle that clients already have for a file; `make` is called if there is none */
   handleOf({ key }: OpenFile, make: () => Uint8Array): Uint8Array {
     const seen = this.known.get(key)
     if (seen === undefined) return make()
@@ -100,7 +100,7 @@ export class Tree {
     return this.adopt(directory, own, await this.lookups.make(fileCalls.open(user, directory.fd, own, PLACE)))
   }
 
-  /** @param fd - consumed: the file that has this name in the directory */
+  /** @param fd - consumed; the open file for `name` in `directory` */
   adopt(directory: OpenFile, name: string, fd: number): OpenFile {
     try {
       const stats = statsOf(fd)
@@ -144,7 +144,7 @@ export class Tree {
       if (next === null) return null
       fd = next
     }
-    // A symbolic link may have appeared on the way. That does no harm if it is the same file, and inside the export.
+    // The path may contain a symbolic link by now. That is harmless if it leads to the same file, inside the export.
     return accepted(fd, stats => {
       const mount = this.known.get(key)?.mount ?? this.root.mount
       const id = mount.identify(fd, stats)
@@ -170,7 +170,7 @@ export class Tree {
     })
   }
 
-  /** Asks the kernel where an open file is. @returns its names from the root on */
+  /** Asks the kernel for an open file's path. @returns its segments from the export's root */
   private pathOf(fd: number): string[] | 'outside' | 'detached' | 'too long' {
     const read = (of: number): string => readlinkSync(itself(of), 'latin1').replace(/\/?$/, '/')
     try {
@@ -201,7 +201,7 @@ export class Tree {
   }
 }
 
-/** Closes the descriptor unless `accept` makes a file of it. */
+/** Closes the descriptor unless `accept` returns a file for it. */
 function accepted(fd: number, accept: (stats: BigIntStats) => OpenFile | null): OpenFile | null {
   let file: OpenFile | null = null
   try {
@@ -212,7 +212,7 @@ function accepted(fd: number, accept: (stats: BigIntStats) => OpenFile | null): 
   }
 }
 
-/** Tries it with the root itself: it takes a privilege, and a file system that can do it. */
+/** Tests opening by handle on the root itself, since it needs a privilege and file system support. */
 function openForHandles({ fd, kernel }: OpenFile): number {
   if (kernel === null || !fitsInHandle(kernel)) return -1
   let mountFd = -1

@@ -1,6 +1,6 @@
 /**
- * The locks that clients hold. Each owner has the file open for itself and takes the kernel's locks on it (fcntl(2),
- * open file description locks). So the kernel splits and merges ranges, and local programs take part.
+ * The locks that clients hold. Each owner opens the file separately and takes kernel locks on it (fcntl(2), open file
+ * description locks). So the kernel splits and merges ranges, and the locks also apply to local programs.
  */
 import { closeSync, constants, readFileSync } from 'node:fs'
 import { conflictingLock, fileCalls, hasCode, type LockType } from '../../host/file-calls.ts'
@@ -11,7 +11,7 @@ import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import type { CallTarget } from '../nfs/site.ts'
 import type { LockHolder, RangeLock } from './nlm-types.ts'
 
-/** Pairs of an owner and a file; each takes a descriptor. */
+/** Maximum number of owner and file pairs. Each uses a descriptor. */
 const OWNERS_MAX = 4_096
 const OFFSET_MAX = 2n ** 63n - 1n
 
@@ -21,9 +21,9 @@ export interface LockOwner {
   readonly fd: number
   readonly address: string
   readonly hostName: string
-  /** The client's number of its present life. */
+  /** The client's state number, which changes when it restarts. */
   readonly state: number
-  /** Requests that wait; the file stays open for them. */
+  /** Number of waiting requests. The file stays open for them. */
   waiting: number
   /** Counts its requests, to detect that a newer one has come. */
   requests: number
@@ -51,7 +51,7 @@ export class HeldLocks {
     let owner = this.owners.get(key)
     if (owner !== undefined) return owner
     if (this.owners.size >= OWNERS_MAX) return null
-    // A shared lock may become an exclusive one later, which takes a file that is open for writing.
+    // A shared lock may be upgraded later, which requires the file to be open for writing.
     const mayWrite = isExclusive || (isWritable && mayAccess(target.caller, target.fd, constants.W_OK))
     let fd: number
     try {
@@ -65,7 +65,7 @@ export class HeldLocks {
     return owner
   }
 
-  /** @returns false if another owner's lock is in the way */
+  /** @returns false if another owner holds a conflicting lock */
   set(owner: LockOwner, type: LockType, lock: RangeLock): boolean {
     try {
       fileCalls.lock(owner.fd, type, ...rangeOf(lock)).now()
@@ -76,7 +76,7 @@ export class HeldLocks {
     }
   }
 
-  /** @returns a lock that is in the way; the kernel does not say whose it is */
+  /** @returns a conflicting lock, if any; the kernel does not report its owner */
   test(target: CallTarget, address: string, lock: RangeLock, isExclusive: boolean): LockHolder | null {
     const fd = target.openContent(READING)
     try {
@@ -94,7 +94,7 @@ export class HeldLocks {
     if (!readFileSync(`/proc/self/fdinfo/${owner.fd}`, 'latin1').includes('\nlock:')) this.close(owner)
   }
 
-  /** Ends all its locks. */
+  /** Releases all of an owner's locks. */
   close(owner: LockOwner): void {
     this.owners.delete(owner.key)
     closeSync(owner.fd)

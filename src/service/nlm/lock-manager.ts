@@ -27,9 +27,9 @@ import {
   statusV1Service,
 } from './nlm-types.ts'
 
-/** How long after a restart only former locks are granted, in ms. */
+/** Grace period after a restart, during which only reclaims are granted, in ms. */
 export const GRACE_MS = 30_000
-/** Between two tries of requests that wait, in ms: the end of a local program's lock is not reported. */
+/** Retry interval for waiting requests, in ms. There is no notification when a local program releases a lock. */
 const RETRY_MS = 500
 /** Deadline of a call to a client, in ms. */
 const CALL_MS = 5_000
@@ -44,7 +44,7 @@ const STATUS_OF_FAILURE = new Map<Nfsstat3, LockStatus>([
   [Nfsstat3.NFS3ERR_JUKEBOX, LockStatus.DENIED_GRACE_PERIOD],
 ])
 
-/** A request that waits for its lock, or has it without the client knowing yet. */
+/** A request that is waiting for its lock, or was granted it but whose client does not know yet. */
 interface Waiter {
   readonly owner: LockOwner
   readonly request: nlm.TestArgs
@@ -57,7 +57,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   private readonly site: NfsSite
   private readonly hosts: LockingHosts
   private readonly held = new HeldLocks()
-  /** By owner and range, in the order of arrival. */
+  /** Waiting requests by owner and range, in order of arrival. */
   private readonly waiters = new Map<string, Waiter>()
   private readonly calling = new Set<RpcClient>()
   private readonly retry = new Timer(() => this.grantWaiting())
@@ -72,7 +72,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     this.isInGrace = hosts.former.length > 0
   }
 
-  /** Notifies the hosts that held locks of the last server. Called when they can find this one. */
+  /** Notifies the hosts that held locks on the previous server. Call it once they can reach this server. */
   recover(graceMs = GRACE_MS): void {
     if (!this.isInGrace) return
     this.arm(this.grace, graceMs)
@@ -86,7 +86,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
       )
   }
 
-  /** @param isReplaced - another server has the exports by now, and the list of hosts with them */
+  /** @param isReplaced - another server has taken over the exports and their list of hosts */
   async close(isReplaced: boolean): Promise<void> {
     this.isClosed = true
     for (const timer of [this.retry, this.grace]) this.host.runtime.timers.cancel(timer)
@@ -148,7 +148,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     return { cookie, status: LockStatus.GRANTED }
   }
 
-  /** Needs no file: that may be gone by now. */
+  /** Releases a lock without opening the file, which may be gone by now. */
   unlock({ cookie, lock }: nlm.UnlockArgs, context: RpcContext): nlm.LockResult {
     const address = clientAddress(context.peer)
     this.stopWaiting(waiterKey(address, lock))
@@ -157,7 +157,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     return { cookie, status: LockStatus.GRANTED }
   }
 
-  /** A server waits for no locks. */
+  /** Always denied: a server never waits for a lock. */
   granted({ cookie }: nlm.TestArgs): nlm.LockResult {
     return { cookie, status: LockStatus.DENIED }
   }
@@ -172,7 +172,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     isReclaim: boolean,
     act: (target: CallTarget) => Promise<LockStatus> | LockStatus,
   ): Promise<LockStatus> | LockStatus {
-    // After the grace period, another client may have had the lock meanwhile.
+    // Accept reclaims only during the grace period: afterwards another client may have held the lock.
     if (isReclaim !== this.isInGrace) return LockStatus.DENIED_GRACE_PERIOD
     return this.site.answer(
       { data: handle },
@@ -197,7 +197,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     this.held.closeIfIdle(waiter.owner)
   }
 
-  /** Ends the locks that a host held before it restarted. It may give its name with or without its domain. */
+  /** Releases the locks that a host held before it restarted. Its name may come with or without the domain. */
   private dropEarlierLives(address: string, name: string, state: number): void {
     const short = (text: string): string | undefined => text.toLowerCase().split('.')[0]
     const isEarlier = (owner: LockOwner): boolean =>
@@ -224,7 +224,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     }
   }
 
-  /** A client that cannot be reached learns of its lock when it repeats its request. */
+  /** Notifies a client of its lock. An unreachable client finds out when it repeats its request. */
   private async reportGrant(key: string, waiter: Waiter): Promise<void> {
     const { owner, request } = waiter
     const { requests } = owner
@@ -236,7 +236,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     if (answer.status !== LockStatus.GRANTED && owner.requests === requests) this.release(owner, request.lock)
   }
 
-  /** Calls a program that the rpcbind of a client knows. @returns null if that fails */
+  /** Calls a program on a client, found through the client's rpcbind. @returns null on failure */
   private async call<R>(
     address: string,
     program: number,

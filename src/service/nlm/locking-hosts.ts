@@ -1,6 +1,6 @@
 /**
- * The hosts that may hold locks, on stable storage. Locks end with their server. The next server notifies these hosts,
- * which then reclaim their locks, and grants no others during a grace period.
+ * The hosts that may hold locks, kept on stable storage. Locks are lost when their server stops. The next server
+ * notifies these hosts so that they reclaim their locks, and grants no other locks during a grace period.
  */
 import { readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -9,9 +9,9 @@ import { createOwnFile, syncPath } from '../nfs/host-files.ts'
 import { HOSTS, type LockingHost, storedHostsXdr } from './nlm-types.ts'
 
 export class LockingHosts {
-  /** Number of this life of the server: odd, and higher than that of the one before. */
+  /** This server's state number: odd, and higher than the previous server's. */
   readonly state: number
-  /** The hosts of the server before. */
+  /** The hosts recorded by the previous server. */
   readonly former: readonly LockingHost[]
   /** Settled when the file is up to date. */
   written: Promise<void> = Promise.resolve()
@@ -29,11 +29,11 @@ export class LockingHosts {
     const { state, hosts } = await readFile(file)
       .then(bytes => new XdrBytes().decode(storedHostsXdr, bytes).known)
       .catch(() => ({ state: 0, hosts: [] }))
-    // By the clock too: a server may end before it has written its number.
+    // Also derive the number from the clock: a server may stop before it has written its number.
     return new LockingHosts(file, Math.max(state + 2, Math.floor(wallMs / 1_000) & 0x3fff_ffff) | 1, hosts)
   }
 
-  /** @returns when the host is on stable storage; false if there are too many */
+  /** @returns once the host is on stable storage; false if there are too many hosts */
   async add(host: LockingHost): Promise<boolean> {
     if (!this.hosts.has(host.address)) {
       if (this.hosts.size >= HOSTS) return false
@@ -52,7 +52,7 @@ export class LockingHosts {
     return this.written
   }
 
-  /** In a directory that cannot be written to, locks work but are not reclaimed after a restart. */
+  /** Writes the list. If the directory is unwritable, locks work but are not reclaimed after a restart. */
   write(): void {
     const { file, state } = this
     const store = async (): Promise<void> => {

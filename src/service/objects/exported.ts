@@ -6,14 +6,14 @@ import { RpcStatusError } from '../../rpc/status-error.ts'
 import type { RpcHandler, RpcService } from '../../rpc/stub-types.ts'
 import type { Key } from './objects-types.ts'
 
-/** Objects of a program, and programs that hold one of them. */
+/** Maximum objects per program, and maximum holders per object. */
 const OBJECTS_MAX = 65_536
 const HOLDERS_MAX = 1_024
 
 /** A claim that keeps an object alive for a time. */
 interface Claim {
   until: Instant
-  /** It got more time once, see {@link ExportedObjects.wake}. */
+  /** Whether the claim has already been extended once; see {@link ExportedObjects.wake}. */
   isExtended: boolean
 }
 
@@ -74,7 +74,7 @@ export class ExportedObjects {
     return object !== undefined && isSame(object.key.secret, secret) ? object : null
   }
 
-  /** @returns whether it is there */
+  /** @returns whether the object exists and is now held */
   hold(key: Key, holder: string, until: Instant): boolean {
     const object = this.get(key)
     if (object === null || (!object.holders.has(holder) && object.holders.size >= HOLDERS_MAX)) return false
@@ -125,7 +125,7 @@ export class ExportedObjects {
 const nameOf = (at: { readonly program: number; readonly version: number; readonly procedure: number }) =>
   `${at.program}.${at.version}.${at.procedure}`
 
-/** Takes the same time wherever they differ. */
+/** Compares two secrets in constant time. */
 function isSame(a: readonly number[], b: readonly number[]): boolean {
   let difference = 0
   for (let i = 0; i < a.length; i++) difference |= a[i]! ^ b[i]!

@@ -1,4 +1,7 @@
-/** How a call of an object goes over the wire: the object's key and procedure, and right behind them the arguments, whose views stay views. */
+/**
+ * Wraps a procedure as a call on an object. The object's key and the procedure are encoded first, directly followed by
+ * the arguments, whose views are not copied.
+ */
 import { type RpcHandler, type RpcProcedure, rpcHandler } from '../../rpc/stub-types.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'
 import { type Key, keyXdr, OBJECTS, OBJECTS_V1 } from './objects-types.ts'
@@ -21,7 +24,7 @@ export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): Rpc
         xdr.putUint('procedure', number)
         argument.encode(xdr, value)
       },
-      // Only a server reads it, by `invocations`.
+      // Unused: servers decode these calls through `invocations`.
       decode: argument.decode,
     },
   }
@@ -34,8 +37,8 @@ interface Invoked {
 }
 
 /**
- * The two procedures of a server that all calls of objects come to.
- * @param find - throws what the caller is answered if there is no such object, or no such procedure of it
+ * Returns the two server procedures that handle all calls on objects.
+ * @param find - throws the error for the caller if the object or procedure does not exist
  */
 export function invocations(
   find: (key: Key, program: number, version: number, procedure: number) => RpcHandler,

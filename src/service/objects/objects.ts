@@ -1,4 +1,4 @@
-/** Objects that programs hand to each other by references: those of this program, and those of others that it holds. */
+/** Objects that programs pass to each other by reference: this program's own, and the remote ones that it holds. */
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -21,11 +21,11 @@ import { ObjectPeer } from './peer.ts'
 import type { RemoteObject } from './remote-object.ts'
 
 export interface ObjectsOptions {
-  /** Where other nodes reach this one. */
+  /** Address at which other nodes reach this one. */
   readonly address: string
-  /** One is chosen by default. */
+  /** Port to listen on. Default: any free port. */
   readonly port?: number
-  /** How long an object is kept for a program that has died; 10 seconds by default. */
+  /** How long an object is kept after its holder has died, in ms. Default: 10 seconds. */
   readonly ttlMs?: number
 }
 
@@ -68,7 +68,7 @@ export class Objects {
     this.server.add({ ...service, handlers: [...service.handlers, ...handlers] })
   }
 
-  /** @throws StackError `ERR_BAD_ARGUMENT`, or as the stack refuses */
+  /** @throws StackError `ERR_BAD_ARGUMENT`, or any error from the stack */
   static async open(host: SocketHost, options: ObjectsOptions): Promise<Objects> {
     need(
       host?.runtime !== undefined,
@@ -120,8 +120,9 @@ export class Objects {
   }
 
   /**
-   * Holds an object, until it is released: call it by a generated client, as `new CalculatorV1Client(object)`.
-   * @throws StackError `ERR_BAD_ARGUMENT` it is no reference, `ERR_NOT_FOUND` the object is gone; RpcError its node does not answer
+   * Holds an object until it is released. Call it through a generated client, as in `new CalculatorV1Client(object)`.
+   * @throws StackError `ERR_BAD_ARGUMENT` if the reference is invalid, `ERR_NOT_FOUND` if the object is gone; RpcError
+   * if its node does not answer
    */
   async get(reference: Uint8Array): Promise<RemoteObject> {
     this.checkOpen()
@@ -165,7 +166,7 @@ export class Objects {
     if (this.exported.size > 0) this.lookLater()
   }
 
-  /** Its objects are gone, and it holds none any more. */
+  /** Removes this program's objects, and releases all that it holds. */
   async close(): Promise<void> {
     if (this.isClosed) return
     this.isClosed = true

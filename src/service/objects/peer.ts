@@ -11,16 +11,16 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { type Key, OBJECTS, OBJECTS_HELD, OBJECTS_V1, ObjectsV1Client } from './objects-types.ts'
 import { goneError, RemoteObject } from './remote-object.ts'
 
-/** So often within the time for which it holds them. */
+/** Number of renewals per TTL of the peer. */
 const RENEWALS = 3
-/** Until the other one has said how long that is. */
+/** Renewal interval until the peer has reported its TTL, in ms. */
 const RETRY_MS = 1_000
 /**
  * Number of those periods without an answer after which the peer's objects count as gone. The peer drops them after one
  * period, or a little later; but if it was only stalled, or they have another holder, they may still exist.
  */
 const SILENT_TIMES = 3
-/** How long the connection stays for the next object. */
+/** How long an unused connection is kept for the next object, in ms. */
 const IDLE_MS = 10_000
 const LOST = 'no program held it in time, or its program has ended'
 
@@ -34,11 +34,11 @@ export class ObjectPeer {
   private readonly forget: () => void
   private readonly api: ObjectsV1Client
   private everyMs = RETRY_MS
-  /** While something is held, for the next renewal; then for the end. */
+  /** Timer for the next renewal while objects are held, and for closing afterwards. */
   private readonly next = new Timer(() => void (this.isIdle ? this.closeIfQuiet() : this.renew()))
   private readonly silence = new Timer(() => this.silent())
 
-  /** @param forget - called when it is closed */
+  /** @param forget - called when this peer is closed */
   constructor(
     host: SocketHost,
     at: { readonly address: string; readonly port: number },
@@ -54,7 +54,7 @@ export class ObjectPeer {
     this.api = new ObjectsV1Client(this.client)
   }
 
-  /** @throws StackError `ERR_NOT_FOUND` it is gone; RpcError */
+  /** @throws StackError `ERR_NOT_FOUND` if the object is gone; RpcError */
   async get(reference: Uint8Array, key: Key): Promise<RemoteObject> {
     this.wanted.add(key)
     try {
@@ -81,7 +81,7 @@ export class ObjectPeer {
     await this.api.release({ holder: this.holder, keys: [object.key] }).catch(() => {})
   }
 
-  /** @returns which of them are there */
+  /** @returns for each key, whether its object exists */
   private async hold(keys: readonly Key[]): Promise<readonly boolean[]> {
     const { areThere, ttlMs } = await this.api.hold({ holder: this.holder, keys })
     if (this.client.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'these objects were closed')
@@ -96,7 +96,7 @@ export class ObjectPeer {
     timers.arm(timer, after(clock.now(), milliseconds(ms)))
   }
 
-  /** No later than planned, however many objects come. */
+  /** Schedules a renewal, without ever postponing one that is already scheduled. */
   private renewSoon(): void {
     const { everyMs, host, next } = this
     const isSooner = after(host.runtime.clock.now(), milliseconds(everyMs)) < next.at
@@ -136,7 +136,7 @@ export class ObjectPeer {
     if (this.isIdle) this.arm(this.next, IDLE_MS)
   }
 
-  /** Calls of an object that was released meanwhile may still run. */
+  /** Closes unless calls are pending. Calls on a released object may still be running. */
   private closeIfQuiet(): void {
     if (this.client.outstanding > 0) this.restIfIdle()
     else this.close()

@@ -1,4 +1,4 @@
-/** An object on another node, as a program has it: what generated clients call through. */
+/** A proxy for an object on another node. Generated clients call through it. */
 import { StackError } from '../../base/errors.ts'
 import type { RpcClient } from '../../rpc/client.ts'
 import { RpcError } from '../../rpc/outcome.ts'
@@ -33,8 +33,8 @@ export class RemoteObject implements RpcCaller {
   }
 
   /**
-   * Aborted when it was released, or the object is gone. It counts as gone when its node has not answered for three times as long as that keeps
-   * objects for a program that has died: for 30 seconds by default.
+   * Aborted when the object is released or gone. It counts as gone once its node has not answered for three times that
+   * node's `ttlMs`: 30 seconds by default.
    */
   get signal(): AbortSignal {
     return this.over.signal
@@ -57,7 +57,7 @@ export class RemoteObject implements RpcCaller {
     throw this.signal.reason
   }
 
-  /** No call reaches it any more. */
+  /** Aborts the proxy, so that further calls fail. */
   end(why: string): void {
     this.over.abort(goneError(why))
   }

@@ -1,4 +1,6 @@
-/** Declares the service `own`: services that files or packages of a user's declare. Each runs on every node that names it. */
+/**
+ * Declares the service `own`: services declared by a user's files or packages. Each runs on every node that names it.
+ */
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
 import type { OwnServices } from './start.ts'

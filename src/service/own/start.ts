@@ -20,7 +20,7 @@ type Checked<Options> =
 
 /** The default export of a user's file. */
 export interface OwnService<Options = Record<string, unknown>> {
-  /** Checks the keys beside `module`. Without it, `start` gets them as they are. */
+  /** Validates the keys other than `module`. Without it, `start` gets them unchecked. */
   readonly options?: OptionsSchema<Options>
   start(
     options: Options,
@@ -64,10 +64,10 @@ export async function loadOwn(
   return { file, service, options: keys, problems }
 }
 
-/** @throws StackError; those that had started are closed then */
+/** @throws StackError; services already started are closed then */
 export async function startOwn(all: OwnServices, context: ServiceContext): Promise<RunningService> {
   const running = new Map<string, RunningService>()
-  /** A service that fails as it ends must not keep the others running. */
+  /** Stops all services, even if one of them fails to stop. */
   const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
     for (const [name, service] of [...running].reverse())
       try {

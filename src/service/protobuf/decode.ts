@@ -1,4 +1,4 @@
-/** Reads messages that a peer sent: each length is checked, and what is unknown is skipped. */
+/** Decodes messages from a peer. Every length is checked, and unknown fields are skipped. */
 import { unreachable } from '../../base/assert.ts'
 import {
   DELIMITED,
@@ -26,8 +26,8 @@ class Fault extends Error {
 }
 
 /**
- * @param given - is not to change any more: bytes in the message are views of it
- * @returns the message, or what is wrong
+ * @param given - must not change afterwards: bytes fields in the message are views of it
+ * @returns the message, or the fault
  */
 export function decode<T extends object>(type: MessageType<T>, given: Uint8Array): T | WireFault {
   try {
@@ -38,13 +38,13 @@ export function decode<T extends object>(type: MessageType<T>, given: Uint8Array
   }
 }
 
-/** Makes a long number of its halves. */
+/** Scratch space for building a 64-bit number from its halves. */
 const HALVES = new DataView(new ArrayBuffer(8))
 
 class Decoder {
   private readonly buffer: Buffer
   private at = 0
-  /** The number that was read last: its 32 lower and upper bits. */
+  /** Low and high 32 bits of the last number read. */
   private low = 0
   private high = 0
 
@@ -52,7 +52,7 @@ class Decoder {
     this.buffer = Buffer.isBuffer(given) ? given : Buffer.from(given.buffer, given.byteOffset, given.length)
   }
 
-  /** @param before - what came of the same message before: its parts may come one by one */
+  /** @param before - the earlier value to merge into, since a message may arrive in several parts */
   message(type: MessageType<unknown>, end: number, depth: number, before: unknown = type.none): unknown {
     if (depth === 0) throw new Fault('too-deep')
     const value = { ...(before as object) } as Record<string, unknown>
@@ -87,7 +87,7 @@ class Decoder {
       if (isRepeated) (value[property] as unknown[]).push(this.value(field, end, depth))
       else value[property] = this.value(field, end, depth, value[property])
     } else if (isRepeated && wireType === DELIMITED) {
-      // Numbers of a list may come packed or one by one.
+      // Repeated numbers may be packed or unpacked.
       const last = this.length(end)
       while (this.at < last) (value[property] as unknown[]).push(this.value(field, last, depth))
     } else throw new Fault('wrong-type')
@@ -134,7 +134,7 @@ class Decoder {
     return HALVES
   }
 
-  /** @returns where the part ends whose length comes next */
+  /** @returns the end offset of the length-delimited part that comes next */
   private length(end: number): number {
     this.varint(end)
     const last = this.at + this.low
@@ -176,7 +176,7 @@ class Decoder {
     } else this.skipGroup(wireType, end, depth)
   }
 
-  /** An old form of a message in a message, which ends with a tag of its own. */
+  /** Skips a group: a deprecated form of nested message that ends with its own tag. */
   private skipGroup(wireType: number, end: number, depth: number): void {
     if (wireType !== 3) throw new Fault('wrong-type')
     if (depth === 0) throw new Fault('too-deep')

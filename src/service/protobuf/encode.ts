@@ -1,12 +1,12 @@
-/** Writes messages from their end to their beginning: so the length in front of a part is known when it is written. */
+/** Encodes messages back to front, so that each length prefix is known when it is written. */
 import { unreachable } from '../../base/assert.ts'
 import { DELIMITED, type MessageType, type NamedField, wireTypeOf } from './fields.ts'
 
 const FIRST_BYTES = 16 * 1024
-/** With more, memory is given back after the message. */
+/** A buffer larger than this, in bytes, is released after each message. */
 const KEPT_BYTES = 1024 * 1024
 
-/** Shows the halves of a long number. */
+/** Scratch space for splitting a 64-bit number into halves. */
 const HALVES = new DataView(new ArrayBuffer(8))
 
 export class Encoder {
@@ -14,7 +14,7 @@ export class Encoder {
   /** Start of the bytes written so far. */
   private at = FIRST_BYTES
 
-  /** @param room - bytes that are left free in front, for the caller @returns memory of its own */
+  /** @param room - bytes left free in front, for the caller @returns a new buffer */
   encode<T>(type: MessageType<T>, value: Partial<T>, room = 0): Buffer {
     this.at = this.buffer.length
     this.message(type, value as Readonly<Record<string, unknown>>)
@@ -33,7 +33,7 @@ export class Encoder {
     return Buffer.from(this.buffer.subarray(this.at))
   }
 
-  /** Bytes that are written. */
+  /** Number of bytes written so far. */
   private get size(): number {
     return this.buffer.length - this.at
   }

@@ -1,6 +1,6 @@
 /**
- * Messages of Protocol Buffers, version 3, described by tables: the encoder, the decoder and the JSON form all read the same one. A field that is
- * not given has the value that counts as nothing: 0, false, '', no bytes, an empty list, or null for a message.
+ * Protocol Buffers (proto3) messages, described by tables that the encoder, the decoder and the JSON form share. An
+ * omitted field has its default value: 0, false, '', no bytes, an empty list, or null for a message.
  */
 export type FieldKind =
   | 'int64'
@@ -10,7 +10,7 @@ export type FieldKind =
   | 'bool'
   | 'enum'
   | 'string'
-  /** Bytes that a program wants as text with a character for each, so that they can be compared and be keys of a map. */
+  /** Bytes represented as a string with one character per byte, so that they can be compared and used as map keys. */
   | 'latin1'
   | 'bytes'
   | 'message'
@@ -19,11 +19,11 @@ export interface ProtoField<T> {
   readonly number: number
   readonly kind: FieldKind
   readonly isRepeated: boolean
-  /** Its name in JSON; null if that follows from the property's: `prevKv` is `prev_kv`. */
+  /** The field's JSON name; null if it is derived from the property name, as `prev_kv` from `prevKv`. */
   readonly jsonName: string | null
   /** The names of an enumeration's values, by number. */
   readonly choices: readonly string[]
-  /** Asked late, since messages may stand in one another. */
+  /** Returns the field's message type. Lazy, since messages may be recursive. */
   readonly message: (() => MessageType<unknown>) | null
   readonly none: T
 }
@@ -35,9 +35,9 @@ export interface NamedField extends ProtoField<unknown> {
 
 export interface MessageType<T> {
   readonly name: string
-  /** By number, ascending. */
+  /** The fields, in ascending order of number. */
   readonly fields: readonly NamedField[]
-  /** The place in `fields` of each number; -1 for those that are unknown. */
+  /** Index into `fields` for each field number; -1 for unknown numbers. */
   readonly places: Int16Array
   readonly none: T
 }
@@ -68,7 +68,7 @@ export const string = scalar<string>('string', '')
 export const latin1 = scalar<string>('latin1', '')
 export const bytes = scalar<Uint8Array>('bytes', NOTHING)
 
-/** @param choices - names of its numbers, from 0 on */
+/** @param choices - names of the enum's values, starting at 0 */
 export const enumeration = (
   number: number,
   choices: readonly string[],
@@ -105,10 +105,10 @@ export function messageType<F extends Fields>(
   return { name, fields: named, places, none: none as { readonly [K in keyof F]: ValueOf<F[K]> } }
 }
 
-/** A message of which only some fields are given. */
+/** Builds a message from some of its fields, with defaults for the rest. */
 export const make = <T>({ none }: MessageType<T>, given: Partial<T>): T => ({ ...none, ...given })
 
-/** How a field stands on the wire. */
+/** Wire types. */
 export const VARINT = 0
 export const FIXED64 = 1
 export const DELIMITED = 2

@@ -10,7 +10,7 @@ type Message = Readonly<Record<string, unknown>>
 const WHOLE_BYTES = 512 * 1024
 const encoder = new Encoder()
 
-/** The work of writing a message, in the unit of {@link Budget}. Counting stops above {@link WHOLE_BYTES}. */
+/** Estimates the cost of writing a message, in {@link Budget} units. Stops counting above {@link WHOLE_BYTES}. */
 function weigh({ fields }: MessageType<unknown>, value: Message): number {
   let bytes = ITEM_BYTES
   for (const field of fields) {
@@ -61,12 +61,12 @@ const only = (field: NamedField, items: unknown[]): Message => ({
 })
 
 export interface Pieces {
-  /** Large fields of bytes are among them as they were given, not copied. */
+  /** The encoded pieces. Large bytes fields are included by reference, not copied. */
   readonly pieces: readonly Uint8Array[]
   readonly size: number
 }
 
-/** The same bytes as {@link Encoder.encode} writes, but that a long list of numbers is packed in several parts. */
+/** Encodes like {@link Encoder.encode}, except that a long list of numbers is packed in several parts. */
 export function* encodeInSteps(
   type: MessageType<unknown>,
   value: object,

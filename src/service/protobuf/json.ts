@@ -116,7 +116,7 @@ function partOf(field: NamedField, given: unknown): unknown {
   }
 }
 
-/** A number, or its text: JSON's own numbers have 53 bits in many languages. */
+/** Parses a 64-bit integer from a number or a string. JSON numbers have only 53 bits in many languages. */
 function longOf({ kind }: NamedField, given: unknown, least: bigint, end: bigint): bigint {
   if (typeof given !== 'number' && typeof given !== 'string') throw wrong(given, GO_TYPES[kind])
   const text = String(given)

@@ -3,15 +3,15 @@
 const LINE_CHARACTERS = 72
 const FIRST_CHARACTER = 0x20
 const CHARACTERS = 95
-/** Characters, CR, LF. */
+/** Bytes per line, including CR and LF. */
 const LINE_BYTES = LINE_CHARACTERS + 2
-/** After so many bytes the pattern begins anew. */
+/** Period of the pattern, in bytes. */
 export const PATTERN_BYTES = CHARACTERS * LINE_BYTES
 
 /**
  * Writes the pattern.
- * @param line - which line to begin with
- * @returns the line to begin with next, if what was written ends anywhere in a line
+ * @param line - the line to start with
+ * @returns the line to start with next time, even if the output ended within a line
  */
 export function writePattern(bytes: Uint8Array, at: number, size: number, line: number): number {
   let column = 0

@@ -7,7 +7,7 @@ import { portNumber, portOption } from '../options.ts'
 import { SmallServices } from './small-services.ts'
 import { StreamServices } from './stream-services.ts'
 
-/** Where one service listens; null for nowhere. */
+/** A service's UDP and TCP ports; null disables that transport. */
 export interface ServicePorts extends KernelPlace {
   readonly udp: number | null
   readonly tcp: number | null
@@ -20,7 +20,7 @@ const oneProtocol = v.pipe(
   v.description('true for the standard port on this protocol, or another port'),
 )
 
-/** A small service: on UDP and TCP as inetd has it, or on one of them. */
+/** Options of a small service, which runs on UDP and TCP as in inetd, or on only one of them. */
 const smallService = (standard: number) =>
   v.pipe(
     v.optional(
@@ -60,7 +60,7 @@ const optionsOnly = (standard: number) =>
 export const echo = optionsOnly(7)
 export const discard = optionsOnly(9)
 
-/** Starts all three: they share their counters and their limits. */
+/** This declaration starts all three services, since they share counters and limits. */
 export const chargen = declareService({
   options: smallService(19),
   ...common,

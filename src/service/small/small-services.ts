@@ -32,7 +32,10 @@ export interface SmallServicePorts {
 }
 
 export interface SmallServiceOptions {
-  /** Answers of the character generator up to RFC 864's 512 bytes, however small the question: an amplifier. Off by default. */
+  /**
+   * Whether the character generator replies with up to RFC 864's 512 bytes however small the request. That allows
+   * amplification, so it is off by default.
+   */
   readonly chargenAmplifies?: boolean
 }
 
@@ -87,20 +90,20 @@ export class SmallServices {
     return endpoint
   }
 
-  /** RFC 862: what came goes back. */
+  /** RFC 862: sends each datagram back. */
   private echo(mp: Mblk): void {
     if (!this.mayAnswer(mp)) return
     if (this.echoEndpoint!.reply(mp)) this.counters['echo-answered']++
     else this.refuse(mp, 'refused-full')
   }
 
-  /** RFC 863. */
+  /** RFC 863: discards each datagram. */
   private discard(mp: Mblk): void {
     this.counters['discarded']++
     freemsg(mp)
   }
 
-  /** RFC 864: a random number of characters, whatever came. */
+  /** RFC 864: replies with a random number of characters, ignoring the request's content. */
   private chargen(mp: Mblk): void {
     if (!this.mayAnswer(mp)) return
     const asked = mp.cont === null ? 0 : messageBytes(mp.cont)
@@ -112,7 +115,7 @@ export class SmallServices {
     block.wptr += size
     if (mp.cont !== null) freemsg(mp.cont)
     mp.cont = block
-    // A super-datagram is one question.
+    // A super-datagram counts as one request.
     mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] = 0
     if (this.chargenEndpoint!.reply(mp)) this.counters['chargen-answered']++
     else this.refuse(mp, 'refused-full')

@@ -1,9 +1,9 @@
 /**
- * The standard small services on TCP: echo (RFC 862), discard (RFC 863), character generator (RFC 864). Nothing is copied: the
- * message that came is the message that goes back, and the characters are one block of memory for all connections.
+ * The standard small services on TCP: echo (RFC 862), discard (RFC 863), character generator (RFC 864). Nothing is
+ * copied: echo sends back the received message itself, and all connections share one block of characters.
  *
- * A connection that sends to echo and does not read fills its own windows and then waits: nothing piles up here. An idle
- * connection costs its callbacks and no buffer.
+ * A peer that sends to echo without reading is stopped by flow control, so nothing piles up here. An idle connection
+ * costs only its callbacks, and no buffer.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { type TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
@@ -16,9 +16,9 @@ import { ServiceLimit } from '../service-limit.ts'
 import { PATTERN_BYTES, writePattern } from './chargen-pattern.ts'
 import type { SmallServicePorts } from './small-services.ts'
 
-/** Whole repetitions of the pattern, so that blocks follow one another without a seam. */
+/** Block size: a whole number of pattern periods, so that consecutive blocks continue the pattern. */
 const CHARGEN_BLOCK_BYTES = Math.floor(PREPARED_BYTES_MAX / PATTERN_BYTES) * PATTERN_BYTES
-/** Connections of one service; the stack as a whole has its own limit. */
+/** Default maximum connections per service. The stack also has an overall limit. */
 const CONNECTIONS_MAX = 262_144
 
 const COUNTERS = [
@@ -32,7 +32,7 @@ const COUNTERS = [
 type StreamServiceCounters = Counters<(typeof COUNTERS)[number]>
 
 interface StreamServiceOptions {
-  /** Connections that each service has at once. */
+  /** Maximum concurrent connections per service. */
   readonly connectionsMax?: number
 }
 
@@ -62,7 +62,7 @@ export class StreamServices {
   }
   /** Data that echo has read and could not send at once; rare, since it checks for room first. */
   private readonly held = new Map<TcpConnection, Mblk>()
-  /** Made for the first connection of the character generator, given back after the last. */
+  /** The shared pattern block. Created for the first chargen connection, and freed after the last. */
   private characters: PreparedBlock | null = null
 
   /**
@@ -125,7 +125,7 @@ export class StreamServices {
     this.characters = null
   }
 
-  /** RFC 862: what came goes back, until the peer has ended and has all of it. */
+  /** RFC 862: sends all data back, until the peer has closed and received all of it. */
   private echo(): Callbacks {
     const services = this
     return {
@@ -145,7 +145,7 @@ export class StreamServices {
   }
 
   private reflect(conn: TcpConnection): void {
-    // It was reset, and what still waits in front of that news goes nowhere.
+    // The connection was reset, so discard any data that is still queued.
     if (conn.closeReason !== null) return drain(conn)
     const late = this.held.get(conn)
     if (late !== undefined) {
@@ -164,7 +164,7 @@ export class StreamServices {
     if (late !== undefined && conn.ended) conn.shutdown()
   }
 
-  /** RFC 863. */
+  /** RFC 863: discards all data. */
   private discard(): Callbacks {
     const services = this
     return {
@@ -179,7 +179,7 @@ export class StreamServices {
     }
   }
 
-  /** RFC 864: characters without end; what the peer says is thrown away, and when it has no more to say they still come. */
+  /** RFC 864: sends characters endlessly. Input is discarded, and output continues after the peer half-closes. */
   private generate(): Callbacks {
     const services = this
     return {
@@ -214,7 +214,7 @@ export class StreamServices {
     this.forget('chargen', conn)
   }
 
-  /** Ends the services and what they serve. */
+  /** Stops the services and closes their connections. */
   close(): void {
     for (const listener of this.listeners) listener.close()
     for (const name of ['echo', 'discard', 'chargen'] as const) {

@@ -1,4 +1,7 @@
-/** An HTTP proxy for programs that know no SOCKS: tunnels by CONNECT, and requests for `http:` URLs, each on a connection of its own. */
+/**
+ * An HTTP proxy for programs without SOCKS support. Handles CONNECT tunnels and requests for `http:` URLs, each over
+ * its own connection.
+ */
 import {
   createServer,
   type IncomingMessage,
@@ -17,7 +20,7 @@ const KEEP_ALIVE_MS = 60_000
 const HEAD_BYTES_MAX = 64 * 1024
 const TEXT = 'text/plain; charset=utf-8'
 
-/** Takes a client's connection over. */
+/** Serves HTTP proxy requests on a client's connection, and takes ownership of it. */
 export function serveHttpProxy(client: Duplex, open: Dialer): void {
   const server = createServer({ requireHostHeader: false, maxHeaderSize: HEAD_BYTES_MAX })
   server.keepAliveTimeout = KEEP_ALIVE_MS
@@ -72,7 +75,8 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
   try {
     const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
     const fields = [
-      // Like a tunnel, it keeps a Host that differs from the URL: that is how users reach a virtual host by its address.
+      // Keep a Host that differs from the URL, as a tunnel would. That is how users reach a virtual host by its
+      // address.
       ...(headers.host === undefined ? ['Host', target.authority] : []),
       ...endToEnd(request.rawHeaders),
       // Node would send an empty body in chunks, which old servers refuse.

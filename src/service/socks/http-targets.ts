@@ -1,9 +1,9 @@
-/** Where a request to an HTTP proxy is to go (RFC 9112 §3.2), and the fields that go with it. */
+/** The destination of a request to an HTTP proxy (RFC 9112 §3.2), and the fields to forward. */
 import type { SocksDestination } from './socks-messages.ts'
 
 const AUTHORITY = /^(?:\[([0-9a-f:.]+(?:%[\w.~-]+)?)\]|([\w.~-]+))(?::([0-9]*))?$/i
 const ABSOLUTE = /^http:\/\/(?:[^/?#]*@)?([^/?#]*)([/?][\x21\x22\x24-\xff]*)?(?:#.*)?$/i
-/** RFC 9110 §7.6.1, and those that this proxy deals with itself. */
+/** Hop-by-hop fields (RFC 9110 §7.6.1), plus those that this proxy handles itself. */
 const HOP_BY_HOP = [
   'connection',
   'keep-alive',
@@ -15,7 +15,7 @@ const HOP_BY_HOP = [
   'expect',
 ]
 
-/** `HOST:PORT`, as CONNECT has it. @param port - if the text names none @returns null if it is invalid */
+/** Parses `HOST:PORT`, as in CONNECT. @param port - default port @returns null if it is invalid */
 export function readAuthority(text: string, port = 0): SocksDestination | null {
   const [, literal, name, digits] = AUTHORITY.exec(text) ?? []
   // RFC 6874: a zone follows an encoded percent sign.
@@ -27,18 +27,18 @@ export function readAuthority(text: string, port = 0): SocksDestination | null {
 export interface ProxyTarget {
   readonly to: SocksDestination
   readonly authority: string
-  /** With the query, exactly as the client wrote it. */
+  /** Path and query, exactly as the client wrote them. */
   readonly path: string
 }
 
-/** @returns null if it is no whole URL of `http:` */
+/** @returns null unless `url` is an absolute `http:` URL */
 export function readTarget(url: string): ProxyTarget | null {
   const [, authority = '', rest = ''] = ABSOLUTE.exec(url) ?? []
   const to = readAuthority(authority, 80)
   return to === null ? null : { to, authority, path: rest[0] === '/' ? rest : `/${rest}` }
 }
 
-/** @param raw - names and values in turn @returns the same without those that concern one connection, or that `dropped` names */
+/** @param raw - alternating names and values @returns `raw` without the hop-by-hop fields and those in `dropped` */
 export function endToEnd(raw: readonly string[], dropped: readonly string[] = []): string[] {
   const nameAt = (i: number): string => raw[i - (i % 2)]!.toLowerCase()
   const named = raw

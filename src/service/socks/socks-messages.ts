@@ -12,7 +12,7 @@ export interface SocksDestination {
 }
 
 export interface Sized {
-  /** Bytes of the message. */
+  /** Size of the message, in bytes. */
   readonly size: number
 }
 

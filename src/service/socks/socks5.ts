@@ -1,4 +1,4 @@
-/** SOCKS5 (RFC 1928): a program names a destination, and the rest of its connection leads there. */
+/** SOCKS5 (RFC 1928): a program names a destination, and its connection is then relayed there. */
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { ErrorCode, StackError } from '../../base/errors.ts'
@@ -16,7 +16,7 @@ import {
 
 const NO_METHOD = 255
 const CONNECT = 1
-/** One byte has its length. */
+/** Maximum name length: the length field is one byte. */
 const NAME_BYTES_MAX = 255
 
 const GRANTED = 0
@@ -66,8 +66,8 @@ const REASONS: Readonly<Record<number, string>> = {
 }
 
 /**
- * The program's side: asks for a connection by name, and returns when what follows is that connection.
- * @throws Error it was refused, or the server has ended
+ * Client side: requests a connection by name, and returns once the stream is relayed to it.
+ * @throws Error if the request is refused, or the server closes
  */
 export async function connectSocks(server: Duplex, { host, port }: SocksDestination): Promise<void> {
   const name = Buffer.from(host, 'latin1')
@@ -79,10 +79,10 @@ export async function connectSocks(server: Duplex, { host, port }: SocksDestinat
   if (code !== GRANTED) throw new Error(REASONS[code] ?? 'the connection failed')
 }
 
-/** @returns null if it was refused */
+/** @returns the requested destination; null if the client was refused */
 async function askedFor(client: Duplex): Promise<SocksDestination | null> {
   const { kind } = await take(client, readGreeting)
-  // Version 4 has another form, which needs no answer of ours to end.
+  // SOCKS4 has a different format, so close without a reply.
   if (kind === 'other') return refuse(client, null)
   if (kind === 'authenticated') return refuse(client, Buffer.of(VERSION, NO_METHOD))
   client.write(Buffer.of(VERSION, NO_AUTHENTICATION))
@@ -91,16 +91,16 @@ async function askedFor(client: Duplex): Promise<SocksDestination | null> {
   return code === CONNECT ? to : refuse(client, replyOf(NOT_SUPPORTED))
 }
 
-/** The rest is read and dropped, or the client's end would never be seen. */
+/** Sends a last message and closes. Further input is discarded, or the client's EOF would never be seen. */
 function refuse(client: Duplex, last: Buffer | null): null {
   client.resume().end(last ?? undefined)
   return null
 }
 
-/** Its address is 0.0.0.0: clients do not use it. */
+/** Builds a reply. The bound address is 0.0.0.0, since clients do not use it. */
 const replyOf = (code: number): Buffer => Buffer.of(VERSION, code, 0, IPV4, 0, 0, 0, 0, 0, 0)
 
-/** Reads one message, and leaves the rest in the stream. @throws Error the stream ends before */
+/** Reads one message, and leaves the rest in the stream. @throws Error if the stream ends first */
 export async function take<T extends Sized>(stream: Duplex, read: (bytes: Buffer) => T | null): Promise<T> {
   for (let held = Buffer.alloc(0); ; ) {
     const more = stream.read() as Buffer | null

@@ -29,7 +29,7 @@ export interface StoreConfig extends KernelPlace {
 
 /** A store that is kept in a cluster of etcd. */
 export interface EtcdStoreConfig {
-  /** `etcd://10.0.0.5:2379,10.0.0.6:2379` */
+  /** The cluster's URL, such as `etcd://10.0.0.5:2379,10.0.0.6:2379`. */
   readonly url: string
   readonly port: number
 }

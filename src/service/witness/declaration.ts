@@ -6,7 +6,7 @@ import { declareService, onTcp } from '../declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../kernel-options.ts'
 import { directoryOption, portOption } from '../options.ts'
 
-/** Where a node keeps what it knows of clusters whose third vote it has. */
+/** Configuration of a witness, which keeps state for the clusters in which it has the third vote. */
 export interface WitnessConfig extends KernelPlace {
   readonly directory: string
   readonly port: number

@@ -11,11 +11,11 @@ import type { Recorder } from '../checkers/recorder.ts'
 import { type CampaignWorker, changeLists, count, readLists, Shared, useLease, useRegister } from './work.ts'
 
 export interface CampaignStore {
-  /** In the history. */
+  /** The store's name in the history. */
   readonly name: string
   /** Addresses of its members, if it is replicated. */
   readonly places: readonly MemberAddress[]
-  /** These members are waiting to be made one store. */
+  /** Whether the members still have to be joined into one store. */
   readonly isWaiting?: boolean
 }
 
@@ -28,7 +28,7 @@ export interface ClientsOptions {
 /** How long a change is tried before its client gives up. */
 const TIMEOUT_MS = 1_000
 
-/** Between two operations of one program, on average. */
+/** Average pause between a program's operations, in ms. */
 const PAUSE_MS = 20
 
 function unlessFounded(error: unknown): void {
@@ -53,7 +53,7 @@ export class Clients {
     this.unfounded = new Set(options.stores.filter(({ isWaiting }) => isWaiting === true))
   }
 
-  /** To be called at each start of a node. Its programs end with it. */
+  /** Starts the client programs on a node; call it each time the node starts. The programs end with the node. */
   begin(node: SocketHost): void {
     for (const store of this.unfounded) void this.found(node, store)
     const programs = this.connect(node).then(stores =>
@@ -62,7 +62,7 @@ export class Clients {
     this.programs.set(node, programs)
   }
 
-  /** Makes one store of several nodes, whatever happens to them meanwhile. */
+  /** Joins several nodes into one store, retrying through any faults. */
   private async found(node: SocketHost, store: CampaignStore): Promise<void> {
     const [first, ...others] = store.places as [MemberAddress, ...MemberAddress[]]
     while (this.unfounded.has(store))
@@ -108,14 +108,15 @@ export class Clients {
     }
   }
 
-  /** Programs begin nothing new. */
+  /** Stops the programs from starting new operations. */
   stop(): void {
     this.isOver = true
   }
 
   /**
-   * Waits for the last operations, and then does everything once more on each node, however often it takes.
-   * @param nodes - that run
+   * Waits for the last operations, then runs every kind of operation once more on each node, retrying until it
+   * succeeds.
+   * @param nodes - the running nodes
    */
   async finish(nodes: readonly SocketHost[]): Promise<void> {
     const users = nodes.filter(node => this.programs.has(node))

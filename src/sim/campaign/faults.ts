@@ -10,9 +10,11 @@ const FAULTS_MAX = 24
 const FAULT_MS_MIN = 10
 const FAULT_MS_MAX = 5_000
 const DAY_MIN = 1_440
-/** With one of them damaged, the others are a majority. */
+/** Minimum members for a majority to remain when one is damaged. */
 const MEMBERS_MIN = 3
-/** Leases allow for clocks that differ by 1 %: each may be wrong by half of that. */
+/**
+ * Maximum rate error of one clock. Leases tolerate a 1% difference between clocks, so each may be off by half of that.
+ */
 const CLOCK_ERROR = 0.005
 
 type Fault = Pick<LabEvent, 'action' | 'targets' | 'options'>
@@ -20,7 +22,7 @@ type Fault = Pick<LabEvent, 'action' | 'targets' | 'options'>
 const chance = (random: Random, probability: number): boolean => random.unit() < probability
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 const percent = (random: Random, most: number): string => `${1 + random.below(most)}%`
-/** As often small as large. */
+/** Draws a log-uniform value, so that small and large values are equally likely. */
 const logarithmic = (random: Random, least: number, most: number): number =>
   Math.round(least * (most / least) ** random.unit())
 
@@ -48,7 +50,7 @@ function drawClock(random: Random): LabEvent['options'] {
   return { speed: speed.toFixed(4), wall: `${random.below(2 * DAY_MIN + 1) - DAY_MIN}min` }
 }
 
-/** Each takes a part of the lab, and says what happens to it. */
+/** Fault generators by kind. Each picks a part of the lab and what happens to it. */
 const KINDS: Readonly<Record<string, (random: Random, topology: Topology) => Fault>> = {
   impair: (random, { links }) => onOne('impair', random, links, drawImpairment(random)),
   cut: (random, { links }) => onOne('cut', random, links, {}),
@@ -67,7 +69,7 @@ const KINDS: Readonly<Record<string, (random: Random, topology: Topology) => Fau
   pause: (random, { nodes }) => onOne('pause', random, nodes, {}),
   clock: (random, { nodes }) => onOne('clock', random, nodes, drawClock(random)),
   disk: (random, { nodes }) => onOne('disk', random, nodes, drawDisk(random)),
-  // Always the same member: the others have to be a majority without it.
+  // Always damage the same member, so that the others remain a majority.
   rot: (_, topology) => ({ action: 'rot', targets: [membersOf(topology)[0]!.name], options: {} }),
 }
 
@@ -78,10 +80,10 @@ const onOne = (
   options: LabEvent['options'],
 ): Fault => ({ action, targets: [pick(random, of).name], options })
 
-/** @returns faults in the order of their times, all of which have passed after `ms` */
+/** @returns faults in time order, all of which are over by `ms` */
 export function drawFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
   const random = new Prng(seed)
-  // Few kinds at once: what one kind hides another run shows.
+  // Use only some kinds per run: a bug that one kind masks shows up in another run.
   const possible = Object.keys(KINDS).filter(kind => isPossible(kind, topology))
   const kinds = possible.filter(() => chance(random, 0.5))
   if (kinds.length === 0) kinds.push(pick(random, possible))
@@ -89,7 +91,7 @@ export function drawFaults(topology: Topology, seed: number, ms: number): LabEve
     const atMs = random.below(ms)
     const forMs = Math.min(ms - atMs, logarithmic(random, FAULT_MS_MIN, FAULT_MS_MAX))
     const fault = KINDS[pick(random, kinds)]!(random, topology)
-    // A clock that is wrong stays wrong.
+    // A clock fault lasts until the end of the run.
     return { ...fault, atMs, forMs: fault.action === 'clock' ? ms - atMs : forMs }
   })
   return faults.sort((a, b) => a.atMs - b.atMs)

@@ -3,7 +3,7 @@ import { type HistoryEvent, type Operation, operationsOf } from '../checkers/his
 import { COUNTER, findNoOrder, GUARDED, REGISTER, type SequentialModel } from '../checkers/linearizable.ts'
 import { findDisorder } from '../checkers/serializable.ts'
 
-/** By what is done to a key. */
+/** Sequential models, by operation name. */
 const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
   read: REGISTER as SequentialModel<never>,
   write: REGISTER as SequentialModel<never>,

@@ -1,4 +1,7 @@
-/** One run of a campaign: a lab with faults, clients that use its stores, a quiet time in which all has to recover, and what is to be said of it. */
+/**
+ * One run of a campaign: a lab with faults, clients that use its stores, a fault-free period in which everything must
+ * recover, and the verdict.
+ */
 import { Prng } from '../../base/prng.ts'
 import { cidrAddress } from '../../lab/addressing.ts'
 import type { LabEvent, LabNode, Topology } from '../../lab/topology.ts'
@@ -15,30 +18,30 @@ import { drawFaults } from './faults.ts'
 import { judgeHistory } from './judge.ts'
 
 export interface CampaignOptions {
-  /** Virtual time with faults; 10 seconds by default. */
+  /** Virtual time during which faults occur, in seconds. Default: 10. */
   readonly seconds?: number
-  /** Instead of those that the seed stands for. */
+  /** Faults to use instead of those drawn from the seed. */
   readonly faults?: readonly LabEvent[]
-  /** Told what happens, a line each. */
+  /** Called with one line of text for each event. */
   readonly say?: (text: string) => void
 }
 
 export interface CampaignResult {
   readonly seed: number
-  /** Empty if everything was as it has to be. */
+  /** Problems found; empty if the run passed. */
   readonly problems: readonly string[]
   readonly faults: readonly LabEvent[]
   readonly history: readonly HistoryEvent[]
-  /** Virtual time. */
+  /** Duration in seconds of virtual time. */
   readonly seconds: number
-  /** The same for the same lab, seed and faults. */
+  /** Trace of the run; identical for the same lab, seed and faults. */
   readonly trace: string
 }
 
 const SECONDS = 10
-/** A link gives up to so late what it was given while it was clogged. */
+/** Maximum delay with which a link delivers packets queued while it was clogged, in ms. */
 const LATE_MS = 5_000
-/** Virtual time in which all has to work again. */
+/** Virtual time within which everything must recover, in ms. */
 const RECOVERY_MS = 120_000
 
 /** A node's store as the file declares it; null if it has none. */
@@ -116,7 +119,7 @@ export async function runCampaign(
   return { seed, problems, faults, history, seconds: world.nowMs / 1_000, trace: trace ?? '' }
 }
 
-/** Lets everything work again. @returns what does not */
+/** Lets the lab recover after the faults. @returns the problems that remain */
 async function recover(simulation: Simulation, clients: Clients): Promise<string[]> {
   const { world, lab, traffic } = simulation
   const problems: string[] = []

@@ -1,9 +1,9 @@
 /** Finds out which faults a failure needs. */
 
 /**
- * Takes away ever smaller parts, until it fails with what is left and without any one of it no more.
- * @param isBad - whether it still fails with these, which are in their order
- * @param isOver - asked before each attempt: gives what there is so far
+ * Removes ever smaller parts until the rest is minimal: it still fails, but not without any one of its items.
+ * @param isBad - whether the run still fails with these items, which keep their order
+ * @param isOver - checked before each attempt; if true, the result so far is returned
  */
 export async function shrink<T>(
   all: readonly T[],

@@ -24,7 +24,7 @@ export class Shared {
     return ++this.last
   }
 
-  /** A resource outside of the stores, by its name. */
+  /** Returns the fence of a named resource outside the stores. */
   fence(name: string): Fence {
     const fence = this.fences.get(name) ?? new Fence()
     this.fences.set(name, fence)
@@ -62,7 +62,7 @@ const nameOf = (store: StoreClient): string => store.place!.name
 
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 
-/** Reads, writes, or compares and writes one register. */
+/** Reads, writes, or compare-and-swaps one register. */
 export async function useRegister({
   stores,
   client,
@@ -86,7 +86,7 @@ export async function useRegister({
   )
 }
 
-/** Writes all registers in one turn, so that they go to the store together; each is an operation by itself. */
+/** Writes all registers in one turn, so that they reach the store together. Each write is a separate operation. */
 async function writeAll(store: StoreClient, recorder: Recorder, shared: Shared): Promise<void> {
   const write = (number: number): Promise<void> => {
     const [key, value] = [`register${number}`, `${shared.next()}`]
@@ -108,7 +108,7 @@ async function exchange(store: StoreClient, key: string, before: string, value: 
   return result.succeeded
 }
 
-/** Adds one, and begins again if others were faster. */
+/** Increments a counter, retrying on conflict. */
 export async function count({ stores, client, random }: CampaignWorker): Promise<void> {
   const store = pick(random, stores)
   const act = () =>
@@ -120,7 +120,7 @@ export async function count({ stores, client, random }: CampaignWorker): Promise
   await client.do({ f: 'add', key: `${nameOf(store)}/count`, value: 1 }, act, hasFailed)
 }
 
-/** Reads and extends lists of one store in a transaction, or of two that commit together. */
+/** Reads and appends to lists in a transaction, on one store or across two. */
 export async function changeLists(worker: CampaignWorker): Promise<void> {
   const { stores, client, random, shared } = worker
   const first = pick(random, stores)
@@ -165,8 +165,8 @@ export async function readLists({ stores, client }: CampaignWorker): Promise<voi
 }
 
 /**
- * Takes a lease, and uses three things that only its holder may use: one to the last moment that its own clock allows, one that looks at the number
- * of the lease, and a key of the store.
+ * Acquires a lease and uses three resources reserved for its holder: one until the last moment that its own clock
+ * allows, one that checks the lease's number, and a key in the store.
  */
 export async function useLease(worker: CampaignWorker): Promise<void> {
   const { node, stores, client, recorder, random, shared } = worker

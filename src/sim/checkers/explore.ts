@@ -1,6 +1,6 @@
 /**
- * Explores all that can happen: from a first state every move, from each new state every move again, the nearest states first. So the run that it
- * finds to a problem is one of the shortest.
+ * Explores all reachable states breadth-first, by trying every move from every state. So the run that it finds to a
+ * problem is a shortest one.
  */
 
 /** A possible event, described for people, and the resulting state. */
@@ -10,7 +10,7 @@ export interface Model<S> {
   readonly first: S
   /** Two states with the same key have the same future. */
   keyOf(state: S): string
-  /** Always the same for the same state, in the same order. */
+  /** Returns the moves from a state. Must be deterministic, including their order. */
   moves(state: S): Iterable<Move<S>>
   /** @returns what is wrong with a state that was reached from another one; null if nothing is */
   problemOf(state: S, before: S): string | null
@@ -18,10 +18,10 @@ export interface Model<S> {
 
 export interface Exploration {
   readonly states: number
-  /** All states were seen; false if there are more than allowed, or a problem ended it. */
+  /** Whether all states were visited. False if there were too many, or a problem stopped the search. */
   readonly isComplete: boolean
   readonly problem: string | null
-  /** The moves that led there. */
+  /** The moves that led to the problem. */
   readonly run: readonly string[]
 }
 
@@ -34,7 +34,7 @@ export function explore<S>(
   statesMax = STATES_MAX,
 ): Exploration {
   const seen = new Set([model.keyOf(model.first)])
-  /** States whose moves are not known yet, and how each was reached: from which one, by which of its moves. */
+  /** States not expanded yet, and how each was reached: its parent state and the move. */
   const states: (S | null)[] = [model.first]
   const origins: number[] = [-1]
   const choices: number[] = [0]

@@ -9,7 +9,7 @@ import { parseJson } from '../../base/json.ts'
 
 export interface HistoryEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'info'
-  /** A client that does one thing at a time. After an `info` it goes on as another one. */
+  /** ID of a client that does one operation at a time. After an `info`, the client continues under a new ID. */
   readonly process: number
   /** The operation's name, such as `read`, `write`, `acquire`: the same in all its events. */
   readonly f: string
@@ -17,7 +17,7 @@ export interface HistoryEvent {
   readonly key?: string
   /** Arguments of an `invoke`, the result of an `ok`. */
   readonly value: unknown
-  /** Microseconds; events stand in the order of their times. */
+  /** Time in µs. Events are in time order. */
   readonly time: number
 }
 
@@ -29,7 +29,7 @@ export interface Operation {
   readonly argument: unknown
   /** Undefined while the outcome is unknown. */
   readonly result: { readonly value: unknown } | undefined
-  /** Places in the history: it happened between them. */
+  /** Indices in the history between which the operation happened. */
   readonly start: number
   readonly end: number
 }

@@ -13,7 +13,7 @@ export interface SequentialModel<S> {
    * @returns the next state; undefined if it cannot have that result here
    */
   step(state: S, operation: Operation): S | undefined
-  /** The same text for equal states. */
+  /** Returns a key that is equal for equal states. */
   name(state: S): string
 }
 
@@ -41,7 +41,7 @@ export const LOCK: SequentialModel<string> = {
   name: state => state,
 }
 
-/** A counter: `add` gives the sum with what it added. */
+/** A counter: `add` returns the new total. */
 export const COUNTER: SequentialModel<number> = {
   start: 0,
   step(state, { argument, result }) {
@@ -61,7 +61,10 @@ export const GUARDED: SequentialModel<number> = {
   name: state => `${state}`,
 }
 
-/** @returns null if it could; else the longest order that was found, and what fits nowhere behind it */
+/**
+ * @returns null if the history is linearizable; otherwise the longest order found, and the operations that cannot
+ * follow it
+ */
 export function findNoOrder<S>(
   operations: readonly Operation[],
   model: SequentialModel<S>,
@@ -77,7 +80,7 @@ export function findNoOrder<S>(
   while (done < needed) {
     const at = nextOf(operations, placed, from)
     if (at === -1) {
-      // A dead end: the last one is tried later.
+      // Dead end: backtrack, and try the last operation in a later position.
       const last = order.pop()
       if (last === undefined)
         return { order: best.map(i => operations[i]!), next: candidates(operations, best) }
@@ -106,7 +109,7 @@ export function findNoOrder<S>(
   return null
 }
 
-/** The next operation from `from` on that may come now: none of those that are not placed had ended before it began. */
+/** Finds the next candidate at or after `from`: an operation that began before any unplaced one ended. */
 function nextOf(operations: readonly Operation[], placed: readonly boolean[], from: number): number {
   let end = Number.POSITIVE_INFINITY
   for (let i = 0; i < operations.length && operations[i]!.start < end; i++) {

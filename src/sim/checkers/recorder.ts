@@ -1,4 +1,4 @@
-/** Writes a history while clients do what is in it. */
+/** Records a history of client operations. */
 import type { HistoryEvent } from './history.ts'
 
 /** An operation that a client is about to perform. */
@@ -23,7 +23,7 @@ export class Recorder {
     return new RecordedClient(this)
   }
 
-  /** @returns its number */
+  /** @returns a new process number */
   newProcess(): number {
     return this.processes++
   }
@@ -43,9 +43,9 @@ export class RecordedClient {
   }
 
   /**
-   * Does something, and notes when it began and how it ended.
-   * @param act - gives the result as the history has it
-   * @param hasFailed - whether an error means that nothing was done, and never will be
+   * Runs an operation, and records its start and its outcome.
+   * @param act - returns the result in the history's format
+   * @param hasFailed - whether an error means that the operation had no effect, and never will
    * @throws whatever `act` throws
    */
   async do<T>(intent: Intent, act: () => Promise<T>, hasFailed: (error: unknown) => boolean): Promise<T> {

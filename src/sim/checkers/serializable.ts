@@ -12,10 +12,13 @@ import type { Operation } from './history.ts'
  */
 export type Step = readonly [f: 'append' | 'r', key: string, value: unknown]
 
-/** Why there is no order. */
+/** Why the transactions have no serial order. */
 export interface Disorder {
   readonly text: string
-  /** If there are several, each came before the next, and the last before the first. */
+  /**
+   * The transactions involved. If there are several, they form a cycle: each came before the next, and the last before
+   * the first.
+   */
   readonly transactions: readonly Operation[]
 }
 
@@ -32,7 +35,7 @@ interface List {
   readonly writers: ReadonlyMap<unknown, Txn>
 }
 
-/** @param operations - their arguments and results are lists of {@link Step} @returns null if there is an order */
+/** @param operations - their arguments and results are lists of {@link Step} @returns null if a serial order exists */
 export function findDisorder(operations: readonly Operation[]): Disorder | null {
   const txns = operations.map(operation => ({ operation, after: new Map<Txn, string>() }))
   for (const txn of txns) {
@@ -154,7 +157,10 @@ function joinReads(txn: Txn, lists: ReadonlyMap<string, List>, done: ReadonlySet
   }
 }
 
-/** Only from those that ended last: what they came after came before all that they come before. */
+/**
+ * Adds real-time ordering edges. Only edges from the most recently ended transactions are needed; the rest follow by
+ * transitivity.
+ */
 function joinByTime(txns: readonly Txn[]): void {
   const moments = txns.flatMap(txn => {
     const { start, end } = txn.operation

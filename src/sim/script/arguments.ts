@@ -1,4 +1,4 @@
-/** The members of a command, read with their types; whatever is left unread is a mistake. */
+/** Reads a command's fields with type checks. Any field left unread is an error. */
 import { Misuse } from './errno.ts'
 
 export class ScriptArguments {

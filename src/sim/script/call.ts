@@ -1,6 +1,6 @@
 /** The outcome of a command: an immediate result, or a call that may have to wait. */
 
-/** Descriptors that may be open at once. */
+/** Maximum number of open descriptors. */
 export const SOCKETS_MAX = 16_384
 
 /** A call's return value, with any extra information. */
@@ -9,7 +9,7 @@ export interface CallResult {
   readonly [extra: string]: unknown
 }
 
-/** @returns null while the call has to wait. @throws Errno */
+/** @returns null while the call is blocked @throws Errno */
 export type CallAttempt = () => CallResult | null
 
 /** The outcome of a command: a result, or an attempt that may have to wait. */
@@ -18,13 +18,13 @@ export type Outcome = CallResult | BlockingCall
 /** A call that may have to wait. */
 export class BlockingCall {
   readonly attempt: CallAttempt
-  /** False for a call that must not wait: it fails with `onTimeout` at once. */
+  /** False for a non-blocking call, which fails with `onTimeout` immediately. */
   readonly mayWait: boolean
-  /** How long, in microseconds; 0 for ever. */
+  /** Timeout in µs; 0 for none. */
   readonly timeoutUs: number
   /** The outcome on timeout: an errno, or a function that returns a result or throws. */
   readonly onTimeout: string | (() => CallResult)
-  /** A descriptor that, when it is closed, ends it with EBADF. */
+  /** Closing this descriptor fails the call with EBADF. */
   readonly fd: number | null
 
   constructor(

@@ -1,4 +1,7 @@
-/** The link of the script door: a driver that keeps every packet sent, with its time, and brings those that the script injects. */
+/**
+ * The link for scripts: a driver that captures every sent packet with its time, and delivers the packets that the
+ * script injects.
+ */
 import type { Clock } from '../../base/time.ts'
 import { driverControl } from '../../driver/driver-control.ts'
 import { completeChecksum } from '../../module/impair-packet.ts'
@@ -30,7 +33,7 @@ import {
 /** The capabilities of a link with offload. */
 const OFFLOAD_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
 
-/** Packets that may wait to be asked for; the oldest go when there are more. */
+/** Maximum captured packets. Beyond it, the oldest are dropped. */
 export const CAPTURED_MAX = 65_536
 
 export interface CapturedPacket {
@@ -38,7 +41,7 @@ export interface CapturedPacket {
   readonly at: number
   /** The whole IP packet, checksums complete. */
   readonly bytes: Uint8Array
-  /** Payload bytes of each segment of a super-segment; 0 for a packet. */
+  /** Payload bytes per segment of a super-segment; 0 for an ordinary packet. */
   readonly gsoSize: number
 }
 
@@ -65,7 +68,7 @@ export class CaptureLink {
     return this.info.capabilities !== 0
   }
 
-  /** Tells the stack something new of the link. */
+  /** Reports a new MTU and offload setting to the stack. */
   change(mtu: number, offload: boolean): void {
     this.info = { mtu, capabilities: offload ? OFFLOAD_CAPABILITIES : 0, up: true }
     const mp = makeLinkInfo(this.stream.runtime.arena, this.info)
@@ -76,15 +79,15 @@ export class CaptureLink {
     return this.isBlocked
   }
 
-  /** While blocked, what is sent waits on the link's queue, as at a device that takes no more. */
+  /** While blocked, outgoing packets stay on the link's queue, as with a full device. */
   set blocked(value: boolean) {
     this.isBlocked = value
     if (!value) qenable(this.stream.bottom.other)
   }
 
   /**
-   * Brings a packet.
-   * @param gsoSize - of a super-segment; 0 for a packet
+   * Delivers a packet to the stack.
+   * @param gsoSize - segment size of a super-segment; 0 for an ordinary packet
    * @returns false when no block is left
    */
   bring(packet: Uint8Array, gsoSize: number): boolean {

@@ -12,7 +12,7 @@ import type { Command, Session } from './session.ts'
 import type { ScriptWorldOptions } from './world.ts'
 
 const SEED_MAX = 0xffff_ffff
-/** The stack's clock may begin anywhere that leaves room for a script: 2^52 us are 142 years. */
+/** Latest start time of the stack's clock, leaving room for a script: 2^52 µs is 142 years. */
 const START_MAX = 2 ** 52
 const ARENA_LEAST = 1024 * 1024
 const ARENA_MOST = 1024 * 1024 * 1024
@@ -61,7 +61,7 @@ function setLink(session: Session, mtu: number | null, offload: boolean | null):
   if (session.begun) session.stack.link.change(session.options.mtu, session.options.offload)
 }
 
-/** All that are named or none. */
+/** Applies the given TCP settings: all of them, or none on error. */
 function setTcp(session: Session, given: Readonly<Record<string, unknown>>): void {
   const { options } = session
   try {
@@ -97,7 +97,7 @@ const info: Command = args => {
   }
 }
 
-/** Every counter of the stack that is not zero, by part; with `all` the others, too. */
+/** Returns the stack's nonzero counters by part; with `all`, the zero ones too. */
 const counters: Command = args => {
   const all = args.flag('all')
   return session => {
@@ -119,16 +119,16 @@ const events: Command = () => session => ({
   })),
 })
 
-/** Interfaces, routes, path MTUs, connections: what people see of the stack. */
+/** Describes the stack for display: interfaces, routes, path MTUs and connections. */
 const describe: Command = () => session => ({ value: session.stack.stack.describe() })
 
-/** The time, and how many packets wait to be asked for. */
+/** Returns the time, and the number of captured packets not yet read. */
 const now: Command = () => session => ({
   value: session.now,
   sent: session.begun ? session.stack.link.sent.length : 0,
 })
 
-/** Ends the stack, and begins anew at time 0 with the same configuration, or with another seed. */
+/** Closes the stack and restarts at time 0, with the same configuration or another seed. */
 const reset: Command = args => {
   const early = readEarly(args)
   return session => {

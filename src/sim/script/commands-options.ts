@@ -27,7 +27,7 @@ function milliseconds(name: string, value: unknown): number {
   return value
 }
 
-/** `{onoff, linger}` with seconds, as struct linger. */
+/** Reads `{onoff, linger}`, with `linger` in seconds as in struct linger. */
 function lingerOf(value: unknown): number | null {
   const { onoff, linger } = (value ?? {}) as { onoff?: unknown; linger?: unknown }
   if (typeof linger !== 'number' || !(linger >= 0))
@@ -96,7 +96,7 @@ const STACKS_OWN: Readonly<Record<string, (socket: ScriptSocket, tcp: Readonly<T
   IPV6_UNICAST_HOPS: () => TTL,
 }
 
-/** For messages. */
+/** All option names, for error messages. */
 const KNOWN = [...Object.keys(OWN), ...SETTING_OPTIONS]
 
 function refuse(name: string): Errno {

@@ -1,4 +1,4 @@
-/** Commands that open, name and close sockets, after the system calls of the same names. */
+/** Commands that open, bind and close sockets, modelled on the system calls of the same names. */
 import type { ScriptArguments } from './arguments.ts'
 import { BlockingCall, SOCKETS_MAX } from './call.ts'
 import { checkBind, checkSocketName, chooseScriptPort } from './names.ts'
@@ -11,11 +11,11 @@ const PORT_MAX = 0xffff
 /** `fd`, which every command about a socket has. */
 export const readFd = (args: ScriptArguments): number => args.integer('fd', -1, FD_MAX)
 
-/** Whether this one call waits, where the socket does not say so itself. */
+/** Reads whether this call blocks, overriding the socket's own mode. */
 export const readWaits = (args: ScriptArguments): boolean | null =>
   args.has('nonblock') ? !args.flag('nonblock') : null
 
-/** A name that may be left out: any address, any port. */
+/** Reads an optional address and port, which default to any. */
 function readName(args: ScriptArguments): { address: string | null; port: number } {
   return {
     address: args.has('address') ? args.string('address') : null,
@@ -122,7 +122,7 @@ const getpeername: Command = args => {
   return session => ({ value: 0, ...session.find(fd).remoteName() })
 }
 
-/** O_NONBLOCK, on or off. */
+/** Turns O_NONBLOCK on or off. */
 const fcntl: Command = args => {
   const fd = readFd(args)
   const nonblock = args.has('nonblock') ? args.flag('nonblock') : null
@@ -133,7 +133,7 @@ const fcntl: Command = args => {
   }
 }
 
-/** Which descriptors are open, for people. */
+/** Lists the open descriptors, for display. */
 const sockets: Command = () => (session: Session) => ({
   value: [...session.sockets.entries()]
     .sort(([a], [b]) => a - b)

@@ -10,7 +10,7 @@ import type { ScriptSocket } from './script-socket.ts'
 import type { Command } from './session.ts'
 import { POLL_EVENTS } from './socket-look.ts'
 
-/** Bytes of one call: what a line can answer. */
+/** Maximum bytes per call, limited by what fits in one reply line. */
 export const TRANSFER_MAX = 3 * 1024 * 1024
 
 /** The data to send: `data` (text), `hex`, or `size` bytes of test data. */
@@ -36,7 +36,7 @@ function readFlags(args: ScriptArguments): ReadonlySet<string> {
   return new Set(flags)
 }
 
-/** Sends bytes. A call that waits is done when all were taken; one that does not takes what there is room for. */
+/** Sends bytes. A blocking call completes when all are accepted; a non-blocking one sends what fits. */
 const write: Command = args => {
   const fd = readFd(args)
   const data = readData(args)
@@ -88,8 +88,8 @@ function sendAll(
 }
 
 /**
- * Takes bytes: at most `size`. `as` says how they are shown: `hex`, `text`, or `pattern`, which says whether they are the
- * test data that follows what was read so far. The end of the data is value 0.
+ * Reads at most `size` bytes. `as` selects the output: `hex`, `text`, or `pattern`, which reports whether they continue
+ * the test data read so far. EOF is value 0.
  */
 const read: Command = args => {
   const fd = readFd(args)
@@ -155,7 +155,7 @@ function showData(socket: ScriptSocket, bytes: Uint8Array, shown: 'hex' | 'text'
   return wrong < 0 ? { value, pattern: true } : { value, pattern: false, wrongAt: place + wrong }
 }
 
-/** Which of `events` hold; waits for one of them, for `ms` at the most (-1: for ever). */
+/** Reports which of `events` are ready, waiting up to `ms` for one (-1: forever). */
 const poll: Command = args => {
   const fd = readFd(args)
   const asked = args.strings('events') ?? ['POLLIN', 'POLLOUT', 'POLLRDHUP']

@@ -14,7 +14,7 @@ import type { ScriptWorld } from './world.ts'
 const TIME_MAX_US = 3_200_000_000_000_000
 const GSO_MAX = 65_535
 
-/** A time, in any of three units. @param prefix - of the members' names */
+/** Reads a time given in µs, ms or s. @param names - the field name for each unit */
 function readTime(args: ScriptArguments, names: readonly [us: string, ms: string, s: string]): number | null {
   const units = [1, 1_000, 1_000_000]
   const given = names.flatMap((name, i) => {
@@ -42,7 +42,7 @@ const advance: Command = args => {
   }
 }
 
-/** Brings a packet to the stack, now: `hex`, or `packet`, its fields. */
+/** Injects a packet into the stack now, given as `hex` or as the fields in `packet`. */
 const inject: Command = args => {
   const hex = args.has('hex') ? args.string('hex') : null
   const fields = args.object('packet')
@@ -58,8 +58,8 @@ const inject: Command = args => {
 }
 
 /**
- * Takes packets that the stack sent, oldest first: all there are after `us`, `ms` or `s` have passed, or `count`, for which
- * time passes, by so much at the most. With `count` 0: none may be sent in that time.
+ * Returns packets that the stack sent, oldest first. Without `count`: all that exist after `us`, `ms` or `s` have
+ * passed. With `count`: waits at most that long for that many. With `count` 0: none may be sent in that time.
  */
 const expect: Command = args => {
   const count = args.has('count') ? args.integer('count', 0, 1_000_000) : null

@@ -1,4 +1,4 @@
-/** Every command of the script door, by name. */
+/** All script commands, by name. */
 import { LOOK_COMMANDS } from './commands-look.ts'
 import { OPTION_COMMANDS } from './commands-options.ts'
 import { SOCKET_COMMANDS } from './commands-socket.ts'

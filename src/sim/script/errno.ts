@@ -1,4 +1,4 @@
-/** How a call of the script door fails: by an errno name, as the system call would, or because it was asked wrongly. */
+/** Errors of script calls: an errno name, as from the system call, or a misuse of the command. */
 import { StackError } from '../../base/errors.ts'
 
 /** The error with which the system call of the same name would fail. */
@@ -12,7 +12,7 @@ export class Errno extends Error {
   }
 }
 
-/** Why a line was no command that can be carried out. */
+/** Why a line is not a valid command. */
 export type MisuseCode =
   | 'bad-json'
   | 'line-too-long'
@@ -35,7 +35,7 @@ export class Misuse extends Error {
   }
 }
 
-/** Linux's name where ours is another. */
+/** Linux's errno names, where they differ from ours. */
 const LINUX_NAMES: Readonly<Record<string, string>> = { ENOTSUP: 'EOPNOTSUPP' }
 
 /** The errno that a program would see for an error of the stack. */

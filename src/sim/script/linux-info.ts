@@ -19,7 +19,7 @@ const STATES: Readonly<Record<StateName, number>> = {
 
 const CA_STATES: Readonly<Record<CaState, number>> = { open: 0, disorder: 1, cwr: 2, recovery: 3, loss: 4 }
 
-/** TCPI_OPT_*: bits of what was agreed on. */
+/** TCPI_OPT_* bits for the negotiated options. */
 const OPTION_TIMESTAMPS = 1
 const OPTION_SACK = 2
 const OPTION_WSCALE = 4
@@ -37,7 +37,7 @@ export function shortNames(info: TcpInfo): Record<string, unknown> {
   }
 }
 
-/** struct tcp_info as far as there is anything to say; times in microseconds, `last` ones in milliseconds, as there. */
+/** Returns the known fields of struct tcp_info. As in Linux, times are in µs, except the `last` fields in ms. */
 export function linuxInfo(info: Partial<TcpInfo>): Record<string, number> {
   const state = { tcpi_state: STATES[info.state ?? 'CLOSED'] }
   if (info.caState === undefined) return state

@@ -1,4 +1,4 @@
-/** Names of sockets: what bind(2) and connect(2) refuse. */
+/** Checks socket addresses as bind(2) and connect(2) do. */
 import { type IpAddress, isUnspecified, parseAddress } from '../../base/address.ts'
 import { Errno, Misuse } from './errno.ts'
 import type { ScriptSocket } from './script-socket.ts'
@@ -7,7 +7,7 @@ import type { Session } from './session.ts'
 const PORT_FIRST = 32_768
 const PORT_LAST = 60_999
 
-/** @throws Misuse if it is no address, Errno EAFNOSUPPORT if it is not of the socket's family */
+/** @throws Misuse if `text` is not an address; Errno EAFNOSUPPORT if it is not of the socket's family */
 export function checkSocketName(socket: ScriptSocket, text: string): string {
   const address = parseAddress(text)
   if (address === null) throw new Misuse('bad-argument', `"${text}" is not an address`)
@@ -56,7 +56,7 @@ function overlaps(other: ScriptSocket, socket: ScriptSocket, address: IpAddress)
   const taken = parseAddress(other.localName().address)!
   if (isUnspecified(taken) || isUnspecified(address)) {
     if (other.family === socket.family) return true
-    // "Any" of IPv6 is any of IPv4 too, unless it says otherwise.
+    // The IPv6 wildcard also covers IPv4, unless the socket is IPv6-only.
     const six = other.family === 6 ? other : socket
     return !six.ipv6Only
   }

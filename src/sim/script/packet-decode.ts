@@ -1,4 +1,4 @@
-/** Reads an IP packet into {@link PacketFields}: for people and for programs that compare fields, not for the stack. */
+/** Decodes an IP packet into {@link PacketFields}, for display and for comparing fields. The stack does not use it. */
 
 import { formatAddress, fromV4Word, fromWords } from '../../base/address.ts'
 import { i32, u16 } from '../../base/bytes.ts'
@@ -32,7 +32,7 @@ interface Envelope {
 
 /**
  * @param bytes - a whole IP packet
- * @throws PacketError if it is none, or cut short
+ * @throws PacketError if it is not an IP packet, or is truncated
  */
 export function decodePacket(bytes: Uint8Array): PacketFields {
   const version = bytes.length === 0 ? 0 : bytes[0]! >> 4
@@ -129,7 +129,7 @@ function readOptions(bytes: Uint8Array, at: number, end: number): OptionFields[]
       continue
     }
     const size = at + 1 < end ? bytes[at + 1]! : 0
-    // A length that cannot be: the rest has no meaning.
+    // Invalid option length: the rest cannot be parsed.
     if (size < 2 || at + size > end) {
       all.push({ kind: 'raw', hex: toHex(bytes, at, end) })
       break

@@ -1,4 +1,4 @@
-/** Makes IP packets from {@link PacketFields}: right by default, and wrong where the description says so. */
+/** Builds IP packets from {@link PacketFields}: valid by default, and malformed where the description says so. */
 
 import { type IpAddress, parseAddress } from '../../base/address.ts'
 import { putI32, putU16 } from '../../base/bytes.ts'
@@ -6,7 +6,7 @@ import { fold, sumBytes } from '../../base/checksum.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, PACKET_BYTES_MAX } from '../../base/wire.ts'
 import { FLAG_LETTERS, fromHex, OPTION_KINDS, PacketError } from './packet-fields.ts'
 
-/** A description as it comes from a script: nothing of it is checked yet. */
+/** An unvalidated packet description from a script. */
 export type Description = Readonly<Record<string, unknown>>
 
 const U16_MAX = 0xffff
@@ -40,10 +40,10 @@ export function encodePacket(fields: Description): Uint8Array {
   return packet
 }
 
-/** The byte at a place of a stream of test data: neighbours differ, and so do places 256 and 65,536 apart. */
+/** Returns the test data byte at an offset. Adjacent bytes differ, as do bytes 256 and 65,536 apart. */
 export const patternByte = (place: number): number => (place ^ (place >>> 8) ^ (place >>> 16)) & 0xff
 
-/** @param place - of the first byte in its stream */
+/** @param place - stream offset of the first byte */
 export function patternBytes(length: number, place = 0): Uint8Array {
   const bytes = new Uint8Array(length)
   for (let i = 0; i < length; i++) bytes[i] = patternByte(place + i)
@@ -191,7 +191,7 @@ function icmpMessage(fields: Description): Uint8Array {
   return message
 }
 
-/** Where the checksum stands in the transport's header. */
+/** Offset of the checksum in each transport's header. */
 const CHECKSUM_AT: Readonly<Record<number, number>> = {
   [IPPROTO_TCP]: 16,
   [IPPROTO_ICMP]: 2,
@@ -219,7 +219,7 @@ function address(fields: Description, name: string): IpAddress {
   return found
 }
 
-/** @param fallback - null: it has to be there */
+/** @param fallback - default value; null if the field is required */
 function integer(
   fields: Description,
   name: string,

@@ -5,8 +5,8 @@
  */
 
 /**
- * TCP options in wire order. One whose kind is a number has the bytes of `hex` behind kind and length; `raw` is bytes as
- * they are, for options that do not keep the rules.
+ * TCP options in wire order. An option with a numeric kind has the bytes of `hex` after its kind and length. `raw` is
+ * verbatim bytes, for malformed options.
  */
 export type OptionFields =
   | { readonly kind: 'raw'; readonly hex: string }
@@ -27,7 +27,7 @@ export const OPTION_KINDS = {
   timestamps: 8,
 } as const
 
-/** Letters of the control bits, from the lowest bit on: `SA` is a SYN that acknowledges. */
+/** Letters of the control bits, lowest bit first. `SA` is a SYN-ACK. */
 export const FLAG_LETTERS = 'FSRPAUEW'
 
 export interface TcpFields {
@@ -49,12 +49,12 @@ export interface TcpFields {
   readonly flags: string
   /** The four bits between data offset and control bits; left out when zero. */
   readonly reserved?: number
-  /** As it stands in the header, not scaled. */
+  /** The window field as in the header, not scaled. */
   readonly window: number
   readonly urgent: number
   readonly options: readonly OptionFields[]
   readonly payloadBytes: number
-  /** Hex. */
+  /** Payload, in hex. */
   readonly payload: string
   /** False when a checksum of the packet, IP's or TCP's, is wrong. */
   readonly checksumOk: boolean
@@ -69,7 +69,7 @@ export interface IcmpFields {
   readonly tos: number
   readonly type: number
   readonly code: number
-  /** The 32 bits behind the checksum: the MTU of a packet that was too big, in its low bits. */
+  /** The 32 bits after the checksum. For "packet too big", the low bits are the MTU. */
   readonly word: number
   /** The bytes after that word, as hex: the quoted packet of an error. */
   readonly payload: string
@@ -83,7 +83,7 @@ export interface OtherFields {
   readonly destination: string
   readonly ttl: number
   readonly tos: number
-  /** A fragment, or a protocol that the door does not read. Hex. */
+  /** Payload in hex, for a fragment or a protocol that scripts do not decode. */
   readonly payload: string
   readonly checksumOk: boolean
 }

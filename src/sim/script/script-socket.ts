@@ -1,6 +1,6 @@
 /**
- * A socket of a script: what the calls of socket(7) do to a {@link TcpConnection} or a {@link TcpListener}, with the errors
- * that Linux gives. Calls that may wait are attempts: asked again whenever something happened, null while they have to wait.
+ * A script's socket: maps the calls of socket(7) to a {@link TcpConnection} or {@link TcpListener}, with Linux's
+ * errors. A blocking call is an attempt that is retried after every event, and returns null while blocked.
  */
 
 import { TcpConnection, type TcpConnectOptions, TcpListener } from '../../socket/tcp-endpoint.ts'
@@ -22,7 +22,7 @@ import {
 
 type Phase = 'idle' | 'listening' | 'connecting' | 'connected'
 
-/** Why a connection ended, as the error that the next call sees; null where it ended in order. */
+/** The errno that the next call sees, by close reason; null for a graceful close. */
 const REASON_ERRNO: Readonly<Record<CloseReason, string | null>> = {
   done: null,
   refused: 'ECONNREFUSED',
@@ -64,7 +64,7 @@ export class ScriptSocket {
   /** The completion of a non-blocking connect has not been reported yet. */
   private unreportedConnect = false
   private readonly runtime: Runtime
-  /** Place in the stream of test data of what is written by size, and of what was read. */
+  /** Offsets in the test data stream: of the bytes written by size, and of the bytes read. */
   private written = 0
   readPlace = 0
 
@@ -150,7 +150,7 @@ export class ScriptSocket {
       TcpListener.open(this.runtime, {
         address,
         port,
-        // Linux's listen takes one more connection than it says.
+        // Linux queues one more connection than the backlog.
         backlog: Math.max(1, backlog + 1),
         ipv6Only: this.ipv6Only,
         reuseAddress: this.reusePort,
@@ -210,7 +210,7 @@ export class ScriptSocket {
 
   // ---- errors
 
-  /** Whether the connection has ended, and nothing of it waits to be read. */
+  /** Whether the connection has ended and no data is left to read. */
   get isOver(): boolean {
     return this.connection !== null && this.connection.closeReason !== null
   }
@@ -221,7 +221,7 @@ export class ScriptSocket {
     if (this.errorReported || this.connection === null || reason === null) return null
     const name = REASON_ERRNO[reason]
     let error = this.error ?? (name === null ? null : new Errno(name, reason))
-    // As on Linux: a reset after the peer's data ended is a broken pipe.
+    // As on Linux, a reset after the peer's FIN is a broken pipe.
     if (this.connection.ended && error?.errno === 'ECONNRESET') error = new Errno('EPIPE', reason)
     this.errorReported = true
     this.unreportedConnect = false
@@ -229,7 +229,7 @@ export class ScriptSocket {
     return error
   }
 
-  /** An attempt to connect failed: the socket may try again. */
+  /** Resets the socket after a failed connect, so that it can try again. */
   private disconnected(): void {
     this.connection?.close()
     this.connection = null
@@ -243,7 +243,7 @@ export class ScriptSocket {
 
   // ---- data
 
-  /** @param into - where bytes go, from `at` on; the attempt is over when some came */
+  /** @param into - destination buffer, filled from `at`; the attempt completes once any bytes arrive */
   receive(into: Uint8Array, at: number): number | 'end' | null {
     const { connection } = this
     if (this.phase === 'idle' || this.phase === 'listening' || connection === null) {
@@ -254,7 +254,7 @@ export class ScriptSocket {
       const count = connection.fill(into, at, into.length - at)
       if (count > 0) return count
     }
-    // As on Linux: what is there can be read all the same.
+    // As on Linux, data already received can still be read after a shutdown.
     if (this.readShut) return 'end'
     this.throwError()
     if (connection.ended || this.isOver) return 'end'
@@ -262,9 +262,10 @@ export class ScriptSocket {
   }
 
   /**
-   * Sends as many of the bytes as there is room for.
-   * @param urgent - the last byte is urgent (MSG_OOB); @param more - hold back what is no full segment (MSG_MORE)
-   * @returns how many; 0: it has to wait
+   * Sends as many bytes as there is room for.
+   * @param urgent - the last byte is urgent (MSG_OOB)
+   * @param more - hold back a partial segment (MSG_MORE)
+   * @returns bytes sent; 0 if the call must wait
    */
   send(bytes: Uint8Array, urgent: boolean, more: boolean): number {
     const { connection } = this
@@ -285,7 +286,7 @@ export class ScriptSocket {
     this.errorReported = false
   }
 
-  /** Bytes of test data that go on where the last ones of this socket ended. */
+  /** Returns the next bytes of this socket's test data. */
   nextBytes(length: number): Uint8Array {
     return patternBytes(length, this.written)
   }
@@ -297,7 +298,7 @@ export class ScriptSocket {
 
   // ---- ending
 
-  /** Linux's inet_shutdown: a listener that stops reading stops listening, an attempt to connect is given up. */
+  /** Like Linux's inet_shutdown: shutting down reads stops a listener, and a pending connect is aborted. */
   shutdown(how: 'rd' | 'wr' | 'rdwr'): CallResult {
     if (this.phase === 'listening') {
       if (how === 'wr') return DONE
@@ -337,7 +338,7 @@ export class ScriptSocket {
     return () => DONE
   }
 
-  /** Gives up what still waits, as the end of a process does. */
+  /** Closes the socket without waiting, as a process exit does. */
   drop(): void {
     this.connection?.close()
     this.listener?.close()
@@ -361,7 +362,7 @@ export class ScriptSocket {
     return this.connection === null ? 0 : queueBytes(this.connection, request)
   }
 
-  /** The snapshot of a connection; of a socket without one the state alone. */
+  /** Returns a snapshot of the connection, or just the state if there is no connection. */
   info(): Partial<TcpInfo> {
     if (this.connection === null) return { state: this.phase === 'listening' ? 'LISTEN' : 'CLOSED' }
     return this.connection.info() ?? { state: this.connection.state }

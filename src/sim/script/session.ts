@@ -1,6 +1,6 @@
 /**
- * A script that is running: takes commands as lines of JSON, and gives a line of JSON for each. A call that waits is answered
- * when it is done, which may be after the answers of later commands. One answer for each command, whatever happens.
+ * A running script: reads commands as JSON lines, and writes exactly one JSON line for each. A blocking call is
+ * answered when it completes, possibly after later commands.
  */
 import { parseJson } from '../../base/json.ts'
 import { ScriptArguments } from './arguments.ts'
@@ -10,9 +10,9 @@ import { PacketError } from './packet-fields.ts'
 import type { ScriptSocket } from './script-socket.ts'
 import { ScriptWorld, type ScriptWorldOptions, WORLD_DEFAULTS, WorldFault } from './world.ts'
 
-/** Bytes of a line; a longer one is answered with `line-too-long`. */
+/** Maximum line length in bytes. A longer line is answered with `line-too-long`. */
 export const LINE_MAX = 8 * 1024 * 1024
-/** Calls that may wait at once. */
+/** Maximum number of blocked calls. */
 export const WAITING_MAX = 1_024
 const RESTS_MAX = 100_000
 /** The first descriptor: 0 to 2 are taken in every process. */
@@ -21,7 +21,7 @@ const FIRST_FD = 3
 interface Pending {
   readonly head: Readonly<Record<string, unknown>>
   readonly call: BlockingCall
-  /** Microseconds since the script began; null for never. */
+  /** Deadline in µs since the script began; null for none. */
   readonly deadline: number | null
 }
 
@@ -36,18 +36,18 @@ export class Session {
   private lines = 0
   private ended = false
 
-  /** @param write - takes a line without its end */
+  /** @param write - receives each output line, without its line ending */
   constructor(commands: Readonly<Record<string, Command>>, write: (line: string) => void) {
     this.commands = commands
     this.write = write
   }
 
-  /** Whether the stack has begun, so that its options are settled. */
+  /** Whether the stack has started, after which its options are fixed. */
   get begun(): boolean {
     return this.world !== null
   }
 
-  /** The stack, made when it is first asked for. */
+  /** The stack, created on first use. */
   get stack(): ScriptWorld {
     this.world ??= new ScriptWorld(this.options)
     return this.world
@@ -74,7 +74,7 @@ export class Session {
     }
   }
 
-  /** A line that was longer than {@link LINE_MAX}. */
+  /** Reports a line that was longer than {@link LINE_MAX}. */
   tooLong(): void {
     this.lines++
     const error = new Misuse('line-too-long', `a line has more than ${LINE_MAX} bytes`)
@@ -97,7 +97,7 @@ export class Session {
     this.answer(head, outcome)
   }
 
-  /** A call that may wait: tried at once, then whenever something happened. */
+  /** Starts a call that may block. It is tried now, and again after every event. */
   private begin(head: Record<string, unknown>, call: BlockingCall): void {
     const pending: Pending = {
       head,
@@ -113,7 +113,7 @@ export class Session {
     this.pending.push(pending)
   }
 
-  /** @returns whether it is over, and answered */
+  /** @returns whether the call completed and was answered */
   private tryOne({ head, call }: Pending): boolean {
     try {
       const result = call.attempt()
@@ -137,11 +137,12 @@ export class Session {
 
   // ---- time
 
-  /** Lets the stack come to rest, and answers the calls that are done. */
+  /** Runs the stack until it is idle, and answers the calls that completed. */
   rest(): void {
     if (!this.begun) return
     this.stack.settle()
-    // A call that goes on may let another go on, as a read makes room for a write; one that looked in vain may have asked for more.
+    // Repeat: one call's progress may unblock another, as a read makes room for a write. Even a failed attempt may give
+    // the stack work.
     for (let i = 0; this.settlePending() || !this.stack.isIdle; i++) {
       if (i > RESTS_MAX) throw new WorldFault('calls that wait and the stack keep each other awake')
       this.stack.settle()
@@ -163,7 +164,7 @@ export class Session {
     return left.length < before.length
   }
 
-  /** Lets time pass until `end`, in microseconds since the script began, or until `enough` says so. */
+  /** Advances time until `end`, in µs since the script began, or until `enough` returns true. */
   advance(end: number, enough: () => boolean = () => false): void {
     const nextOwn = (): number | null =>
       this.pending.reduce<number | null>(
@@ -180,7 +181,7 @@ export class Session {
 
   // ---- descriptors
 
-  /** The lowest free one, as POSIX wants it. */
+  /** Assigns a socket the lowest free descriptor, as POSIX requires. */
   add(socket: ScriptSocket): number {
     if (this.sockets.size >= SOCKETS_MAX) throw new Errno('EMFILE', `${SOCKETS_MAX} sockets are open`)
     let fd = FIRST_FD
@@ -195,7 +196,7 @@ export class Session {
     return socket
   }
 
-  /** Takes a descriptor away; calls that wait on it fail. */
+  /** Removes a descriptor. Calls blocked on it fail. */
   remove(fd: number): ScriptSocket {
     const socket = this.find(fd)
     this.sockets.delete(fd)
@@ -252,7 +253,7 @@ export class Session {
   }
 }
 
-/** @throws what is no error of a script or of the stack */
+/** @throws `error` itself if it is not a script or stack error */
 function describeError(error: unknown): Record<string, unknown> {
   if (error instanceof Errno) return { errno: error.errno, message: error.message }
   if (error instanceof Misuse) return { error: error.code, message: error.message }

@@ -10,7 +10,7 @@ export const POLL_EVENTS = ['POLLIN', 'POLLOUT', 'POLLRDHUP', 'POLLERR', 'POLLHU
 export type PollEvent = (typeof POLL_EVENTS)[number]
 export type QueueRequest = 'SIOCINQ' | 'SIOCOUTQ' | 'SIOCOUTQNSD' | 'SIOCATMARK'
 
-/** Linux: a socket that was never connected hangs up, and so does one that is closed both ways. */
+/** As on Linux, a socket that was never connected, or is closed both ways, reports POLLHUP. */
 export const NEVER_CONNECTED: PollEvent[] = ['POLLOUT', 'POLLHUP']
 
 export function listenerEvents({ stream }: TcpListener): PollEvent[] {

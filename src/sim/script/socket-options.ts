@@ -33,7 +33,7 @@ const flag = (name: string, setting: FlagSetting): Option => ({
   show: settings => Number(settings[setting]),
 })
 
-/** @param unit - how many of the setting's units one of the option's is */
+/** @param unit - factor from the option's unit to the setting's */
 const number = (name: string, setting: NumberSetting, least: number, most: number, unit = 1): Option => ({
   read: value => {
     const count = integerOf(name, value)
@@ -49,7 +49,7 @@ const congestion: Option = {
     if (name !== undefined) return { congestion: name }
     throw new Errno('ENOENT', `TCP_CONGESTION: there is no ${JSON.stringify(value)}`)
   },
-  // Under Linux's name.
+  // Report NewReno under Linux's name.
   show: settings => (settings.congestion === 'newreno' ? 'reno' : settings.congestion),
 }
 
@@ -79,12 +79,12 @@ const OPTIONS: Readonly<Record<string, Option>> = {
 
 export const SETTING_OPTIONS: readonly string[] = Object.keys(OPTIONS)
 
-/** @returns the settings that the option changes, null if it is none of these. @throws Errno EINVAL */
+/** @returns the settings that the option changes; null if the option is not in this table @throws Errno EINVAL */
 export function readOption(name: string, value: unknown): Settings | null {
   return Object.hasOwn(OPTIONS, name) ? OPTIONS[name]!.read(value) : null
 }
 
-/** @returns undefined if the option is none of these */
+/** @returns undefined if the option is not in this table */
 export function showOption(name: string, settings: ConnectionSettings): unknown {
   return Object.hasOwn(OPTIONS, name) ? OPTIONS[name]!.show(settings) : undefined
 }

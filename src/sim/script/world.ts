@@ -22,7 +22,7 @@ export interface ScriptWorldOptions {
   /** Addresses with prefix lengths. All other addresses are reached over the link, too. */
   readonly addresses: readonly string[]
   readonly arenaBytes: number
-  /** Settings of TCP that are not the stack's own. */
+  /** TCP settings that override the stack's defaults. */
   readonly tcp: Partial<TcpSettings>
 }
 
@@ -36,12 +36,12 @@ export const WORLD_DEFAULTS: ScriptWorldOptions = {
   tcp: {},
 }
 
-/** Turns at one moment after which something is taken to run in circles. */
+/** Maximum turns at one instant before a livelock is assumed. */
 const TURNS_MAX = 100_000
 const EVENTS_MAX = 1_000
 export const LINK_NAME = 'link0'
 
-/** The stack did what it must not: a defect of this program, not of the script. */
+/** The stack misbehaved: a bug in Putnext, not in the script. */
 export class WorldFault extends Error {
   override readonly name = 'WorldFault'
 }
@@ -80,7 +80,7 @@ export class ScriptWorld {
     return at - this.startUs
   }
 
-  /** Events of level error since the last call: nothing that a script does should lead to one. */
+  /** Returns the error-level events since the last call. No script should be able to cause one. */
   takeFaults(): string[] {
     return this.faults.length === 0 ? this.faults : this.faults.splice(0)
   }
@@ -101,9 +101,9 @@ export class ScriptWorld {
   /**
    * Moves the clock to `end`, stopping at every deadline on the way.
    * @param end - microseconds since the script began
-   * @param pause - asked at every stop, after the stack came to rest: whether to stay there
+   * @param pause - called at every stop once the stack is idle; returns whether to stay there
    * @param nextOwn - the caller's own next deadline, or null
-   * @throws WorldFault if time stands still because the stack wants to be called again and again
+   * @throws WorldFault if time cannot advance because the stack never becomes idle
    */
   advanceTo(end: number, pause: () => boolean, nextOwn: () => number | null): void {
     for (let still = 0; still < TURNS_MAX; still++) {
@@ -111,7 +111,7 @@ export class ScriptWorld {
       if (next > this.now) still = 0
       this.time.clock.advance((next - this.now) as Duration)
       this.settle()
-      // A timer that was armed for this very moment while the others ran is met at the next stop.
+      // A timer armed for this same instant while the others ran fires at the next stop.
       if (pause() || (this.now >= end && this.nextDeadline() > end)) return
     }
     throw new WorldFault(`time stands still at ${this.now} us`)
@@ -121,7 +121,7 @@ export class ScriptWorld {
     return this.sinceStart(this.time.nextDeadline())
   }
 
-  /** Ends it all. @returns what did not come home; null if everything did */
+  /** Closes everything. @returns a description of leaked memory; null if there is none */
   finish(): string | null {
     this.stack.close()
     this.link.stream.close()

@@ -1,6 +1,6 @@
 /**
- * Flows of one stack to another over one bottleneck, in virtual time: what each of them gets. The loop turns at irregular times,
- * as that of a process does; without that, flows that keep step would share by their phases.
+ * Measures how flows between two stacks share one bottleneck, in virtual time. The loop turns at irregular intervals
+ * like a real process's; otherwise phase effects would decide the shares.
  */
 import { Prng } from '../../base/prng.ts'
 import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
@@ -38,7 +38,7 @@ class Share {
     this.stacks = new Stacks({
       seed,
       arena: { sizeBytes: ARENA_BYTES, poison: false },
-      // No segmentation on this link: packets meet its queue one by one.
+      // No segmentation offload, so that packets enter the link's queue one by one.
       wire: { capabilities: LINK_CSUM },
       impair: [
         { delay, ...link },
@@ -102,7 +102,7 @@ class Share {
   }
 }
 
-/** @returns bits a second of each flow; the same for the same plan */
+/** @returns each flow's throughput in bits per second; deterministic for a given plan */
 export function share(plan: SharePlan): number[] {
   const run = new Share(plan)
   run.runUntil(plan.warmupSeconds)

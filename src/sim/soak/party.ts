@@ -1,4 +1,7 @@
-/** A program at one end of a connection: writes its bytes, reads the other's, pauses at both, and ends in order. */
+/**
+ * A program at one end of a connection. It writes its bytes and reads the peer's, with pauses in both, then closes
+ * gracefully.
+ */
 
 import type { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
@@ -8,14 +11,14 @@ import { type Runtime, Timer } from '../../streams/index.ts'
 import { patternByte } from '../script/packet-encode.ts'
 import type { SenderPlan } from './scenario.ts'
 
-/** One after the other of these is what an end does; the last one it stays in. */
+/** The stages of one end of a connection. It stays in the last stage that it reaches. */
 export type Stage = 'working' | 'closed' | 'failed'
 
 export class Party {
   readonly name: string
   sent = 0
   received = 0
-  /** The other side's data ended. */
+  /** Whether the peer's data has ended. */
   ended = false
   stage: Stage = 'working'
   problem = ''
@@ -31,8 +34,8 @@ export class Party {
   private readonly otherOffset: number
 
   /**
-   * @param expects - bytes that the other side sends
-   * @param offset - of this direction's data in the stream of test data; the other's is another
+   * @param expects - bytes that the peer sends
+   * @param offset - where this direction starts in the test data; each direction has its own offset
    */
   constructor(
     name: string,
@@ -124,7 +127,7 @@ export class Party {
     this.finishIfDone()
   }
 
-  /** Both directions are done with: gives the connection up, which TCP then ends by itself. */
+  /** Closes the connection once both directions are done. TCP then finishes it by itself. */
   private finishIfDone(): void {
     if (!this.ended || !this.shut || this.stage !== 'working') return
     if (this.part.lingers && this.connection.closeReason === null) return
@@ -151,7 +154,7 @@ export class Party {
     this.connection.close()
   }
 
-  /** For a report of a stall. */
+  /** Describes the state, for a stall report. */
   describe(): string {
     const { state } = this.connection
     const info = this.stage === 'working' ? JSON.stringify(this.connection.info()) : ''

@@ -1,4 +1,4 @@
-/** Runs a scenario: two stacks, a wire with an impairment at each end, programs on both, and a clock that only this moves. */
+/** Runs a scenario: two stacks with programs, a wire with an impairment at each end, and a virtual clock. */
 import { Prng } from '../../base/prng.ts'
 import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, type Runtime, Timer } from '../../streams/index.ts'
@@ -9,21 +9,21 @@ import { type ConnectionPlan, drawScenario, type Scenario } from './scenario.ts'
 
 export interface SoakResult {
   readonly seed: number
-  /** Empty if everything was as it must be. */
+  /** Problems found; empty if the run passed. */
   readonly problems: readonly string[]
-  /** The same for the same seed, whatever else is changed in the world. */
+  /** Trace of the run, which depends only on the seed. */
   readonly trace: string
   readonly packets: number
   readonly bytes: number
-  /** Virtual time. */
+  /** Duration in seconds of virtual time. */
   readonly seconds: number
 }
 
-/** A scenario that takes longer has stalled: virtual time. */
+/** Virtual time after which a scenario counts as stalled, in ms. */
 const LIMIT_MS = 4 * 60 * 60_000
 const FIRST_PORT = 7_000
 const ARENA_BYTES = 24 * 1024 * 1024
-/** Each direction of each connection has its own place in the stream of test data. */
+/** Distance between test data offsets, so that each direction of each connection sends different data. */
 const PLACE_STRIDE = 1_000_003
 
 class Soak {
@@ -130,7 +130,7 @@ class Soak {
     this.drain()
   }
 
-  /** After the programs TCP has still to end its connections: every one must be gone after TIME-WAIT. */
+  /** Lets TCP finish its connections after the programs are done. All must be gone after TIME-WAIT. */
   private drain(): void {
     for (const listener of this.listeners) listener.close()
     const end = this.stacks.clock.now() + LIMIT_MS * 1_000
@@ -154,7 +154,7 @@ class Soak {
   }
 }
 
-/** How a run is had again, for messages. */
+/** Returns the command that replays a run, for messages. */
 export const replayHint = (seed: number): string => `again: putnext sim run tcp --seeds ${seed} --packets`
 
 /**

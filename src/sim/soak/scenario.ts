@@ -6,18 +6,18 @@ import type { ConnectionSettings, TcpSettings } from '../../transport/settings.t
 /** One side of a connection: what it sends, and how. */
 export interface SenderPlan {
   readonly bytes: number
-  /** Bytes of one write, at the most. */
+  /** Maximum bytes per write. */
   readonly chunk: number
   /** Number of writes per 1,000 that are followed by a pause, and the longest pause in milliseconds. */
   readonly pauses: number
   readonly pauseMs: number
-  /** The reader takes at most so many bytes at a time, and pauses as often. */
+  /** Maximum bytes per read. The reader pauses as often as the writer. */
   readonly take: number
   /** Waits for the end of the other side's data before it sends its own: request and answer. */
   readonly answers: boolean
-  /** Reads nothing before all of its own data is written, however long its window is closed by then. */
+  /** Reads nothing until all of its own data is written, however long that keeps its window closed. */
   readonly readsLate: boolean
-  /** Gives the connection up only when TCP has ended it, not as soon as its own part is done. */
+  /** Closes the connection only after TCP has ended it, not as soon as its own part is done. */
   readonly lingers: boolean
   readonly settings: Partial<ConnectionSettings>
 }
@@ -43,15 +43,19 @@ export interface Scenario {
   readonly connections: readonly ConnectionPlan[]
 }
 
-/** They have random numbers of their own. */
+/** Seed salt that gives late readers their own random sequence. */
 const LATE_READERS = 0x1a7e
 
-/** A number whose logarithm is spread evenly: small ones are as likely as large ones. */
+/** Draws a log-uniform number, so that small and large values are equally likely. */
 function logarithmic(random: Random, least: number, most: number): number {
   return Math.round(least * power(most / least, random.unit()))
 }
 
-/** By square roots, which are exact everywhere: versions of Node differ in `**`, and one seed is one scenario. @param exponent - 0 to 1 */
+/**
+ * Computes a power by square roots, which are exact everywhere. `**` differs between Node versions, and a seed must
+ * always give the same scenario.
+ * @param exponent - 0 to 1
+ */
 function power(base: number, exponent: number): number {
   let result = 1
   let root = base
@@ -131,9 +135,9 @@ const drawTcp = (random: Random): Partial<TcpSettings> => ({
 })
 
 /**
- * A SYN cookie leaves nothing behind: if the handshake's last segment is lost, the server knows of the connection only when
- * the client says something more, and if segments overtake each other, a true one may seem to bring a wrong cookie
- * (RFC 4987 §3.6). So cookies are not forced where the client waits for the server, or its way is not straight.
+ * Whether SYN cookies may be forced: not if the client waits for the server, or its path is impaired. A cookie keeps no
+ * state. If the handshake's last segment is lost, the server learns of the connection only when the client sends more.
+ * If segments are reordered, a valid one may seem to carry a wrong cookie (RFC 4987 §3.6).
  */
 function mayForceCookies(connections: readonly ConnectionPlan[], way: Impairment): boolean {
   return (
@@ -145,7 +149,7 @@ function drawConnection(random: Random, mtu: number): ConnectionPlan {
   const client = drawPart(random, chance(random, 0.1))
   return {
     beginsMs: random.below(500),
-    // RFC 8200 §5: IPv6 has no link below 1,280.
+    // RFC 8200 §5: IPv6 requires an MTU of at least 1,280.
     family: mtu < 1_280 ? 4 : pick(random, [4, 6] as const),
     client,
     // If both waited for the other's end, neither would begin.
@@ -153,19 +157,22 @@ function drawConnection(random: Random, mtu: number): ConnectionPlan {
   }
 }
 
-/** Whether a reader may close its window: without memory TCP then gives the connection up (RFC 6429). */
+/** Whether a reader may close its window. TCP aborts such a connection when it is out of memory (RFC 6429). */
 function mayCloseWindow({ client, server }: ConnectionPlan): boolean {
   return [client, server].some(
     ({ pauses, readsLate, settings }) => pauses > 0 || readsLate || settings.receiveBytes !== undefined,
   )
 }
 
-/** The budget that TCP has by itself. */
+/** Removes `memoryBytes`, so that TCP uses its default budget. */
 function withoutBudget({ memoryBytes: _, ...rest }: Partial<TcpSettings>): Partial<TcpSettings> {
   return rest
 }
 
-/** One side of some connections reads late; if both did, or it waited for the other's end as well, nothing would move. */
+/**
+ * Makes one side of some connections read late. It would deadlock if both did, or if that side also waited for the
+ * peer's end.
+ */
 function drawLateReader(random: Random, plan: ConnectionPlan): ConnectionPlan {
   const side = pick(random, ['client', 'server'] as const)
   if (!chance(random, 0.3) || plan[side].answers) return plan

@@ -1,4 +1,7 @@
-/** Checks what programs in JavaScript hand over: a misspelled option would be left out in silence, and some of them are there for safety. */
+/**
+ * Validates arguments from JavaScript callers. A misspelled option would be silently ignored, and some options are
+ * there for safety.
+ */
 import { StackError } from '../../base/errors.ts'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an option that `call` does not know */

@@ -1,4 +1,4 @@
-/** Whether a store that does not answer, or refuses, will be back. */
+/** Decides whether a store's silence or refusal is temporary. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreStatus } from '../protocol/store-types.ts'
@@ -9,7 +9,7 @@ const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
   ...(['ERR_HOST_UNREACHABLE', 'ERR_NETWORK_UNREACHABLE', 'ERR_NETWORK_DOWN'] as const),
 ])
 
-/** Refusals of a store that will be back. */
+/** Refusals that are temporary. */
 const OPENED_ANEW: ReadonlySet<string> = new Set<RefusalReason>([
   'disk-full',
   'reopening',
@@ -26,7 +26,7 @@ export const isAway = (error: unknown): boolean =>
 
 export const NOT_LEADER = 'not-leader' satisfies RefusalReason
 
-/** Why something was refused, whatever was asked; null if it was not. */
+/** Extracts the refusal reason from any kind of reply; null if it is not a refusal. */
 function reasonIn(answer: unknown): string | null {
   if (answer === -1) return NOT_LEADER
   if (typeof answer === 'string') return answer === '' ? null : answer
@@ -37,7 +37,7 @@ function reasonIn(answer: unknown): string | null {
 
 export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
 
-/** @throws StoreRefusal if the store will be back, or another member answers for it */
+/** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
 export function answered<T>(answer: T): T {
   const reason = reasonIn(answer)
   if (reason !== null && OPENED_ANEW.has(reason)) throw new StoreRefusal(reason)

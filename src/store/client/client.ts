@@ -37,13 +37,13 @@ export interface StoreApi {
   renew(argument: Holder): Awaitable<number>
   release(argument: Holder): Awaitable<string>
   compact(argument: bigint): Awaitable<string>
-  /** Goes on at a later revision, and compacts all before it. */
+  /** Jumps to a later revision, and compacts all history before it. */
   jump?(argument: bigint): Awaitable<string>
   changes(argument: ChangesRequest): Awaitable<ChangesReply>
   status(): Awaitable<StoreStatus>
   together(argument: Together): Awaitable<TxnReply>
   among(argument: Among): Awaitable<string>
-  /** Waits a little, so that two that are in each other's way do not meet again. @param attempt - from 1 */
+  /** Backs off briefly, so that two conflicting clients do not collide again. @param attempt - from 1 */
   pause?(attempt: number): Promise<void>
   /** Whether this error means that the store is temporarily unavailable. */
   isAway?(error: unknown): boolean
@@ -52,9 +52,9 @@ export interface StoreApi {
 }
 
 export interface PutOptions {
-  /** The key ends with this lease. */
+  /** Lease to attach the key to. The key is deleted when the lease ends. */
   readonly lease?: bigint
-  /** The lease under which this is done: refused if it has ended. */
+  /** Makes the change conditional on a lease: it is refused if the lease has ended. */
   readonly holder?: Holder
 }
 
@@ -64,15 +64,15 @@ export interface WatchOptions {
    * to it have been delivered.
    */
   readonly progressMs?: number
-  /** Tells a large revision in parts; `more` says that another one follows. */
+  /** Delivers a large revision in fragments; `more` says that another one follows. */
   readonly fragments?: boolean
 }
 
-/** How often a transaction is begun again when others were faster. */
+/** Maximum attempts of a transaction that keeps conflicting. */
 export const ATTEMPTS_MAX = 100
-/** How long a watch pauses while its store is opened anew, as if it had been tried so often. */
+/** Backoff attempt number that sets how long a watch pauses while its store is being reopened. */
 const AWAY_PAUSE = 10
-/** A question about changes is asked again after this time. */
+/** How long one request for changes waits before it is repeated, in ms. */
 const WAIT_MS = 30_000
 
 const changeOf = (success: readonly Operation[], holder: Holder | null): Change => ({
@@ -83,7 +83,7 @@ const changeOf = (success: readonly Operation[], holder: Holder | null): Change 
 
 export class StoreClient {
   readonly api: StoreApi
-  /** Where other stores reach it; null if they cannot. */
+  /** Address at which other stores reach this one; null if they cannot. */
   readonly place: StorePlace | null
   /** The lease under which this client makes changes: the store refuses them once it has ended. */
   private readonly holder: Holder | null
@@ -94,7 +94,7 @@ export class StoreClient {
     this.holder = holder
   }
 
-  /** The same store for the holder of a lease: nothing is changed once that has ended. */
+  /** Returns a client whose changes are conditional on a lease: they are refused once it has ended. */
   under(holder: Holder): StoreClient {
     return new StoreClient(this.api, this.place, holder)
   }
@@ -118,12 +118,12 @@ export class StoreClient {
     return (await this.look(range)).range
   }
 
-  /** A range, and the store's revision that it is of. */
+  /** Reads a range, along with the store's revision at that read. */
   look(range: Partial<Range>): Promise<Look> {
     return look(txn => this.send(txn, null), range)
   }
 
-  /** @returns the store's revision with it */
+  /** @returns the store's revision after the change */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint> {
     checkOptions('put()', options, ['lease', 'holder'])
     const { lease = 0n, holder } = options
@@ -148,7 +148,7 @@ export class StoreClient {
     return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
   }
 
-  /** Compares and changes in one step. @throws StoreRefusal nothing was done */
+  /** Compares and changes atomically. @throws StoreRefusal; nothing was changed then */
   txn(txn: Txn, holder: Holder | null = null): Promise<TxnDone> {
     return this.send(txn, holder ?? this.holder)
   }
@@ -157,7 +157,10 @@ export class StoreClient {
     return doneIn(await this.api.txn({ txn, holder, request: null }))
   }
 
-  /** A lease without a name, which its caller renews. It lasts for whole milliseconds: a fraction counts as one. @throws StoreRefusal */
+  /**
+   * Grants an unnamed lease, which the caller must renew. The TTL is rounded up to whole milliseconds.
+   * @throws StoreRefusal
+   */
   async grant(request: GrantRequest): Promise<Grant> {
     const { ttlMs } = request
     refuseIf(typeof ttlMs !== 'number' || !(ttlMs >= 1 && ttlMs <= Number.MAX_SAFE_INTEGER), 'ttl-range')
@@ -172,9 +175,9 @@ export class StoreClient {
   }
 
   /**
-   * Does a transaction of several steps, again if others change what it reads.
-   * @param steps - may run several times: it must do nothing else that lasts
-   * @throws StackError `ERR_CONFLICT` others were faster a hundred times
+   * Runs a multi-step transaction, and retries it if other clients change what it read.
+   * @param steps - may run several times, so it must have no other side effects
+   * @throws StackError `ERR_CONFLICT` after a hundred conflicts
    */
   async transact<T>(steps: (txn: Transaction) => Awaitable<T>, holder: Holder | null = null): Promise<T> {
     for (let attempt = 1; ; attempt++) {
@@ -206,11 +209,11 @@ export class StoreClient {
     const key = keyOf(prefix)
     const end = prefixEnd(key)
     let begun: ChangeOfKey[] = []
-    // A question that has to be asked again must not skip what came meanwhile.
+    // Fix the start revision first, so that a repeated request does not skip changes made meanwhile.
     const first =
       since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true })).revision + 1n : since
     for (let place = { since: first, skip: 0 }; ; ) {
-      // The first answer says where it begins: from there on nothing is missed, even if the store restarts.
+      // The first reply gives the start position. From there on no change is missed, even if the store restarts.
       const isFirst = place.since === 0n
       const waitMs = isFirst ? 0 : (progressMs ?? WAIT_MS)
       const reply = await this.api.changes({ key, end, ...place, waitMs })

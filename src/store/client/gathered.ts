@@ -1,4 +1,4 @@
-/** Changes that a program makes in one turn go to its store together: one call and one entry of the log then cost as much as for one of them. */
+/** Batches the changes that a program makes in one turn, so that they share one call and one log entry. */
 import type { RefusalReason } from '../protocol/refusal.ts'
 import { type Change, type Operation, OperationKind, type TxnReply } from '../protocol/store-types.ts'
 
@@ -17,7 +17,7 @@ type Send = (changes: readonly Change[]) => Promise<Replies>
 
 const LOCKED = 'locked' satisfies RefusalReason
 
-/** Others do not wait for a change whose keys are locked: it goes again by itself, until they are free. */
+/** Retries separately each change that was refused for locked keys, so that the rest of its batch does not wait. */
 const lockedAgain = (
   changes: readonly Change[],
   replies: readonly TxnReply[],
@@ -31,7 +31,7 @@ class Gathered {
   private waiting: Waiting[] = []
   private bytes = 0
 
-  /** @param send - a reply for each change, in order */
+  /** @param send - returns a reply for each change, in order */
   constructor(send: Send) {
     this.send = send
   }
@@ -65,8 +65,8 @@ class Gathered {
 }
 
 /**
- * Sends changes together that come in one turn, and the rest by themselves.
- * @param all - does several, and does not wait for keys that are locked
+ * Batches eligible changes made in one turn, and sends the others individually.
+ * @param all - applies several changes, without waiting for locked keys
  */
 export function gathering(
   alone: (change: Change) => Promise<TxnReply>,
@@ -81,7 +81,7 @@ export function gathering(
   }
 }
 
-/** @returns the bytes of a change that may go with others: it answers little, and no lease has to be looked at; null for others */
+/** @returns the size of a change that can be batched (small reply, no lease to check); null for any other */
 function bytesToGather({ txn: { compares, success, failure }, holder }: Change): number | null {
   if (holder !== null || compares.length > 0 || failure.length > 0) return null
   let bytes = 0

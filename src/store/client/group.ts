@@ -1,4 +1,4 @@
-/** Makes one store of several nodes. */
+/** Joins several nodes into one replicated store. */
 import { delay } from '../../base/delay.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
@@ -13,12 +13,12 @@ import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 
 export interface GroupOptions {
-  /** Aborts what takes too long. */
+  /** Aborts an operation that takes too long. */
   readonly signal?: AbortSignal
   readonly say?: (text: string) => void
 }
 
-/** A way to the member that leads, as {@link LeaderLink} is one. */
+/** A link to the leader, such as {@link LeaderLink}. */
 export interface WayToLeader {
   call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
   /** Resolves after a pause, during which the leader was looked up. */
@@ -46,12 +46,14 @@ export class Group {
     return new Group({ call: link.call.bind(link), back, close: () => link.close() }, options)
   }
 
-  /** As the node sees it that was asked first. */
+  /** Returns the members as seen by the node that was contacted first. */
   here(): Promise<MembersTold> {
     return this.link.call('answer', api => api.members())
   }
 
-  /** As the leader sees it; as the node does that was asked, if it waits, is alone, or finds no leader. */
+  /**
+   * Returns the members as seen by the leader; or by the contacted node if that is waiting, alone, or finds no leader.
+   */
   async members(): Promise<MembersTold> {
     for (let looks = 0; ; looks++) {
       const reported = await this.again(api => api.members())
@@ -60,24 +62,24 @@ export class Group {
     }
   }
 
-  /** Begins a new store with the node that was asked. */
+  /** Founds a new store with the contacted node as its first member. */
   async found(): Promise<void> {
     let attempts = 0
     const refusal = await this.again(api => {
       attempts++
       return api.found()
     })
-    // An attempt whose answer was lost may have begun it.
+    // An earlier attempt whose reply was lost may have founded the store.
     const hasBegun = refusal === FOUNDED && attempts > 1 && (await this.members()).members.length === 1
     if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
     this.options.say?.('founded')
     await this.until(({ stage }) => stage === MemberStage.LEADING)
   }
 
-  /** Takes a node in, and waits until it has the log and a vote. */
+  /** Adds a node, and waits until it has the log and a vote. */
   async add({ address, port }: MemberAddress): Promise<void> {
     await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
-    // One whose disk was lost is a member, too, until the new one takes its place.
+    // A member whose disk was lost stays listed until the new one replaces it.
     const isIn = ({ members }: MembersTold): boolean => {
       const there = members.filter(one => one.address === address && one.port === port)
       return there.length === 1 && there[0]!.votes
@@ -94,7 +96,7 @@ export class Group {
     await this.until(isGone)
   }
 
-  /** @throws StoreRefusal it does not take over, perhaps because it is down */
+  /** @throws StoreRefusal if the member does not take over, perhaps because it is down */
   async lead(name: string): Promise<void> {
     const leads = ({ members }: MembersTold): boolean => members.some(one => one.name === name && one.leads)
     for (let requests = 0; requests < REQUESTS_MAX; requests++) {
@@ -107,7 +109,10 @@ export class Group {
     throw new StoreRefusal('member-late')
   }
 
-  /** @param place - of their quorum device: the address of a witness, with a port if that is not its usual one, or a folder; empty for none */
+  /**
+   * @param place - the quorum device: a witness's address, with a port if it is not the default, or a folder; empty for
+   * none
+   */
   async setWitness(place: string): Promise<void> {
     await this.change({ wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
     await this.until(({ witness }) => witness === place)
@@ -149,16 +154,16 @@ export class Group {
   }
 }
 
-/** Between two looks at members that change. */
+/** Polling interval during a membership change, in ms. */
 const LOOK_MS = 20
 /** Most polls for the leader while the members elect one. */
 const LOOKS_MAX = 20
-/** To a member that is to lead: each lasts for an election timeout. */
+/** Maximum leadership transfer requests. Each lasts for one election timeout. */
 const REQUESTS_MAX = 5
 const FOUNDED = 'founded-before' satisfies RefusalReason
 const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
 
-/** Makes one store of nodes that wait for that. The first one founds it. */
+/** Joins waiting nodes into one store. The first node founds it. */
 export async function foundGroup(
   host: SocketHost,
   places: readonly [MemberAddress, ...MemberAddress[]],

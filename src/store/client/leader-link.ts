@@ -23,7 +23,7 @@ const SILENCE_MS = { answer: 10, change: 1_000 } as const
 const SILENCE_MS_MAX = 2_000
 /** Interval between queries for the leader while there is none. */
 const ASK_AGAIN_MS = 4
-/** Between two attempts to reach the only member. */
+/** Delay between attempts to reach the only member, in ms. */
 const RETRY_MS = 100
 /** Timeout of a query to one member for the leader. */
 const ASK_MS = 250
@@ -40,7 +40,7 @@ export class LeaderLink {
   /** Client of the member that led at the last query. */
   private api: StoreV1Client
   place: MemberAddress
-  /** How often another member took over. */
+  /** Number of times the link has switched to another member. */
   moves = 0
   /** The leader's term. A member that claims to lead in an earlier one has not yet noticed that it was replaced. */
   private term = 0
@@ -48,14 +48,14 @@ export class LeaderLink {
   private readonly known = new Map<string, Known>()
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
   private repliedAt: Instant
-  /** Doubles while it is silent, and leads. */
+  /** Timeout multiplier. Doubles each time the member is slow to answer but is still the leader. */
   private slowness = 1
   /** When a member last answered that it knows no leader; null if one named a leader since. */
   private leaderlessAt: Instant | null = null
   private readonly timer = new Timer(() => this.look())
   private finding: Promise<boolean> | null = null
   isClosed = false
-  /** The member that was asked last belongs to no store yet. */
+  /** Whether the last member contacted belongs to no store yet. */
   isWaiting = false
 
   private constructor(host: SocketHost, places: readonly MemberAddress[], client: RpcClient) {
@@ -68,8 +68,8 @@ export class LeaderLink {
   }
 
   /**
-   * @param places - of some members; the others are learned from them
-   * @throws RpcError none of them can be reached
+   * @param places - addresses of some members; the others are discovered from them
+   * @throws RpcError if none of them is reachable
    */
   static async connect(
     host: SocketHost,
@@ -186,7 +186,7 @@ export class LeaderLink {
       if (known.place === this.place) this.isWaiting = reply.stage === MemberStage.WAITING
       return reply
     } catch {
-      // TCP would repeat ever more rarely what was lost.
+      // Drop the connection, since TCP's retransmission backoff would keep growing.
       if (known.place !== this.place) this.drop(known)
       return null
     } finally {
@@ -215,13 +215,13 @@ export class LeaderLink {
    * call
    */
   async back(moves = this.moves): Promise<void> {
-    // Another one was found meanwhile.
+    // Another leader was found meanwhile.
     if (moves !== this.moves) return
     const { place } = this
     // Also if only one member is known: it may not have named the others yet.
     const isFound = await this.find()
     const isAlone = this.known.size === 1
-    // The same member is asked again: it needs some time to have another answer.
+    // Pause before retrying the same member, which needs time to give a different answer.
     if (isAlone || (isFound && this.place === place))
       await delay(this.host.runtime, isAlone ? RETRY_MS : ASK_AGAIN_MS)
   }

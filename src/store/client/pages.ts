@@ -12,7 +12,7 @@ import {
 } from '../protocol/store-types.ts'
 import { isByKey } from '../state/range.ts'
 
-/** A range, and the store's revision that it is of. */
+/** A range, and the store's revision at which it was read. */
 export interface Look {
   readonly revision: bigint
   readonly range: RangeResult
@@ -20,12 +20,12 @@ export interface Look {
 
 type Read = (txn: Txn) => Promise<TxnDone>
 
-/** Answers share a node's memory with its connections. */
+/** Page size in bytes. Kept small, since replies share a node's memory with its connections. */
 const PAGE_BYTES = 256 * 1024
-/** Times that a range is begun again since what it read was compacted meanwhile. */
+/** Maximum attempts to read a range whose revision keeps being compacted meanwhile. */
 const ATTEMPTS_MAX = 10
 
-/** @throws StoreRefusal `answer-too-long` it is not in the order of keys, and too much for one answer */
+/** @throws StoreRefusal `answer-too-long` if the range is not sorted by key and does not fit in one reply */
 export async function look(read: Read, wanted: Partial<Range>): Promise<Look> {
   const range: Range = { ...EVERYTHING, ...wanted }
   if (range.bytes > 0 || range.end === '' || !isByKey(range)) return once(read, range)

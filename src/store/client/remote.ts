@@ -25,10 +25,10 @@ import type { AskedFor } from './unanswered.ts'
 export interface StoreConnectOptions {
   /** Address of any member, if several nodes have the store: the others are learned from it. */
   readonly address: string
-  /** Addresses of more members, for when that one is down. */
+  /** Addresses of further members, used if the first is down. */
   readonly others?: readonly string[]
   readonly port?: number
-  /** Longest time that a change is tried; 30 seconds by default. */
+  /** Maximum time to keep retrying a change, in ms. Default: 30 seconds. */
   readonly timeoutMs?: number
 }
 
@@ -38,11 +38,11 @@ const PAUSE_BITS_MAX = 8
 /** Time allowed for an answer beyond the time that a query waits. */
 const ANSWER_MS = 10_000
 
-/** @throws RpcError if it cannot be reached in time */
+/** @throws RpcError if the store cannot be reached in time */
 export const connectStore = async (host: SocketHost, options: StoreConnectOptions): Promise<StoreClient> =>
   (await wayToStore(host, options)).client
 
-/** A client of a store, and what else its leader answers. */
+/** A store client, plus direct access to the store's leader. */
 export interface WayToStore {
   readonly client: StoreClient
   /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
@@ -51,7 +51,7 @@ export interface WayToStore {
   readonly abandon: () => void
 }
 
-/** @throws RpcError if it cannot be reached in time */
+/** @throws RpcError if the store cannot be reached in time */
 export async function wayToStore(host: SocketHost, options: StoreConnectOptions): Promise<WayToStore> {
   checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs'])
   const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
@@ -95,7 +95,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
   return { client, ask: sure, abandon: () => link.close() }
 }
 
-/** @throws RpcError there is no store: then no connection stays */
+/** @throws RpcError if there is no store; no connection stays open then */
 async function firstStatus(link: LeaderLink, changes: SentChanges): Promise<StoreStatus> {
   try {
     return await changes.reads(async () => {

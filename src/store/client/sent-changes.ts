@@ -19,10 +19,10 @@ import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
 /** How long the store keeps the answers for an idle client. */
 const SESSION_MS = 60_000
 
-/** A bad argument gets no better. */
+/** Errors for which a retry is pointless. */
 const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
 
-/** No answer came, and the next attempt may get one. */
+/** Whether the error means that no reply arrived, so that a retry may succeed. */
 const isUnanswered = (error: unknown): boolean =>
   error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
 
@@ -42,10 +42,10 @@ export class SentChanges {
     changes => this.link.call('answer', api => api.changeAll(writeSeveral(changes))),
   )
   private next = 1
-  /** Numbers that are not answered yet, in order. */
+  /** Numbers of the changes not yet answered, in order. */
   private readonly open = new Set<number>()
 
-  /** @param leases - where it has its session */
+  /** @param leases - returns the client that holds the session's lease */
   constructor(host: SocketHost, link: LeaderLink, timeout: Duration, leases: () => StoreClient) {
     this.leases = leases
     this.host = host
@@ -80,7 +80,7 @@ export class SentChanges {
     return this.link.call('answer', api => api.txn(change)).then(answered)
   }
 
-  /** Does what may not be done twice: again only if the member that was asked does not lead. */
+  /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */
   async untilLed<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
     return this.untilBack(
       async () => {
@@ -110,19 +110,19 @@ export class SentChanges {
     return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)
   }
 
-  /** As {@link untilBack}, for what changes nothing. */
+  /** Like {@link untilBack}, for read-only calls. */
   reads<T>(act: () => Promise<T>, waitMs = 0): Promise<T> {
     return this.goOn(act, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
   }
 
-  /** When a change that begins now is given up. */
+  /** The deadline for a change that starts now. */
   private get end(): Instant {
     return after(this.host.runtime.clock.now(), this.timeout)
   }
 
   /**
-   * @param failure - of an attempt that was made just now; null if there was none
-   * @param movesBefore - of the link, when that began
+   * @param failure - error of the attempt just made; null if there was no attempt
+   * @param movesBefore - the link's `moves` when that attempt began
    */
   private async goOn<T>(
     act: () => Promise<T>,

@@ -5,7 +5,10 @@ import { answered } from './away.ts'
 
 const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
 
-/** @throws StoreRefusal why it cannot say: an answer to this question has no room for that, and one to a transaction has */
+/**
+ * @throws StoreRefusal with the reason if the status is unavailable. A status reply cannot carry the reason, so it
+ * comes from a transaction's reply
+ */
 export async function storeStatus(api: StoreV1Client): Promise<StoreStatus> {
   try {
     return await api.status()

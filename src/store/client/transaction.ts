@@ -20,7 +20,7 @@ import {
 } from '../protocol/store-types.ts'
 import { type Look, look } from './pages.ts'
 
-/** Does transactions of one step. @throws StackError why nothing was done */
+/** Runs a single-step transaction. @throws StackError if it had no effect */
 export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
 
 const NOTHING = new Uint8Array(0)
@@ -83,7 +83,7 @@ export class Transaction {
     throw new StoreRefusal('conflict')
   }
 
-  /** Ends it, for `commitTogether`. @returns what there is to do */
+  /** Ends the transaction, for `commitTogether`. @returns the change to commit */
   finish(): Change {
     this.end()
     const success = [...this.writes].map(([key, value]) => operationOf(key, value))
@@ -94,7 +94,7 @@ export class Transaction {
     }
   }
 
-  /** Nothing of it was ever done. */
+  /** Aborts the transaction. None of its writes take effect. */
   abort(): void {
     this.end()
   }
@@ -130,7 +130,7 @@ export class Transaction {
     return range.values
   }
 
-  /** @throws StoreRefusal `conflict` what this transaction sees was compacted */
+  /** @throws StoreRefusal `conflict` if this transaction's revision was compacted */
   private async read(key: string, end: string, revision: bigint): Promise<Look> {
     try {
       return await look(txn => this.execute(txn, null), { key, end, revision })

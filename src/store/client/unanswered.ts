@@ -16,7 +16,7 @@ const UNSURE = {
   lease: 'it may have been done: ask again. A lease that is not renewed ends by itself',
   compaction: 'it may have been done: ask again',
 } as const
-/** Where the store had no part in it. */
+/** Messages for errors that did not come from the store. */
 const OWN = new Map<ErrorCode, string>([
   ['ERR_BAD_ARGUMENT', 'nothing was done: correct what the message names'],
   ['ERR_BUSY', 'nothing was done: ask again when others have their answers'],
@@ -26,7 +26,8 @@ const ONLY_READ = 'nothing was changed: ask again'
 export type AskedFor = keyof typeof UNSURE | 'read'
 
 /**
- * Says why an attempt got no answer, for a client that is still open: it closes a connection itself when another member takes over.
+ * Explains why an attempt got no reply, for a client that is still open. The client itself closes a connection when
+ * another member takes over.
  * @param isLeaderless - the members that answer have no leader
  */
 export function withCause(error: unknown, isLeaderless: boolean): unknown {
@@ -43,7 +44,7 @@ export function withCause(error: unknown, isLeaderless: boolean): unknown {
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }
 
-/** The same error in words of the store; any other one as it is. */
+/** Rewords an RPC error in terms of the store. Returns any other error unchanged. */
 export function inWordsOfStore(error: unknown, asked: AskedFor): unknown {
   if (!(error instanceof RpcError)) return error
   const { outcome, code, status, fault, versions, cause } = error

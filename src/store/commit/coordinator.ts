@@ -55,7 +55,7 @@ export class Coordinator {
     this.options = options
   }
 
-  /** Does all parts or none. */
+  /** Commits all parts or none. */
   async together({ coordinator, own, parts }: Together): Promise<TxnReply> {
     const { random } = this.options
     const clusters = new Set([coordinator, ...parts.map(({ store }) => store)].map(({ cluster }) => cluster))
@@ -69,7 +69,8 @@ export class Coordinator {
       const done = await this.decide({ id, coordinator, own, writers, readers })
       return { isDone: true, done }
     } catch (error) {
-      // After an error of the disk, or if another member leads now, the decision may be there all the same: participants ask, once the store is back.
+      // After a disk error or a leader change, the commit may be durable anyway. Participants query it once the store
+      // is back.
       if (!(error instanceof StoreRefusal)) throw error
       if (!error.mayHaveRun) for (const { store } of writers) void this.sendOutcome(store, id, false)
       return { isDone: false, refusal: error.reason }
@@ -78,7 +79,7 @@ export class Coordinator {
     }
   }
 
-  /** @throws StoreRefusal it is aborted */
+  /** @throws StoreRefusal if the transaction is aborted */
   private async decide({ id, coordinator, own, writers, readers }: Plan): Promise<TxnDone> {
     const store = this.options.store()
     const { leadership } = store
@@ -112,7 +113,7 @@ export class Coordinator {
     return done
   }
 
-  /** @throws StoreRefusal the first no */
+  /** @throws StoreRefusal for the first no vote */
   private async ask(
     parts: readonly Part[],
     question: (peer: StorePeer, part: Part) => string | Promise<string>,

@@ -14,7 +14,7 @@ import { allOf, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, to
 export const PHASES = ['idle', 'waiting', 'pre-commit', 'pre-abort', 'committed', 'aborted'] as const
 export type E3pcPhase = (typeof PHASES)[number]
 
-/** Rounds are numbered so that each belongs to one site: its remainder by the number of sites. Round 0 is the one without a fault. */
+/** Each round belongs to one site: the round number modulo the number of sites. Round 0 is the fault-free round. */
 export type E3pcMessage =
   | Answer
   | { readonly kind: 'vote?' | 'no' }
@@ -33,7 +33,7 @@ type Answer =
 export interface E3pcRecord {
   readonly phase: E3pcPhase
   readonly elected: number
-  /** -1 before the first. */
+  /** The last round in which this site prepared; -1 if none. */
   readonly attempt: number
 }
 
@@ -84,7 +84,7 @@ const at = (site: E3pcSite, kept: Partial<E3pcRecord>): E3pcSite => ({
   kept: { ...site.kept, ...kept },
 })
 
-/** Site 0 begins. */
+/** Starts the protocol at site 0. */
 export function begin(site: E3pcSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
   const task = { wants: 'votes' as const, answered: setOf(site.self) }
@@ -113,7 +113,7 @@ export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>
     return isDecided(site) ? stay(site) : stay({ ...at(site, { phase: message.phase }), task: null })
   if (kept.phase === 'committed' || kept.phase === 'aborted')
     return reply(site, from, { kind: 'decided', phase: kept.phase })
-  // Others go on without this site's vote: that is a no.
+  // The others have proceeded without this site's vote, which counts as a no.
   if (kept.phase === 'idle' && message.kind !== 'vote?') return decide(site, 'aborted')
   switch (message.kind) {
     case 'vote?':

@@ -1,4 +1,4 @@
-/** Transactions over several stores that are not over, as one of these stores sees them: for people. */
+/** Lists, for display, the unfinished cross-store transactions that a store takes part in. */
 
 import {
   type Change,

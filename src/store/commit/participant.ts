@@ -40,12 +40,12 @@ export class Participant {
     this.options = options
   }
 
-  /** Votes yes. @throws StoreRefusal no */
+  /** Votes yes. @throws StoreRefusal to vote no */
   async prepare(prepare: Prepare): Promise<void> {
     await this.storeFor(prepare.participant).joint.prepare({ ...prepare, atMs: this.options.wallMs() })
   }
 
-  /** @throws StoreRefusal a part that only reads does not hold any more */
+  /** @throws StoreRefusal if a read-only part is no longer valid */
   async check({ participant, change }: Prepare): Promise<void> {
     const store = this.storeFor(participant)
     const confirmed = store.confirm()
@@ -68,7 +68,10 @@ export class Participant {
     return this.evidence.get(txnName(id)) ?? 'the coordinator was not asked yet'
   }
 
-  /** Asks the coordinators of what is not decided here, all at the same time, and does what they say. Called now and then. */
+  /**
+   * Queries the coordinators of all undecided transactions concurrently, and applies their decisions. Called
+   * periodically.
+   */
   askAgain(): void {
     const { prepared, decided } = this.options.store().joint
     const byCluster = new Map<bigint, Question[]>()
@@ -98,13 +101,13 @@ export class Participant {
           return
         }
     } catch {
-      // The store is being opened anew: asked again.
+      // The store is being reopened; the next round retries.
     } finally {
       this.asking.delete(cluster)
     }
   }
 
-  /** @returns whether it answered */
+  /** @returns whether the coordinator answered */
   private async askCoordinator({ id, coordinator }: Question): Promise<boolean> {
     const outcome = await this.outcomeAt(coordinator, id, coordinator.cluster)
     if (typeof outcome === 'string') {
@@ -128,7 +131,7 @@ export class Participant {
     return true
   }
 
-  /** @returns why there is no answer, as text */
+  /** @returns the outcome, or a text that says why there is none */
   private async outcomeAt(place: StorePlace, id: Uint8Array, coordinator: bigint): Promise<Outcome | string> {
     try {
       return await (await this.options.peerAt(place)).outcome({ id, coordinator })

@@ -1,4 +1,4 @@
-/** Ways from one store to others, made when they are needed. Each leads to the member that answers, if several nodes have that store. */
+/** On-demand connections from one store to others. For a replicated store, each follows the member that answers. */
 import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { isNotLeading } from '../client/away.ts'
@@ -14,11 +14,11 @@ import type {
 } from '../protocol/store-types.ts'
 import type { StorePeer } from './store-peer.ts'
 
-/** Places in transactions come from clients: the oldest connection goes for a new one. */
+/** Maximum connections, since clients supply the addresses in transactions. A new connection evicts the oldest. */
 const PEERS_MAX = 256
-/** Until a question to another store is given up. */
+/** Timeout for a request to another store, in ms. */
 const TIMEOUT_MS = 5_000
-/** How often another member is looked for, for one question. */
+/** Maximum member switches during one request. */
 const MOVES_MAX = 20
 
 export class CommitPeers {

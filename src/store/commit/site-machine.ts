@@ -1,4 +1,4 @@
-/** A site of either protocol, as a store runs it: its messages as they travel, and what a store keeps of it. */
+/** A site of either protocol as a store runs it: with messages in wire form, and the state that the store persists. */
 import type { SiteSays, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
 import type { Envelope, SiteSet, SiteStep } from './sites.ts'
@@ -11,7 +11,7 @@ export interface Said {
 }
 
 export interface SiteMachine {
-  /** Has to be durable before anything leaves that the last step returned. */
+  /** State that must be durable before any message from the last step is sent. */
   readonly kept: SiteRecord
   begin(): readonly Said[]
   receive(from: number, says: SiteSays): readonly Said[]
@@ -37,7 +37,7 @@ export interface SiteRules<S, M> {
   goOn(site: S, reached: SiteSet): SiteStep<S, M>
   kept(site: S): SiteRecord
   write(message: M): SiteSays
-  /** @returns null for what no site says */
+  /** @returns null for a message that is invalid in this protocol */
   read(says: SiteSays): M | null
 }
 

@@ -11,12 +11,12 @@ export interface Envelope<M> {
 
 /** A protocol core's response to an event. */
 export interface SiteStep<S, M> {
-  /** Its `kept` has to be durable before anything of `sendAfterKept` leaves. The rest of it ends with the program. */
+  /** The site's new state. Its `kept` must be durable before `sendAfterKept` is sent; the rest is volatile. */
   readonly site: S
   readonly sendAfterKept: readonly Envelope<M>[]
 }
 
-/** A set of sites, a bit each. */
+/** A set of sites, as a bitmask. */
 export type SiteSet = number
 
 export const setOf = (...sites: readonly number[]): SiteSet =>

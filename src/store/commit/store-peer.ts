@@ -1,4 +1,4 @@
-/** A store on another node, as stores speak to each other. */
+/** The store-to-store interface of a store on another node. */
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import type {
   Decide,
@@ -9,9 +9,9 @@ import type {
   StorePlace,
 } from '../protocol/store-types.ts'
 
-/** An error means that its answer is not known. */
+/** If a method throws, the peer's answer is unknown. */
 export interface StorePeer {
-  /** @returns why not; empty for yes */
+  /** @returns the reason for a no vote; empty for yes */
   prepare(argument: Prepare): Awaitable<string>
   check(argument: Prepare): Awaitable<string>
   decide(argument: Decide): Awaitable<string>

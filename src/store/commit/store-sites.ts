@@ -37,16 +37,16 @@ export interface StoreSitesOptions {
   readonly threePhase?: SiteProtocol | undefined
 }
 
-/** After so long without news a site goes on alone. */
+/** Time without messages after which a site proceeds on its own, in ms. */
 const SILENCE_MS = 1_000
 /** A site that does not answer within this time counts as unreachable. */
 const PROBE_MS = 500
-/** How long a client waits for a decision: less than for an answer. */
+/** How long a client's call waits for a decision, in ms. Shorter than the client's call timeout. */
 const DECISION_MS = 8_000
 
 type About = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
 
-/** An answer of {@link StoreSites.among} that is no refusal: it may be committed later. */
+/** Result of {@link StoreSites.among} meaning that the transaction is undecided, not refused: it may still commit. */
 export const UNDECIDED = 'undecided'
 
 interface Live {
@@ -54,13 +54,13 @@ interface Live {
   machine: SiteMachine
   /** The change for each site; known at the site that began. */
   readonly changes: readonly Change[]
-  /** One step after the other. */
+  /** Serializes this site's steps. */
   last: Promise<void>
   heardAt: Instant
   /** Sites that do not know the decision. */
   readonly untold: Set<number>
   isTelling: boolean
-  /** Why its own part cannot be done. */
+  /** Why this site's own part cannot be done. */
   refusal: string
   readonly onDecided: (() => void)[]
 }
@@ -116,7 +116,7 @@ export class StoreSites {
     return live
   }
 
-  /** @throws StoreRefusal `moved` another store is meant */
+  /** @throws StoreRefusal `moved` if the message is for a different store */
   async receive({ from, to, change, says, ...rest }: SiteMessage): Promise<void> {
     const { id, protocol, sites } = rest
     const store = this.options.store()
@@ -150,7 +150,7 @@ export class StoreSites {
     return true
   }
 
-  /** A site in memory, or as the store kept it. */
+  /** Finds a site in memory, or restores it from the store. */
   private find(id: Uint8Array): Live | null {
     const live = this.live.get(txnName(id))
     if (live !== undefined) return live
@@ -180,14 +180,14 @@ export class StoreSites {
     let said = act(live.machine)
     try {
       if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
-        // The same again, with a no.
+        // Repeat the step, this time voting no.
         live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
         said = act(live.machine)
       }
       if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
       if (isNew && isOver(live)) await this.refuse(live)
     } catch (error) {
-      // The log knows how far it is: it goes on from there.
+      // Drop the in-memory site. It will resume from its state in the log.
       this.live.delete(txnName(about.id))
       throw error
     }
@@ -195,7 +195,7 @@ export class StoreSites {
     for (const { to, says } of said) void this.send(about, to, says, live.changes[to] ?? null)
   }
 
-  /** @returns whether its part can be done; then it is locked */
+  /** @returns whether this site's part can be done; if so, it is now locked */
   private async vote(live: Live, change: Change | null): Promise<boolean> {
     if (change === null) return false
     try {
@@ -273,14 +273,14 @@ export class StoreSites {
     }
   }
 
-  /** Goes on with what stands still. Called now and then. */
+  /** Resumes stalled sites. Called periodically. */
   lookAgain(): void {
     for (const site of this.options.store().joint.sites)
       if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
     const { clock, random } = this.options
     for (const live of this.live.values())
       if (isOver(live)) void this.sendOutcome(live)
-      // Not all at once: each new coordinator stops the one before.
+      // Randomize, so that sites do not all take over at once: each new coordinator preempts the previous one.
       else if (clock.now() >= after(live.heardAt, milliseconds(SILENCE_MS)) && random.below(2) === 0)
         void this.goOn(live).catch(() => {})
   }

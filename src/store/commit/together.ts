@@ -23,7 +23,7 @@ export async function commitTogether(...shares: readonly [Share, ...Share[]]): P
   if (!reply.isDone) throw new StoreRefusal(reply.refusal)
 }
 
-/** How stores decide among themselves: `e3pc.ts` and `three-phase.ts`. */
+/** Protocols by which stores decide among themselves; see `e3pc.ts` and `three-phase.ts`. */
 const PROTOCOLS = { e3pc: CommitProtocol.E3PC, 'three-phase': CommitProtocol.THREE_PHASE }
 
 /**
@@ -53,10 +53,10 @@ export async function commitAmong(
 }
 
 /**
- * Does transactions on several stores together, again if others change what they read or are in the way.
- * @param steps - gets a transaction of each store. It may run several times: it must do nothing else that lasts
- * @param holder - of a lease of the first store, under which this is done
- * @throws StackError `ERR_CONFLICT` or `ERR_BUSY`: others were faster a hundred times; and what {@link commitTogether} throws
+ * Runs one atomic transaction across several stores, and retries it on conflicts or locked keys.
+ * @param steps - gets a transaction for each store. May run several times, so it must have no other side effects
+ * @param holder - holder of a lease in the first store, on which the commit is conditional
+ * @throws StackError `ERR_CONFLICT` or `ERR_BUSY` after a hundred attempts; any error from {@link commitTogether}
  */
 export async function transactTogether<T>(
   stores: readonly [StoreClient, ...StoreClient[]],

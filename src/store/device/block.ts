@@ -1,6 +1,6 @@
 /**
- * A state as it is stored: `putnextd`, its format, the CRC32C over the rest, then the state in XDR. Numbers before it are little-endian.
- * It is read whole or not at all.
+ * The stored form of a device state: `putnextd`, the format version, a CRC32C of the rest, then the state in XDR. The
+ * header's numbers are little-endian. A block is read whole or not at all.
  */
 
 import { putI32le } from '../../base/bytes.ts'
@@ -15,7 +15,7 @@ const FORMAT_VERSION = 1
 const VERSION = 8
 const CRC = 12
 const STATE = 16
-/** More than a state with all its holders takes. */
+/** Maximum block size: more than a state with all its holders needs. */
 export const BLOCK_BYTES_MAX = 1_024
 
 export class Blocks {
@@ -32,7 +32,7 @@ export class Blocks {
   }
 
   /**
-   * @returns null if it is not as it was written
+   * @returns null if the block is corrupt
    * @throws StackError `ERR_NOT_SUPPORTED` for the format of a later version
    */
   read(bytes: Uint8Array): DeviceState | null {
@@ -49,5 +49,7 @@ export class Blocks {
   }
 }
 
-/** Begun with the version, so that a broken version is known from a later one. */
+/**
+ * Computes the checksum. It is seeded with the version, to distinguish a corrupt version field from a later version.
+ */
 const sumOf = (bytes: Uint8Array): number => crc32c(bytes, STATE, bytes.length, u32(bytes, VERSION)) >>> 0

@@ -3,8 +3,8 @@ import type { Answer, Ask } from './witness-types.ts'
 
 export interface QuorumDevice {
   /**
-   * May be asked again: the same question has the same effect.
-   * @throws StackError if it does not answer. That is no vote; it may have been given
+   * Sends a request to the device. Idempotent.
+   * @throws StackError if the device does not answer. That does not count as a vote, though one may have been cast
    */
   ask(ask: Ask): Promise<Answer>
   close(): Promise<void>

@@ -21,7 +21,7 @@ const KEPT = 8
 const LOST: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
 const DIGITS = 16
 const STATE_NAME = new RegExp(`^state-(\\d{${DIGITS}})$`)
-/** With the revision that it was to become. */
+/** Matches a draft file's name, which includes its intended revision. */
 const NEW_NAME = /^new-(\d+)-/
 
 export class DeviceFolder implements QuorumDevice {
@@ -30,7 +30,7 @@ export class DeviceFolder implements QuorumDevice {
   private readonly random: Random
   private readonly blocks = new Blocks()
 
-  /** @param random - another one for each life of each member: it names files */
+  /** @param random - used for file names; must differ for each start of each member */
   constructor(disk: Disk, folder: string, random: Random) {
     this.disk = disk
     this.folder = folder
@@ -41,7 +41,10 @@ export class DeviceFolder implements QuorumDevice {
     return Promise.resolve()
   }
 
-  /** @throws StackError `ERR_NOT_FOUND` without the folder; `ERR_BAD_CONFIG` of another cluster; `ERR_BUSY` others are faster */
+  /**
+   * @throws StackError `ERR_NOT_FOUND` if the folder is missing; `ERR_BAD_CONFIG` if it belongs to another cluster;
+   * `ERR_BUSY` if other writers keep winning
+   */
   async ask(ask: Ask): Promise<Answer> {
     for (let i = 0; i < TRIES_MAX; i++) {
       const found = await this.find()
@@ -55,7 +58,7 @@ export class DeviceFolder implements QuorumDevice {
       else {
         // The answer may rest on a link that a power failure would undo.
         await this.disk.syncFolder(this.folder)
-        // A device that is needed one day has to work before: one that is full or read-only could give no vote.
+        // Test a write now, before the device is needed: a full or read-only one could not vote.
         if (ask.question.kind === QuestionKind.LOOK) await this.tryToWrite()
         return decision.answer
       }
@@ -65,7 +68,7 @@ export class DeviceFolder implements QuorumDevice {
     })
   }
 
-  /** @returns null if it was removed meanwhile: there are newer ones */
+  /** @returns null if the state file was removed meanwhile because newer ones exist */
   private async find(): Promise<DeviceReading | null> {
     const names = await this.disk.list(this.folder)
     const name = names.findLast(one => STATE_NAME.test(one))
@@ -88,13 +91,13 @@ export class DeviceFolder implements QuorumDevice {
     }
   }
 
-  /** @throws StackError the folder takes no files */
+  /** @throws StackError if the folder is not writable */
   async tryToWrite(): Promise<void> {
     await this.draft(0, new Uint8Array(BLOCK_BYTES_MAX))
     await this.tidy(0)
   }
 
-  /** @returns its path */
+  /** @returns the draft's path */
   private async draft(revision: number, bytes: Uint8Array): Promise<string> {
     const { disk, folder, random } = this
     const path = `${folder}/new-${revision}-${random.int32() >>> 0}-${random.int32() >>> 0}`
@@ -103,7 +106,7 @@ export class DeviceFolder implements QuorumDevice {
       await file.write(bytes, 0)
       await file.sync()
     } catch (error) {
-      // A full disk makes files, but does not fill them: each attempt would leave one.
+      // A full disk can still create empty files, so each attempt would leave one behind.
       await disk.remove(path).catch(() => {})
       throw error
     } finally {

@@ -1,4 +1,4 @@
-/** A member's way to the quorum device of its group, wherever that is. It never fails: no answer is null. */
+/** A member's link to its group's quorum device. It never throws: null means no answer. */
 import type { Disk } from '../../machine/disk.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { QuorumDevice } from './device.ts'
@@ -7,7 +7,7 @@ import { WITNESS_PORT } from './port.ts'
 import { RemoteWitness } from './remote.ts'
 import { type Answer, type Question, QuestionKind, Verdict } from './witness-types.ts'
 
-/** Which one is asked, for which group. */
+/** Identifies a quorum device and the group that uses it. */
 export interface DevicePlace {
   readonly cluster: bigint
   /** A folder, as `/mnt/votes`; or the address of a witness process, as `10.0.0.3` or `[fd00::3]:7382`. */
@@ -21,7 +21,7 @@ export class DeviceLink {
   private device: { readonly key: string; readonly open: Promise<QuorumDevice> } | null = null
   /** Key of the device that was asked last. */
   private key = ''
-  /** The latest revision of its state: an older one is a copy that came back. */
+  /** The latest revision seen of the device's state. An older one means that an old copy was restored. */
   private seen = 0
   private isSilent = false
 
@@ -42,7 +42,8 @@ export class DeviceLink {
       return answer
     } catch (error) {
       this.reportTrouble((error as Error).message, place)
-      // A connection to a dead host tries again ever more rarely, for minutes: a new one finds the device as soon as it is back.
+      // Drop the connection: one to a dead host backs off for minutes, while a new one finds the device as soon as it
+      // is back.
       this.close()
       return null
     }
@@ -58,7 +59,7 @@ export class DeviceLink {
     return this.device.open
   }
 
-  /** Asks a place that is no device yet, and changes nothing there. @throws StackError why it can be none */
+  /** Probes a prospective device without changing its state. @throws StackError if it cannot serve as a device */
   async try(place: string, cluster: bigint): Promise<void> {
     const device = await this.open(place)
     try {
@@ -75,7 +76,7 @@ export class DeviceLink {
     return RemoteWitness.at(this.host, address, Number(port))
   }
 
-  /** Once for each change: a device that is needed one day has to work before. */
+  /** Logs each change of the device's health once, so that a failure is known before the device is needed. */
   private reportTrouble(trouble: string | null, place: string): void {
     if ((trouble !== null) === this.isSilent) return
     this.isSilent = trouble !== null

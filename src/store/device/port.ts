@@ -1,2 +1,2 @@
-/** Where a witness listens, if its file says nothing else. */
+/** Default port of a witness. */
 export const WITNESS_PORT = 7_382

@@ -15,7 +15,7 @@ export class RemoteWitness implements QuorumDevice {
     this.api = new WitnessV1Client(rpc)
   }
 
-  /** Connects with the first question, and anew whenever that is needed. */
+  /** Connects on the first request, and reconnects as needed. */
   static async at(host: SocketHost, address: string, port: number): Promise<RemoteWitness> {
     const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS } as const
     return new RemoteWitness(await RpcClient.connect(host, { address, port, ...how }))

@@ -77,7 +77,7 @@ function judgeLeader(
   if (last.term < state.term) return Verdict.OLD_TERM
   const order = compareEnds(last, state.last)
   if (order > 0) return reported
-  // The same again: its answer was lost.
+  // An identical request is a retry after a lost answer.
   return order === 0 && isSame(holders, state.holders) ? Verdict.YES : Verdict.OLD_LOG
 }
 

@@ -7,7 +7,7 @@ import { DeviceFolder } from './folder.ts'
 import { WITNESS_PORT } from './port.ts'
 import { type Answer, type Ask, QuestionKind, Verdict, witnessV1Service } from './witness-types.ts'
 
-/** Any client may name a new one. */
+/** Maximum number of clusters, since any client may name a new one. */
 const CLUSTERS_MAX = 1_000
 const NAME = /^cluster-/
 
@@ -55,7 +55,7 @@ export class Witness {
     return device.ask(ask)
   }
 
-  /** @throws StackError the directory takes no files */
+  /** @throws StackError if the directory is not writable */
   private tryToWrite(): Promise<void> {
     this.trying ??= new DeviceFolder(this.disk, this.directory, this.random).tryToWrite().finally(() => {
       this.trying = null
@@ -71,7 +71,7 @@ export class WitnessServer {
     this.server = server
   }
 
-  /** @throws StackError `ERR_ADDR_IN_USE`, and what is wrong with the directory */
+  /** @throws StackError `ERR_ADDR_IN_USE`, or if the directory cannot be used */
   static async start(
     host: SocketHost,
     { disk, directory, port = WITNESS_PORT }: WitnessOptions,

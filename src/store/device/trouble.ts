@@ -1,11 +1,11 @@
-/** Why a place can be no quorum device, as the leader finds out before the members rely on it. */
+/** The leader's check that a location can serve as a quorum device, made before the members rely on it. */
 import { StackError } from '../../base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { DeviceLink } from './link.ts'
 
 export type DeviceTrouble = 'witness-missing' | 'witness-taken' | 'witness-unwritable' | 'witness-unreachable'
 
-/** @returns null if there is none */
+/** @returns null if there is no problem */
 export async function troubleOf(
   link: DeviceLink,
   place: string,
@@ -15,7 +15,7 @@ export async function troubleOf(
     await link.try(place, cluster)
     return null
   } catch (error) {
-    // It says why in the log of its own node.
+    // The witness logs the reason on its own node.
     if (error instanceof RpcError && error.status === 'SYSTEM_ERR') return 'witness-unwritable'
     if (!place.startsWith('/')) return 'witness-unreachable'
     const code = error instanceof StackError ? error.code : null

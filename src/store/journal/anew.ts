@@ -1,6 +1,7 @@
 /**
- * A member of a log that others have, too, needs no damaged one: it begins anew, and they send what it lacks. The damaged files stay beside, until
- * there are new ones. A crash at any moment leaves either the damage or the new beginning, which the next start completes.
+ * Restarts a damaged journal of a replicated log: the member starts afresh, and the others send what it lacks. The
+ * damaged files are kept aside until newer ones replace them. A crash at any point leaves either the damaged journal or
+ * the new beginning, which the next start completes.
  */
 import type { Disk } from '../../machine/disk.ts'
 import {
@@ -36,19 +37,19 @@ import type { SnapshotInfo } from './snapshot.ts'
 export interface Remains {
   /** The value that distinguishes this journal from others; null if no file still has it. */
   readonly salt: number | null
-  /** The latest that a file knows. There may have been a later one. */
+  /** The latest term found in any file. There may have been a later one. */
   readonly term: number
 }
 
 /**
- * Gets what is as it was written: the data of an entry, which may be void, or a part of a snapshot.
- * @param index - of the entry, or of the last one that the snapshot has
+ * Receives each intact item: the data of an entry, which may have been truncated since, or a part of a snapshot.
+ * @param index - index of the entry, or of the snapshot's last entry
  */
 export type TakeRemains = (kind: 'entry' | 'part', data: Uint8Array, index: number) => void
 
 /**
- * Reads what is whole in the files of a damaged journal.
- * @throws StackError `ERR_NOT_SUPPORTED` a later version wrote it
+ * Reads the intact records from the files of a damaged journal.
+ * @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote it
  */
 export async function readRemains(
   disk: Disk,
@@ -72,7 +73,7 @@ export async function readRemains(
   return { salt, term }
 }
 
-/** @param index - of a snapshot */
+/** @param index - the last index, if the file is a snapshot */
 export function takeWhole(bytes: Uint8Array, salt: number, index: number, take: TakeRemains): void {
   for (let at = 0; at < bytes.length; ) {
     const record = readRecord(bytes, at, salt)
@@ -87,11 +88,14 @@ export interface Beginning {
   readonly owner: string
   readonly salt: number
   readonly vote: Vote
-  /** The one that stays; the log begins behind it. */
+  /** The snapshot that is kept. The new log starts after it. */
   readonly snapshot: SnapshotInfo | null
   /** The end of the damaged log, if known; otherwise null, and the vote has to record that. */
   readonly had: LogEnd | null
-  /** The damaged journal never got back what an earlier one had: that one stays aside, and this one goes. */
+  /**
+   * Whether the damaged journal never recovered what an earlier damaged one had. If so, the earlier one stays aside and
+   * this one is deleted.
+   */
   readonly isUseless: boolean
 }
 
@@ -117,7 +121,10 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
   await completeAnew(disk, folder)
 }
 
-/** In the log, too: a mark that rots would make the member forget that it lacks something. */
+/**
+ * Builds the record of lost entries. It goes in the log too, since a corrupt mark would make the member forget the
+ * loss.
+ */
 function lostRecord({ index, term }: LogEnd, salt: number): { bytes: Uint8Array; crc: number } {
   const bytes = new Uint8Array(recordBytes(16))
   putU64(bytes, RECORD_HEADER_BYTES, index)
@@ -125,7 +132,7 @@ function lostRecord({ index, term }: LogEnd, salt: number): { bytes: Uint8Array;
   return { bytes, crc: sealRecord(bytes, 0, 16, KIND_LOST, 0, 1, 0, salt) }
 }
 
-/** Does the rest of what {@link beginAnew} began, if there is any. */
+/** Completes an interrupted {@link beginAnew}, if there is one. */
 export async function completeAnew(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder)
   if (!names.includes(ANEW)) return

@@ -5,7 +5,7 @@ import type { EntryPlace } from './log-index.ts'
 import { FLUSH_RECORDS_MAX, RECORD_HEADER_BYTES, recordBytes, sealRecord } from './record.ts'
 import type { ChainEnd } from './scan.ts'
 
-/** Grows to what a flush needs. */
+/** Initial buffer size. The buffer grows as a flush needs. */
 const START_BYTES = 64 * 1024
 /** Most bytes that may wait for one flush. */
 export const BATCH_BYTES_MAX = 256 * 1024 * 1024
@@ -24,7 +24,7 @@ export class Batch {
   /** Sequence number and checksum of the last record, in this flush or before. */
   sequence: number
   crc: number
-  /** The checksum of the record before the first. */
+  /** Checksum of the record that precedes this batch. */
   previous: number
   before: LogState
   /** Resolves when the batch is durable; null while no caller waits for it. */
@@ -49,7 +49,7 @@ export class Batch {
     })
   }
 
-  /** Empties it, to follow `last`. */
+  /** Resets this batch to follow `last`. */
   follow(last: Batch, before: LogState): void {
     this.size = this.count = this.places.length = 0
     this.sequence = last.sequence
@@ -59,7 +59,7 @@ export class Batch {
     this.wait()
   }
 
-  /** Room for a record's body. @returns where it begins in {@link bytes} */
+  /** Reserves space for a record's body. @returns its offset in {@link bytes} */
   begin(bodyBytes: number): number {
     const end = this.size + recordBytes(bodyBytes)
     if (end > BATCH_BYTES_MAX || this.count === FLUSH_RECORDS_MAX)
@@ -86,14 +86,14 @@ export class Batch {
     this.size += recordBytes(bodyBytes)
   }
 
-  /** Where data in the last record lies; its segment is known when it is written. */
+  /** Returns the location of data in the last record. Its segment is filled in once the batch is written. */
   place(start: number, end: number): EntryPlace {
     const place = { segment: -1, start, end }
     this.places.push(place)
     return place
   }
 
-  /** The flush was written at `start` of a segment. */
+  /** Updates the entry locations after the batch was written at `start` of a segment. */
   settle(segment: number, start: number): void {
     for (const place of this.places) {
       place.segment = segment

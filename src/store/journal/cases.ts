@@ -62,7 +62,7 @@ export const RECOVERY_CASES = {
 
 export type RecoveryId = keyof typeof RECOVERY_CASES
 
-/** One thing that was found. */
+/** One condition found when opening a journal. */
 export interface Finding {
   readonly id: RecoveryId
   readonly text: string

@@ -3,11 +3,11 @@ import { StackError } from '../../base/errors.ts'
 import type { Journal } from './journal.ts'
 
 export interface CommandLog {
-  /** Where snapshots go. */
+  /** The journal that stores the snapshots. */
   readonly journal: Journal
-  /** Entries up to this one are decided for ever, and may be applied. */
+  /** Entries up to this index are committed, and may be applied. */
   readonly committedIndex: number
-  /** Adds a command. Until it is committed, another one may take its place. @returns its index @throws LeaderLost */
+  /** Appends a command. It may be replaced until it is committed. @returns its index @throws LeaderLost */
   append(data: Uint8Array): number
   /**
    * Asks for the appended commands to be decided soon. The log's creator is notified when {@link committedIndex} has
@@ -15,11 +15,11 @@ export interface CommandLog {
    */
   decide(): void
   /**
-   * Sends the commit index to the followers now. Otherwise it waits some milliseconds for a message that is sent anyway.
-   * @param caller - an address: nothing is sent unless a member has it
+   * Sends the commit index to the followers now, instead of waiting a few milliseconds to piggyback it.
+   * @param caller - an address; nothing is sent unless it belongs to a member
    */
   announceCommit(caller?: string): void
-  /** A committed command that came from another member; null if the entry is none. */
+  /** Returns a committed command that came from another member; null if the entry is not a command. */
   commandAt(index: number): Uint8Array | null
   /**
    * Whether no other member can lead now, provided that no two clocks drift apart by more than 1 %. Check it after the
@@ -36,10 +36,10 @@ export interface CommandLog {
   readonly level: number
   /** The members of the log at an entry, for a snapshot; null if one node has it alone. */
   membersAt(index: number): Uint8Array | null
-  /** Lets entries go that a snapshot holds, but for those that late members may need. */
+  /** Discards entries covered by a snapshot, except those that lagging members may need. */
   compact(): Promise<void>
   close(): Promise<void>
-  /** Ends as the death of its process does. */
+  /** Stops as if the process had died. */
   abandon(): Promise<void>
 }
 
@@ -50,23 +50,23 @@ export class LeaderLost extends StackError {
   }
 }
 
-/** One node alone has one term for ever. */
+/** A single node's log has one term forever. */
 const TERM = 1
 
 export interface OwnLogEvents {
   readonly onCommitted: () => void
-  /** The journal ended: what was not committed may be durable all the same. */
+  /** The journal has failed. Uncommitted entries may be durable anyway. */
   readonly onEnded: (error: StackError) => void
 }
 
-/** The log of one node: what is durable is decided. */
+/** The log of a single node: an entry is committed once it is durable. */
 export class OwnLog implements CommandLog {
   readonly journal: Journal
   readonly isCertain = true
   /** No limit: only the node that writes this log reads it. */
   readonly level = Number.POSITIVE_INFINITY
   private readonly events: OwnLogEvents
-  /** Commands of one turn share it. */
+  /** The pending flush, shared by the commands of one turn. */
   private flush: Promise<void> | null = null
 
   constructor(journal: Journal, events: OwnLogEvents) {

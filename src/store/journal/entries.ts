@@ -6,13 +6,13 @@ import { RECORD_HEADER_BYTES, readRecord, u64 } from './record.ts'
 import { recoveryError } from './recover.ts'
 import type { Segments } from './segments.ts'
 
-/** Read at once, but for one larger entry. */
+/** Maximum bytes per read, unless a single entry is larger. */
 const WINDOW_BYTES = 1024 * 1024
 
 export interface Entry {
   readonly index: number
   readonly term: number
-  /** Stays as it is. */
+  /** The entry's data, which is never modified. */
   readonly data: Uint8Array
 }
 
@@ -20,7 +20,7 @@ export interface EntrySource {
   readonly index: LogIndex
   readonly segments: Segments
   readonly salt: number
-  /** The last entry that is durable, now. */
+  /** Returns the index of the last durable entry. */
   readonly last: () => number
 }
 
@@ -28,14 +28,14 @@ export interface EntrySource {
 interface Window {
   readonly places: readonly EntryPlace[]
   readonly from: number
-  /** The entry behind them. */
+  /** Index of the first entry after this window. */
   readonly end: number
   readonly bytes: Promise<Uint8Array>
 }
 
 /**
- * @param readsAhead - the disk has the next entries while these are used
- * @throws StackError `ERR_NOT_FOUND` they went into a snapshot; `ERR_DAMAGED`
+ * @param readsAhead - read the next entries from disk while the current ones are in use
+ * @throws StackError `ERR_NOT_FOUND` if the entries were compacted into a snapshot; `ERR_DAMAGED`
  */
 export async function* readEntries(
   source: EntrySource,

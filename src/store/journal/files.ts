@@ -6,17 +6,20 @@ const TEMPORARY = '.tmp'
 
 export type JournalFileKind = 'log' | 'snapshot'
 
-/** `log-0000000000000001`: sorted by name they are in order. @param number - of a segment, or the last index in a snapshot */
+/**
+ * Returns a name like `log-0000000000000001`, padded so that names sort in order.
+ * @param number - the segment number, or a snapshot's last index
+ */
 export const fileName = (kind: JournalFileKind, number: number): string =>
   `${kind}-${String(number).padStart(DIGITS, '0')}`
 
 export const isOfJournal = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
-/** The first segment of a log that takes the place of a damaged one, as long as that has its name. */
+/** Temporary name of a new log's first segment, while the damaged log still has its name. */
 export const ANEW = 'log-anew'
 /** File with the end of the log when it was last idle; and the file that replaces it together with {@link ANEW}. */
 export const MARK = 'mark'
 export const MARK_ANEW = 'mark-anew'
-/** How files end that were put aside. */
+/** Suffix of damaged files that were set aside. */
 export const DAMAGED = '.damaged'
 
 export const temporaryName = (name: string): string => `${name}${TEMPORARY}`
@@ -49,8 +52,8 @@ export const removeRest = (disk: Disk, temporary: string): Promise<void> =>
   disk.remove(temporary).catch(() => {})
 
 /**
- * Makes a file that is there whole or not at all.
- * @param fill - writes and leaves the rest to us
+ * Creates a file atomically.
+ * @param fill - only writes the content
  */
 export async function makeWhole(
   disk: Disk,

@@ -1,6 +1,6 @@
 /**
- * How each file of a journal begins: `putnextj`, its format in four bytes, four zeros; then a record that says whose it is, and what stands
- * before its first entry.
+ * The header of every journal file: `putnextj`, the format version in four bytes, four zeros, then a record with the
+ * owner and the state before the file's first entry.
  */
 
 import { putI32le } from '../../base/bytes.ts'
@@ -28,7 +28,7 @@ export interface Vote {
 }
 
 export interface FileHeader {
-  /** Another number for each journal: its records are no others'. */
+  /** A number unique to each journal, so that records of other journals are rejected. */
   readonly salt: number
   readonly owner: string
   /** Number of the segment; 0 in a snapshot. */
@@ -42,13 +42,13 @@ export interface FileHeader {
   readonly previous: number
 }
 
-/** A name is read as it was written: a mark of byte order at its start belongs to it. */
+/** Keep a leading byte-order mark, so that a name is read exactly as it was written. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 const VERSION = 8
 const RECORD = 16
 
-// In the record:
+// Field offsets within the header record.
 const SALT = 0
 const SEGMENT = 8
 const INDEX = 16
@@ -77,7 +77,7 @@ export function writeHeader(header: FileHeader): Uint8Array {
   putU64(body, TERM, header.term)
   putVote(body, VOTE_TERM, header.vote)
   body.set(owner, OWNER)
-  // Begun with the version, so that a broken version is known from a later one.
+  // Seed the checksum with the version, to distinguish a corrupt version field from a later version.
   sealRecord(bytes, RECORD, length, KIND_HEADER, 0, header.sequence, header.previous, FORMAT_VERSION)
   return bytes
 }

@@ -29,11 +29,14 @@ export interface JournalOptions {
   readonly owner: string
   /** Source of a new journal's salt, which distinguishes its records from those of other journals. */
   readonly random: Random
-  /** Begins a new journal where the folder has none. */
+  /** Whether to create a new journal if the folder has none. */
   readonly found?: boolean
   /** Size of a new segment: 16 MiB by default. A larger flush gets a larger one. */
   readonly segmentBytes?: number | undefined
-  /** For the mark of a quiet log. Without them there is one only of a log that was closed in order. */
+  /**
+   * Clock and timers for writing the mark when the log is idle. Without them, the mark is written only on a clean
+   * close.
+   */
   readonly clock?: Clock | undefined
   readonly timers?: Timers | undefined
 }
@@ -55,7 +58,7 @@ export class Journal {
   private latest: SnapshotInfo | null
   private batch: Batch
   private spare: Batch
-  /** The flush under way, and the last entry that is durable with it. */
+  /** The flush in progress, and the last entry that it makes durable. */
   private flushing: Promise<void> | null = null
   private nextDurable = 0
   private durable: number
@@ -91,7 +94,7 @@ export class Journal {
     let journal: Journal | null = null
     try {
       await completeAnew(disk, folder)
-      // A former program may have ended before the names that are there now were durable.
+      // A previous process may have died before the current directory entries were durable.
       await disk.syncFolder(folder)
       const found = await recover(disk, folder, owner)
       if (found.salt === null && options.found !== true)
@@ -113,9 +116,9 @@ export class Journal {
     }
     await this.segments.open(segments, at)
     if (segments.length === 0) await this.nextSegment(this.batch)
-    // After a sync that failed, reads show what the disk does not have. So what nothing proves to be durable is written again (J3).
+    // After a failed sync, reads may return data that is not on disk. So rewrite everything not proven durable (J3).
     if (unsure !== null) await this.segments.rewrite(unsure.bytes, unsure.at)
-    // Else it would be found again and again, behind what is written from now on.
+    // Zero the torn tail, or every later recovery would find it after the new records.
     if (torn > 0) {
       this.cut ||= this.found.some(({ id }) => id === 'J4')
       if (!this.cut || (await this.marker.write())) await this.segments.rewrite(new Uint8Array(torn), at)
@@ -132,12 +135,12 @@ export class Journal {
     return this.found
   }
 
-  /** Another one for each journal: 32 bits that were drawn when it began. */
+  /** The journal's ID: 32 random bits chosen at its creation. */
   get number(): number {
     return this.salt >>> 0
   }
 
-  /** 0 for none yet. */
+  /** Index of the last entry; 0 if there is none yet. */
   get lastIndex(): number {
     return this.index.lastIndex
   }
@@ -161,8 +164,8 @@ export class Journal {
   }
 
   /**
-   * The last entry that the log once had, while its disk has lost it and nothing as late has taken its place: this member knows what others may
-   * rely on, and does not have it.
+   * The last entry that the log had before its disk lost data; null once an entry at least as recent has replaced it.
+   * Until then, this member lacks entries that others may rely on.
    */
   get lost(): LogEnd | null {
     const { missing } = this
@@ -180,7 +183,7 @@ export class Journal {
     return this.cut
   }
 
-  /** It has all again that others may rely on. */
+  /** Records that the log again has all entries that others may rely on. */
   healed(): void {
     if (!this.cut) return
     this.cut = false
@@ -192,7 +195,7 @@ export class Journal {
     return this.index.termAt(index)
   }
 
-  /** Adds an entry behind the last one. It is durable when the next {@link flush} resolves. @returns its index */
+  /** Appends an entry. It is durable when the next {@link flush} resolves. @returns its index */
   append(term: number, data: Uint8Array): number {
     if (data.length > ENTRY_BYTES_MAX)
       throw new StackError('ERR_MSG_TOO_LONG', `an entry has ${ENTRY_BYTES_MAX} bytes at most`)
@@ -208,7 +211,7 @@ export class Journal {
     return index
   }
 
-  /** Makes all entries from `index` on void. */
+  /** Discards all entries from `index` on. */
   truncate(index: number): void {
     assert(index > this.baseIndex, 'an entry that a snapshot holds is never void')
     this.index.truncate(index)
@@ -223,7 +226,7 @@ export class Journal {
     this.index.vote = vote
   }
 
-  /** The log follows a snapshot that has more than it, or something else. */
+  /** Restarts the log after a snapshot that is ahead of it or conflicts with it. */
   private startBehind({ index, term }: SnapshotInfo): boolean {
     if (this.termAt(index) === term) return false
     this.index.startBehind(index, term)
@@ -250,7 +253,7 @@ export class Journal {
     return this.batch.begin(bodyBytes)
   }
 
-  /** Resolves when all that was added before the call is durable. After an error the journal has to be opened anew. */
+  /** Resolves when everything appended before the call is durable. After an error, the journal must be reopened. */
   flush(): Promise<void> {
     const done = this.flushed()
     if (this.batch.count > 0) this.batch.start()
@@ -305,7 +308,7 @@ export class Journal {
     batch.settle(this.segments.current, at)
   }
 
-  /** @param batch - the first to go there */
+  /** @param batch - the first batch for the new segment */
   private nextSegment({ before, previous, sequence, count }: Batch): Promise<void> {
     const { owner } = this.options
     const segment = this.segments.current + 1
@@ -340,7 +343,7 @@ export class Journal {
     return readEntries({ index, segments, salt, last: () => this.durable }, first, isWhole)
   }
 
-  /** The state machine at {@link snapshot}, as it was stored. */
+  /** Yields the stored state of the state machine at {@link snapshot}. */
   readSnapshot(): AsyncGenerator<Uint8Array> {
     assert(this.latest !== null, 'there is a snapshot')
     return readSnapshot(this.options.disk, this.pathOf(this.latest.index))
@@ -367,7 +370,7 @@ export class Journal {
     await this.removeOld()
   }
 
-  /** @returns names */
+  /** @returns the names of the removed files */
   private async removeOld(): Promise<string[]> {
     const { disk, folder } = this.options
     const removed: string[] = []
@@ -385,12 +388,12 @@ export class Journal {
     return `${this.options.folder}/${fileName('snapshot', snapshot)}`
   }
 
-  /** Closes it in order: all that was added is durable then. Nothing can be added any more. */
+  /** Closes the journal cleanly, making everything appended durable. Nothing can be appended afterwards. */
   async close(): Promise<void> {
     if (this.isClosed) return
     try {
       if (this.failure === null) {
-        // The closing record has a flush of its own: what is broken before it must have been durable.
+        // Give the closing record its own flush, so that any damage before it is known to have been durable.
         const last = this.flush()
         this.isClosed = true
         await last
@@ -404,7 +407,7 @@ export class Journal {
     }
   }
 
-  /** Lets go of its files, as the end of the process does. */
+  /** Releases the files as if the process had died. */
   async abandon(): Promise<void> {
     this.isClosed = true
     this.failure ??= closed(this.options.folder)

@@ -1,4 +1,4 @@
-/** Which entries a log has, where they lie, and what was voted: what its records say, one after the other. */
+/** The in-memory index of a log, built by replaying its records: the entries, their locations, and the vote. */
 import type { Vote } from './header.ts'
 import { readVote } from './header.ts'
 import {
@@ -11,7 +11,7 @@ import {
   u64,
 } from './record.ts'
 
-/** In front of an entry's data: its index and term. */
+/** Size of the index and term that precede an entry's data. */
 export const ENTRY_HEAD_BYTES = 16
 
 const UNKNOWN_TERM = -1
@@ -31,20 +31,20 @@ export interface EntryPlace {
 
 export class LogIndex {
   vote: Vote = { term: 0, candidate: 0n }
-  /** The entry before the first: 0 at the beginning of a log, else the last one that went into a snapshot. */
+  /** Index before the first entry: 0 for a new log, otherwise the last entry compacted into a snapshot. */
   baseIndex = 0
   private baseTerm = 0
-  /** The last entry that a damaged log had, in whose place this one began. */
+  /** The last entry of the damaged log that this one replaced. */
   lost: LogEnd | null = null
   private readonly terms: number[] = []
   private readonly places: EntryPlace[] = []
 
-  /** 0 for none yet. */
+  /** Index of the last entry; 0 if there is none yet. */
   get lastIndex(): number {
     return this.baseIndex + this.places.length
   }
 
-  /** @returns null for an entry that is not held, and is not the one before the first */
+  /** @returns null unless `index` is in the log or is `baseIndex` */
   termAt(index: number): number | null {
     if (index === this.baseIndex) return this.baseTerm
     return this.terms[index - this.baseIndex - 1] ?? null
@@ -59,17 +59,18 @@ export class LogIndex {
     this.places.push(place)
   }
 
-  /** Entries from `index` on are void. */
+  /** Discards all entries from `index` on. */
   truncate(index: number): void {
     if (index <= this.baseIndex) {
-      // Only in old segments, of which the first are gone: a snapshot holds what took the place of these.
+      // This happens only when replaying old segments whose predecessors are gone. A snapshot holds the entries that
+      // replaced these.
       this.baseIndex = index - 1
       this.baseTerm = UNKNOWN_TERM
     }
     this.terms.length = this.places.length = Math.min(this.places.length, index - this.baseIndex - 1)
   }
 
-  /** A snapshot takes the place of all entries up to `index`; what does not follow from it is void. */
+  /** Replaces all entries up to `index` with a snapshot. Later entries are discarded unless they follow from it. */
   startBehind(index: number, term: number): void {
     const known = this.termAt(index)
     if (known === term) this.forget(index)
@@ -80,7 +81,7 @@ export class LogIndex {
     }
   }
 
-  /** Entries up to `index` are no longer held. */
+  /** Drops the entries up to `index`. */
   forget(index: number): void {
     const term = this.termAt(index)
     if (term === null || index <= this.baseIndex) return
@@ -91,8 +92,8 @@ export class LogIndex {
   }
 
   /**
-   * Does what a record says.
-   * @returns false if it does not fit to those before
+   * Applies a record.
+   * @returns false if it is inconsistent with the earlier records
    */
   replay(record: JournalRecord, bytes: Uint8Array, segment: number): boolean {
     const { kind, start, end } = record

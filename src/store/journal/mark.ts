@@ -7,9 +7,12 @@ import { fileName, MARK, numbersOf, readWhole } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import { KIND_MARK, putU64, RECORD_HEADER_BYTES, readRecord, recordBytes, sealRecord, u64 } from './record.ts'
 
-/** `index`, `term` and `vote` are those at the end of the log; `segment` is its last; `sequence` is the next. */
+/**
+ * `index`, `term` and `vote` are those at the end of the log; `segment` is the last segment; `sequence` is the next
+ * sequence number.
+ */
 export interface Mark extends FileHeader {
-  /** Where the next flush goes in that segment. */
+  /** Offset of the next flush in `segment`. */
   readonly at: number
   /** The log lacks some of the entries up to `index`: its disk has lost them. */
   readonly isLost: boolean
@@ -32,7 +35,7 @@ export function writeMark(mark: Mark): Uint8Array {
   return bytes
 }
 
-/** @returns null if there is none, or a crash left it half written */
+/** @returns null if there is no mark, or a crash left it half written */
 export async function readMark(disk: Disk, folder: string): Promise<Mark | null> {
   const isThere = (await disk.list(folder)).includes(MARK)
   return isThere ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
@@ -52,6 +55,6 @@ export function markIn(bytes: Uint8Array): Mark | null {
 export async function isLatest(disk: Disk, folder: string, { segment, at }: Mark): Promise<boolean> {
   if (numbersOf('log', await disk.list(folder)).at(-1) !== segment) return false
   const bytes = await readWhole(disk, `${folder}/${fileName('log', segment)}`)
-  // A file that ends before that has lost more than its end.
+  // A file shorter than `at` has lost more than its tail.
   return bytes.length >= at && bytes.subarray(at).every(byte => byte === 0)
 }

@@ -1,11 +1,11 @@
-/** Writes the mark of a log as soon as that is quiet. A failure does no harm: the mark before it, or none, says less. */
+/** Writes a log's mark once the log is idle. A failure is harmless: an older or missing mark just proves less. */
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 import { MARK, makeWhole } from './files.ts'
 import { type Mark, writeMark } from './mark.ts'
 
-/** Without a flush, a log is quiet. */
+/** Time without a flush after which a log counts as idle. */
 const QUIET = milliseconds(100)
 
 export interface MarkerOptions {
@@ -25,7 +25,7 @@ export class Marker {
   private readonly timer = new Timer(now => this.look(now))
   private file: DiskFile | null = null
   private flushedAt = 0 as Instant
-  /** The one that is there. */
+  /** The mark currently on disk. */
   private marked: Mark | null = null
   private writing: Promise<unknown> = Promise.resolve()
   private isClosed = false
@@ -47,7 +47,7 @@ export class Marker {
     else void this.write()
   }
 
-  /** Never rejects. @returns whether the mark says what the log has now */
+  /** Writes the mark. Never rejects. @returns whether the mark now matches the log */
   write(): Promise<boolean> {
     const written = this.writing.then(async () => {
       const mark = this.options.mark()

@@ -26,12 +26,12 @@ export const FLUSH_RECORDS_MAX = 2 ** 24 - 1
 /** The first record of every file. */
 export const KIND_HEADER = 1
 export const KIND_ENTRY = 2
-/** All entries from an index on are void. */
+/** Discards all entries from an index on. */
 export const KIND_TRUNCATE = 3
 export const KIND_VOTE = 4
 /** The entries before an index are in a snapshot. */
 export const KIND_SNAPSHOT = 5
-/** The journal was closed in order: everything before is durable. */
+/** The journal was closed cleanly: everything before is durable. */
 export const KIND_CLOSED = 6
 /** Records of a snapshot: one of its parts, and its end. */
 export const KIND_PART = 7
@@ -51,7 +51,7 @@ const KIND = 12
 const SEQUENCE = 16
 const CHECK = 22
 
-/** A record where it lies. */
+/** A record and its location. */
 export interface JournalRecord {
   readonly kind: number
   readonly sequence: number
@@ -59,7 +59,7 @@ export interface JournalRecord {
   readonly flush: number
   readonly crc: number
   readonly previous: number
-  /** Where its body begins and ends, and where the next record does. */
+  /** Offsets of the body's start and end, and of the next record. */
   readonly start: number
   readonly end: number
   readonly next: number
@@ -70,7 +70,7 @@ const padded = (bytes: number): number => (bytes + RECORD_ALIGNMENT - 1) & -RECO
 
 export const u32 = (bytes: Uint8Array, at: number): number => i32le(bytes, at) >>> 0
 
-/** An integer below 2^53; a larger one is no number that we wrote. */
+/** Reads an integer below 2^53. Larger ones are never written. */
 export const u64 = (bytes: Uint8Array, at: number): number => u32(bytes, at) + u32(bytes, at + 4) * WORD
 
 export function putU64(bytes: Uint8Array, at: number, value: number): void {
@@ -79,10 +79,10 @@ export function putU64(bytes: Uint8Array, at: number, value: number): void {
 }
 
 /**
- * Completes a record whose body stands behind room for its header.
- * @param at - of the header
- * @param place - how many records of the same flush stand before it
- * @returns its checksum, which the next record names
+ * Writes the header of a record whose body is already in place.
+ * @param at - offset of the header
+ * @param place - number of earlier records in the same flush
+ * @returns the record's checksum, which the next record refers to
  */
 export function sealRecord(
   bytes: Uint8Array,
@@ -111,7 +111,7 @@ export function sealRecord(
 const headerCheck = (bytes: Uint8Array, at: number, salt: number): number =>
   crc32c(bytes, at + PREVIOUS, at + CHECK, salt) & 0xffff
 
-/** @returns null if there is no whole record at `at`, of this journal, that is as it was written */
+/** @returns null unless a complete, intact record of this journal is at `at` */
 export function readRecord(bytes: Uint8Array, at: number, salt: number): JournalRecord | null {
   if (at + RECORD_HEADER_BYTES > bytes.length) return null
   const length = u32(bytes, at + LENGTH)

@@ -1,6 +1,6 @@
 /**
- * Reads a journal's folder and finds out what state it is in. Nothing that was stored is changed here: what was not completed is written
- * over later, and what is damaged stays as it is. The cases are those of `cases.ts`.
+ * Reads a journal's folder and determines its state, without changing anything. Incomplete writes are overwritten
+ * later, and damage is left as it is. The cases are those of `cases.ts`.
  */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
@@ -16,13 +16,13 @@ import { readSnapshotHeader, type SnapshotInfo } from './snapshot.ts'
 export interface Recovered {
   readonly index: LogIndex
   readonly last: ChainEnd
-  /** Null while the journal has no first record. */
+  /** The journal's salt; null if it has no first record yet. */
   readonly salt: number | null
   /** Numbers of the segments, in order. */
   readonly segments: readonly number[]
   /** Where the next flush goes in the last segment. */
   readonly at: number
-  /** Behind that, in bytes: the rest of a flush that was not completed. */
+  /** Size of the incomplete flush after `at`, in bytes. */
   readonly torn: number
   /** Bytes that are rewritten before the journal goes on, and their offset in the last segment. */
   readonly unsure: { readonly at: number; readonly bytes: Uint8Array } | null
@@ -60,7 +60,7 @@ class Recovery {
   }
 
   async run(): Promise<Recovered> {
-    // Before the log: a program that uses the journal may write a later one meanwhile.
+    // Read the mark before the log: a program using the journal may write a later mark meanwhile.
     const found = await readMark(this.disk, this.folder)
     const names = await this.disk.list(this.folder)
     const segments = numbersOf('log', names)
@@ -71,7 +71,7 @@ class Recovery {
       if (place > 0 && number !== segments[place - 1]! + 1)
         throw this.stop('J7', `${fileName('log', number - 1)} is missing`)
       const bytes = await next
-      // While this one is looked at, the disk has the next one.
+      // Read the next segment while this one is processed.
       next = this.read(segments[place + 1])
       this.readSegment(number, bytes, place === segments.length - 1)
     }
@@ -142,7 +142,7 @@ class Recovery {
       throw this.stop('J7', `the end of the segment before ${name} is missing`)
   }
 
-  /** @returns null if there is none of this journal */
+  /** @returns null if there is no mark for this journal */
   private ownMark(mark: Mark | null): Mark | null {
     if (mark === null || mark.salt !== this.salt) return null
     if (this.last.sequence + 1 < mark.sequence)

@@ -1,7 +1,7 @@
-/** Reads the records of a segment in their chain, and judges what breaks it. */
+/** Reads a segment's chain of records, and classifies any break in it. */
 import { type JournalRecord, RECORD_ALIGNMENT, readRecord } from './record.ts'
 
-/** The last record that was read: the next one names it. */
+/** The last record read, which the next record must refer to. */
 export interface ChainEnd {
   readonly sequence: number
   readonly crc: number
@@ -10,7 +10,7 @@ export interface ChainEnd {
 }
 
 export interface Scan {
-  /** Behind the last good record. */
+  /** Offset after the last good record. */
   readonly at: number
   readonly last: ChainEnd
   /**
@@ -41,8 +41,8 @@ export function scanRecords(
 }
 
 /**
- * A flush begins when the one before it is durable. So a record of a later flush than that of the missing one proves that the
- * missing one was durable too.
+ * Classifies what follows a break in the chain. A flush starts only once the previous one is durable, so a record from
+ * a later flush proves that the missing record was durable.
  */
 function whatIsBehind(bytes: Uint8Array, end: number, last: ChainEnd, salt: number): Scan['behind'] {
   let isTorn = false

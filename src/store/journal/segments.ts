@@ -1,4 +1,4 @@
-/** The files that a log is written to, one behind the other. Each has its full size before it is used, since a sync is cheaper then. */
+/** The segment files of a log. Each is preallocated to its full size, which makes syncs cheaper. */
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 import { fileName, removeRest, temporaryName } from './files.ts'
 
@@ -6,16 +6,16 @@ import { fileName, removeRest, temporaryName } from './files.ts'
 const PIECE_BYTES = 1024 * 1024
 
 export class Segments {
-  /** The one that is written to; 0 for none. */
+  /** Number of the segment being written; 0 for none. */
   current = 0
-  /** Where the next flush goes. */
+  /** Offset of the next flush. */
   at = 0
   private room = 0
   private readonly disk: Disk
   private readonly folder: string
   private readonly segmentBytes: number
   private readonly files = new Map<number, DiskFile>()
-  /** Made ahead. */
+  /** The next segment's file, allocated in advance. */
   private ahead: Promise<DiskFile> | null = null
 
   constructor(disk: Disk, folder: string, segmentBytes: number) {
@@ -38,7 +38,7 @@ export class Segments {
     return this.current !== 0 && this.at + bytes <= this.room
   }
 
-  /** Goes to the next segment, which is there with its first record or not at all. */
+  /** Switches to the next segment, which appears atomically with its first record. */
   async next(header: Uint8Array): Promise<void> {
     const number = this.current + 1
     const file = await (this.ahead ?? this.allocate(number))
@@ -89,7 +89,7 @@ export class Segments {
     return this.files.get(segment)!.read(into, at)
   }
 
-  /** Removes those before `number`, the oldest first: what a crash leaves is without a gap. @returns their numbers */
+  /** Removes the segments before `number`, oldest first, so that a crash leaves no gap. @returns their numbers */
   async removeBefore(number: number): Promise<number[]> {
     const removed: number[] = []
     for (const [old, file] of [...this.files]) {

@@ -1,4 +1,4 @@
-/** Snapshots: what a state machine was when it had applied an entry, in parts. */
+/** Snapshots: the state of a state machine after applying an entry, stored in parts. */
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 import { fileName, makeWhole, temporaryName } from './files.ts'
@@ -21,14 +21,14 @@ const HEAD_BYTES = 4_096
 const LENGTH = 8
 
 export interface SnapshotInfo {
-  /** The last entry that is in it. */
+  /** Index of the last entry that the snapshot includes. */
   readonly index: number
   readonly term: number
 }
 
 export type SnapshotParts = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
-/** Stores a snapshot, whole or not at all. */
+/** Stores a snapshot atomically. */
 export async function saveSnapshot(
   disk: Disk,
   folder: string,
@@ -36,7 +36,7 @@ export async function saveSnapshot(
   parts: SnapshotParts,
 ): Promise<void> {
   const name = fileName('snapshot', header.index)
-  // One that was not completed, in this life.
+  // Remove the leftover of an earlier, incomplete attempt by this process.
   if ((await disk.list(folder)).includes(temporaryName(name)))
     await disk.remove(`${folder}/${temporaryName(name)}`)
   await makeWhole(disk, folder, name, async file => {
@@ -78,7 +78,7 @@ class PartWriter {
   }
 }
 
-/** @throws StackError `ERR_DAMAGED` J10 if it is not as it was written */
+/** @throws StackError `ERR_DAMAGED` J10 if the header is corrupt */
 export async function readSnapshotHeader(disk: Disk, path: string): Promise<FileHeader> {
   const file = await disk.open(path, 'read')
   try {
@@ -95,7 +95,7 @@ async function headerOf(file: DiskFile, path: string): Promise<{ header: FileHea
   return found
 }
 
-/** Its parts, each checked. @throws StackError `ERR_DAMAGED` J10 if it is not as it was written */
+/** Yields a snapshot's parts, verifying each. @throws StackError `ERR_DAMAGED` J10 if it is corrupt */
 export async function* readSnapshot(disk: Disk, path: string): AsyncGenerator<Uint8Array> {
   const file = await disk.open(path, 'read')
   try {
@@ -108,7 +108,7 @@ export async function* readSnapshot(disk: Disk, path: string): AsyncGenerator<Ui
       if (record.kind === KIND_END) return
       crc = record.crc
       at += record.next
-      // While this part is used, the disk has the next one.
+      // Read the next part while this one is processed.
       reading = readAt(file, at, header.salt)
       reading.catch(() => {})
       yield record.body

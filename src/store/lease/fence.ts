@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 
 export class Fence {
-  /** The largest number so far. Keep it with the resource, if that outlives this program. */
+  /** The largest lease number seen. Persist it with the resource if that outlives this program. */
   newest: bigint
 
   constructor(newest = 0n) {

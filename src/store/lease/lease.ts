@@ -1,6 +1,6 @@
 /**
- * A lease as its holder has it: an exclusive right for a limited time. The holder counts from before it asked, less the drift between two clocks;
- * the store counts from the grant. So the holder stops first.
+ * The holder's side of a lease: an exclusive right for a limited time. The holder counts from before its request, minus
+ * clock drift; the store counts from the grant. So the holder stops first.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, between, type Clock, type Duration, type Instant, milliseconds } from '../../base/time.ts'
@@ -10,9 +10,9 @@ import type { Grant, Holder } from '../protocol/store-types.ts'
 
 /** How much two clocks may differ in speed. */
 const DRIFT = 0.01
-/** Renewed so often while it lasts. */
+/** Number of renewals per TTL. */
 const RENEWALS = 3
-/** Between two attempts to reach the store. */
+/** The delay between attempts to reach the store is the TTL divided by this. */
 const RETRY_SHARE = 20
 const LATE = 'it was not renewed in time'
 
@@ -20,13 +20,13 @@ const LATE = 'it was not renewed in time'
 export interface LeaseTime {
   readonly clock: Clock
   readonly timers: Timers
-  /** Looked at before anything that came in, where there is such a thing. */
+  /** Optional timers that fire before any received input is handled. */
   readonly rights?: Timers
 }
 
 export class Lease {
   readonly name: string
-  /** Larger for each holder of this name. Show it to resources that are not in the store, see `Fence`. */
+  /** Fencing token, larger for each holder of this name. Pass it to resources outside the store; see `Fence`. */
   readonly number: bigint
   /** The store that granted the lease. Changes through this client are refused once the lease has ended. */
   readonly store: StoreClient
@@ -61,16 +61,19 @@ export class Lease {
     this.kept.check()
   }
 
-  /** Its holder has finished: the next one gets it at once. Harmless if it has ended. */
+  /** Releases the lease, so that the next waiter gets it immediately. Harmless if it has already ended. */
   release(): Promise<void> {
     return this.kept.release()
   }
 }
 
 export interface Renewals {
-  /** Between two of them; a third of the time that the lease lasts by default. */
+  /** Interval between renewals, in ms. Default: a third of the TTL. */
   readonly everyMs?: number
-  /** Told how long each one took, from when it was due: a slow machine shows there as a slow network does. */
+  /**
+   * Called with each renewal's latency, measured from when it was due. So it reflects a slow machine as well as a slow
+   * network.
+   */
   readonly onRenewed?: (took: Duration) => void
 }
 
@@ -82,12 +85,12 @@ export class KeptLease {
   private readonly controller = new AbortController()
   private readonly next: Timer
   private readonly end: Timer
-  /** The same for a stack that stood still, before it handles what came meanwhile. */
+  /** Like `end`, but fires before a stalled stack handles the input that arrived meanwhile. */
   private readonly endFirst: Timer
   private readonly renewals: Renewals
   private deadline: Instant
 
-  /** @param askedAt - when it was asked for */
+  /** @param askedAt - when the grant was requested */
   constructor(store: StoreClient, time: LeaseTime, grant: Grant, askedAt: Instant, renewals: Renewals = {}) {
     this.store = store
     this.time = time
@@ -130,7 +133,7 @@ export class KeptLease {
     if (this.signal.aborted) return
     if (isGood) this.renewals.onRenewed?.(between(dueAt, this.time.clock.now()))
     if (isGood === false) this.lose()
-    // An answer that came too late proves nothing any more.
+    // A renewal that arrives after the deadline does not count.
     else if (isGood && this.time.clock.now() < this.deadline) this.extend(askedAt)
     else
       this.time.timers.arm(
@@ -148,7 +151,7 @@ export class KeptLease {
     }
   }
 
-  /** The store does not have it any more. */
+  /** Stops because the store no longer has the lease. */
   lose(): void {
     if (!this.signal.aborted) this.stop('the store has ended it')
   }

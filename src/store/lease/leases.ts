@@ -21,26 +21,26 @@ import {
 import { KeptLease, Lease, type LeaseTime } from './lease.ts'
 
 export interface LeaseOptions {
-  /** How long it lasts without a renewal; 10 seconds by default. It is renewed as long as the program lives. */
+  /** Lifetime without renewal, in ms. Default: 10 seconds. The lease is renewed as long as the program runs. */
   readonly ttlMs?: number
-  /** Longest time in line; for ever by default, 0 for not at all. */
+  /** Maximum time to wait in the queue, in ms. Default: forever; 0 does not wait. */
   readonly waitMs?: number
-  /** Gives up waiting. */
+  /** Aborts the wait. */
   readonly signal?: AbortSignal
-  /** If it ends before it is released, everything that was changed under it is again what it was. */
+  /** If the lease ends without being released, roll back all changes made under it. */
   readonly savepoint?: boolean
 }
 
 export const TTL_MS = 10_000
 const ID_DIGITS = 16
-/** A question whether the one before has gone is asked again after this time. */
+/** How long one watch on the preceding entry waits before it is repeated, in ms. */
 const WAIT_MS = 30_000
-/** Between two attempts to reach a store that does not answer. */
+/** Delay between attempts to reach an unresponsive store, in ms. */
 const RETRY_MS = 500
 const NOTHING = new Uint8Array(0)
 
 interface Entry {
-  /** Where the line is. */
+  /** Key prefix of the queue. */
   readonly prefix: string
   readonly key: string
   /** Position in the queue: larger for later arrivals. */
@@ -51,7 +51,7 @@ interface Entry {
 export class Leases {
   private readonly store: StoreClient
   private readonly time: LeaseTime
-  /** How the keys of all its lines begin. */
+  /** Key prefix of all queues. */
   protected readonly root: string = 'lease/'
 
   /** @param time - a node's `runtime` */
@@ -108,7 +108,7 @@ export class Leases {
     try {
       return await act(lease)
     } finally {
-      // If the store is away, the lease ends by itself.
+      // If the store is unreachable, the lease expires by itself.
       await lease.release().catch(() => {})
     }
   }
@@ -120,7 +120,7 @@ export class Leases {
     const grant = await this.store.grant({ ttlMs, savepoint })
     const kept = new KeptLease(this.store, this.time, grant, askedAt)
     try {
-      // Names may have slashes: "a/b" is not in line for "a".
+      // Escape slashes in names, so that "a/b" is not in the queue for "a".
       const prefix = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`
       const key = prefix + grant.lease.toString(16).padStart(ID_DIGITS, '0')
       const number = await this.store.put(key, '', { lease: grant.lease })
@@ -135,7 +135,7 @@ export class Leases {
     return this.store.api.isAway?.(error) ?? false
   }
 
-  /** @returns the key before an entry in line, and since when it has to be watched; null if the entry is the first */
+  /** @returns the preceding key in the queue, and the revision from which to watch it; null if the entry is first */
   private async before({ prefix, key, number, kept }: Entry): Promise<{ key: string; since: bigint } | null> {
     const range = {
       ...{ ...EVERYTHING, key: prefix, end: prefixEnd(prefix), keysOnly: true },
@@ -156,7 +156,7 @@ export class Leases {
   }
 }
 
-/** @returns what comes first: the result, or that a signal is aborted */
+/** @returns the result, unless a signal is aborted first */
 async function unlessAborted<T>(
   signals: readonly (AbortSignal | undefined)[],
   result: Awaitable<T>,

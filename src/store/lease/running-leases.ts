@@ -1,6 +1,6 @@
 /**
- * The second lease of `putnext lease run`, held until the program has ended. A revoked lease goes to the next in line at
- * once, while its holder's program still runs. The next `lease run` then waits for this one.
+ * The second lease of `putnext lease run`, held until the program has exited. A revoked lease passes to the next waiter
+ * immediately, while the holder's program may still run. The next `lease run` then waits for this second lease.
  */
 import { Leases } from './leases.ts'
 

@@ -1,4 +1,7 @@
-/** Keys and values as programs have them, and keys as the store has them: a character for each byte. */
+/**
+ * Converts keys and values from the form that programs use. The store keeps keys as strings with one character per
+ * byte.
+ */
 
 import { StackError } from '../../base/errors.ts'
 import { KEY_BYTES, VALUE_BYTES } from './store-types.ts'
@@ -17,7 +20,10 @@ function bytesOf(given: Bytes, what: string): Uint8Array {
   })
 }
 
-/** A value as it is now: its program may go on with the memory. @throws StackError `ERR_BAD_ARGUMENT` it is too long */
+/**
+ * Returns a copy of a value, so that the program may reuse its memory.
+ * @throws StackError `ERR_BAD_ARGUMENT` if it is too long
+ */
 export function storedValue(value: Bytes): Uint8Array {
   const bytes = bytesOf(value, 'value')
   checkLength('value', bytes.length, VALUE_BYTES)

@@ -10,14 +10,14 @@ import { type Command, CommandKind, type Operation, OperationKind, type Txn } fr
 
 export const LEVEL = 3
 
-/** Several changes in one entry. */
+/** Level that allows several changes in one entry. */
 export const SEVERAL_LEVEL = 2
 
-/** A jump of the revision, and values longer than {@link SHORT_VALUE_BYTES}. */
+/** Level that allows revision jumps, and values longer than {@link SHORT_VALUE_BYTES}. */
 export const JUMP_LEVEL = 3
 const SHORT_VALUE_BYTES = 1024 * 1024
 
-/** @param bytes - of the command in the log @returns whether members of a level can read it */
+/** @param bytes - size of the command in the log @returns whether members at `level` can read the command */
 export function isKnownAt(level: number, command: Command, bytes: number): boolean {
   if (level >= JUMP_LEVEL) return true
   return (

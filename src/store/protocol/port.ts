@@ -1,2 +1,2 @@
-/** Where a node's store listens, if its file says nothing else. */
+/** Default port of a node's store. */
 export const STORE_PORT = 7_379

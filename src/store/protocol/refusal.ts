@@ -203,9 +203,9 @@ const UNSURE: readonly string[] = [
 
 export class StoreRefusal extends StackError {
   override readonly name = 'StoreRefusal'
-  /** A name of {@link REFUSALS}; another store may be newer, and know more. */
+  /** A key of {@link REFUSALS}. A newer store may send other reasons. */
   readonly reason: string
-  /** If it is `compacted`: what keys were before this revision is forgotten. Null for other reasons. */
+  /** For `compacted`: the revision before which history is gone. Null for other reasons. */
   readonly revision: bigint | null
   /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
@@ -233,7 +233,7 @@ export function refuseIf(condition: boolean, reason: RefusalReason): void {
   if (condition) throw new StoreRefusal(reason)
 }
 
-/** @param compacted - before this revision, all is forgotten */
+/** @param compacted - the revision before which history is gone */
 export function refuseCompacted(condition: boolean, compacted: bigint): void {
   if (condition) throw new StoreRefusal(`${'compacted' satisfies RefusalReason} ${compacted}`)
 }

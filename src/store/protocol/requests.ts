@@ -1,7 +1,7 @@
 /** Defaults shared by most requests. */
 import { type Range, SortOrder, SortTarget } from './store-types.ts'
 
-/** A range without limits and filters, as of now. */
+/** A range without limits or filters, at the current revision. */
 export const EVERYTHING: Range = {
   key: '',
   end: '',

@@ -1,4 +1,6 @@
-/** Several changes as a client sends them: in the words of the log, so that the store can put them there as they are. */
+/**
+ * A batch of changes as a client sends it: already encoded as a log command, so that the store can append it unchanged.
+ */
 import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { XdrError } from '../../rpc/xdr/error.ts'
@@ -10,8 +12,8 @@ export const writeSeveral = (several: readonly Change[]): Uint8Array =>
   xdr.encode(commandXdr, { kind: CommandKind.SEVERAL, several })
 
 /**
- * @param command - stays as it is: the values are views of it
- * @throws RpcStatusError it is something else
+ * @param command - must not change afterwards: the values are views of it
+ * @throws RpcStatusError if it is not a batch of changes
  */
 export function readSeveral(command: Uint8Array): readonly Change[] {
   try {

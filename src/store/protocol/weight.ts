@@ -1,4 +1,4 @@
-/** How much records take, roughly: what is sent or saved is measured by it. */
+/** Estimates the size of records, to limit what is sent or saved at once. */
 import type { KeyValue, TxnResult } from './store-types.ts'
 import { OperationKind } from './store-types.ts'
 

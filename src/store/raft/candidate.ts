@@ -11,7 +11,7 @@ export class Candidate {
   readonly isReal: boolean
   private readonly self: Standing
   private readonly answers = new Map<bigint, boolean>()
-  /** Only if others were asked in vain before. */
+  /** Whether the quorum device may be asked. True only after asking the other members has failed. */
   private readonly mayAskDevice: boolean
   private asked: Question | null = null
   /** Members whose votes make half of a group sufficient, according to the quorum device. */
@@ -41,7 +41,7 @@ export class Candidate {
     this.askDevice()
   }
 
-  /** As soon as half of the voters say yes. */
+  /** Asks the quorum device once half of the voters have said yes. */
   askDevice(): void {
     const { id, membership, outbox, term } = this.self
     const { witness } = membership.latest.members

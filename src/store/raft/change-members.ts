@@ -1,12 +1,12 @@
-/** From one group of members to the next. */
+/** Computes membership changes. */
 import { StackError } from '../../base/errors.ts'
 import type { MembersChange } from './core-types.ts'
 import { MEMBERS, type Members, type Witness } from './raft-types.ts'
 import { FORGOTTEN } from './standing.ts'
 
 /**
- * A majority of the voters before and one after have a member in common if one voter comes or goes. If more do, both groups have to agree until the
- * change is committed.
+ * Applies a membership change. If one voter is added or removed, the old and new majorities overlap. With more, both
+ * groups must agree until the change is committed (joint consensus).
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function changed(before: Members, change: MembersChange): Members {
@@ -31,14 +31,14 @@ export function changed(before: Members, change: MembersChange): Members {
   return isFar ? next : settled(next)
 }
 
-/** Its numbers are those of the entry that it comes with. */
+/** Returns a new quorum device record. Its numbers are set from the log entry that introduces it. */
 const begun = (place: string | null): Witness | null =>
   place === null ? null : { place, number: 0, holders: [], since: 0 }
 
 const differences = (some: readonly bigint[], others: readonly bigint[]): number =>
   some.filter(id => !others.includes(id)).length
 
-/** The second step: only the new group counts. */
+/** The second step of joint consensus: only the new group counts. */
 export const settled = ({ all, voters, removed, witness, level }: Members): Members => ({
   all: all.filter(({ id }) => !removed.includes(id)),
   voters,

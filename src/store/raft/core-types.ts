@@ -6,37 +6,49 @@ import type { Vote } from '../journal/header.ts'
 import type { LogEnd } from '../journal/log-index.ts'
 import type { Entry, Member, Members, RaftMessage } from './raft-types.ts'
 
-/** The log of one member. All changes show at once, and are durable later. A `Journal` with its latest entries in memory. */
+/**
+ * One member's log: a `Journal` with its latest entries in memory. Changes are visible immediately, and durable later.
+ */
 export interface RaftLog {
-  /** 0 for none yet. */
+  /** Index of the last entry; 0 if there is none yet. */
   readonly lastIndex: number
   /** Entries up to this one are in a snapshot only. */
   readonly baseIndex: number
   /** Entries up to this one survive any crash. */
   readonly durableIndex: number
   readonly vote: Vote
-  /** The last entry that the log once had, while it lacks some of those up to there: its disk has lost them. A log that cannot know leaves it out. */
+  /**
+   * The last entry that the log had before its disk lost entries, as long as some are still missing. Omitted by logs
+   * that cannot detect this.
+   */
   readonly lost?: LogEnd | null
-  /** Its end may be missing: a crash or the disk broke what was written last. Until {@link healed}. */
+  /**
+   * Whether the log's tail may be missing, because a crash or the disk broke the last write. Set until {@link healed}.
+   */
   readonly isCut?: boolean
-  /** The log has all that others may rely on. */
+  /** Called when the log again has all entries that others may rely on. */
   healed?(): void
   /** The term of the last vote that survives any crash. */
   readonly durableTerm: number
   /** @returns null for an entry that the log does not have; the term of `baseIndex` is known */
   termAt(index: number): number | null
   append(term: number, data: Uint8Array): number
-  /** Makes all entries from `index` on void. */
+  /** Discards all entries from `index` on. */
   truncate(index: number): void
   keepVote(vote: Vote): void
-  /** Entries from `first` on: at least one, and more only if all have `bytes` at the most. @returns null if they are not in memory */
+  /**
+   * Returns entries from `first` on, up to `bytes` in total but at least one.
+   * @returns null if they are not in memory
+   */
   entries(first: number, bytes: number): readonly Entry[] | null
 }
 
 export interface RaftSettings {
-  /** Shortest time without a leader before a member asks for votes; each waits up to twice as long, by chance. */
+  /**
+   * Minimum time without a leader before a member asks for votes. Each member waits a random time of up to twice this.
+   */
   readonly electionTimeout: Duration
-  /** Between two signs of life of a leader. */
+  /** Interval between a leader's heartbeats. */
   readonly heartbeat: Duration
   /**
    * Time after a heartbeat during which a member elects no other leader, which its leader relies on; the election
@@ -46,14 +58,14 @@ export interface RaftSettings {
   readonly loyalty?: Duration | undefined
 }
 
-/** Members as an entry of the log says, from there on. */
+/** A membership, and the log index from which it applies. */
 export interface MembersAt {
   readonly index: number
   readonly members: Members
 }
 
 export interface RaftOptions {
-  /** Never given to another member, also after this one has gone. */
+  /** Member ID. Never reused, even after this member is removed. */
   readonly id: bigint
   readonly log: RaftLog
   /**
@@ -80,24 +92,29 @@ export type Role = 'follower' | 'candidate' | 'leader'
  * `commitIndex`, answer.
  */
 export interface RaftOutput {
-  /** Wait for nothing: a leader's appends leave before its own flush. Members that get the same share one `body`. */
+  /**
+   * Messages to send immediately: a leader's appends go out before its own flush. Identical messages share one `body`.
+   */
   readonly messages: readonly RaftMessage[]
-  /** Leave when all that the log and the vote have now is durable. */
+  /** Messages to send once the current log and vote are durable. */
   readonly messagesAfterFlush: readonly RaftMessage[]
-  /** Members that need entries which the log has, but not in memory: `loaded()` brings them. */
+  /** Members that need entries which are on disk but not in memory. Supply them with `loaded()`. */
   readonly toLoad: readonly { readonly member: bigint; readonly first: number }[]
-  /** Members that need entries which only a snapshot has: `snapshotSent()` or `unreachable()` says how it went. */
+  /** Members that need a snapshot. Report the result with `snapshotSent()` or `unreachable()`. */
   readonly toSnapshot: readonly bigint[]
-  /** Members that may have gone: `gone()` says so if nothing is there where they were. */
+  /** Members to probe. Call `gone()` if nothing is at a member's address any more. */
   readonly toProbe: readonly bigint[]
-  /** For the quorum device of `members.witness`, when all that the log and the vote have now is durable: `deviceSaid()` brings each answer. */
+  /**
+   * Requests for the quorum device of `members.witness`, to send once the current log and vote are durable. Pass each
+   * answer to `deviceSaid()`.
+   */
   readonly toDevice: readonly Question[]
 }
 
 /** The conditions that a read has to wait for. All reads of one turn share one. */
 export interface ReadPoint {
   readonly term: number
-  /** Confirmed by a majority, it proves that no other member led when the read was asked for. */
+  /** Heartbeat round. Once a majority confirms it, no other member was leader when the read was requested. */
   readonly round: number
   /** The state machine must have applied this entry. */
   readonly index: number
@@ -108,13 +125,13 @@ export interface ReadPoint {
  * in between.
  */
 export interface MembersChange {
-  /** They get the log, and have no vote yet. With a new address, a member that is there. */
+  /** Members to add as learners, without a vote yet; or existing members with a new address. */
   readonly add?: readonly Member[]
   readonly promote?: readonly bigint[]
   readonly demote?: readonly bigint[]
   readonly remove?: readonly bigint[]
-  /** Where another quorum device is; null for none. */
+  /** Location of a new quorum device; null for none. */
   readonly witness?: string | null
-  /** All have said that they know it. */
+  /** New command level, which all members have confirmed that they support. */
   readonly level?: number
 }

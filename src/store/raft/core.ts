@@ -72,7 +72,7 @@ export class Raft {
     return this.self.commitIndex
   }
 
-  /** As the log has them, also if that entry is not committed yet. */
+  /** The latest membership in the log, even if its entry is not committed yet. */
   get members(): Members {
     return this.self.membership.latest.members
   }
@@ -82,12 +82,12 @@ export class Raft {
     return this.self.membership.latest.index
   }
 
-  /** Up to there, a member is known to have the log. 0 if this one does not lead. */
+  /** Returns the index up to which a member is known to have the log; 0 if this member is not the leader. */
   matchOf(member: bigint): number {
     return this.part.role === 'leader' ? this.part.matchOf(member) : 0
   }
 
-  /** Whether a member does not answer. False if this one does not lead, and cannot know. */
+  /** Whether a member is unresponsive. Always false unless this member is the leader. */
   isSilent(member: bigint, now: Instant): boolean {
     return this.part.role === 'leader' && this.part.isSilent(member, now)
   }
@@ -126,7 +126,7 @@ export class Raft {
     return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
   }
 
-  /** A message came. One for another member, or of no use any more, does nothing. */
+  /** Handles a message. Ignores stale messages and those for another member. */
   receive({ from, to, term, body }: RaftMessage, now: Instant): void {
     // No member has the ids that stand for no vote and for a forgotten one.
     if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
@@ -157,7 +157,7 @@ export class Raft {
     }
   }
 
-  /** The leader knows that this member has all that others may rely on. */
+  /** Clears the data-loss state, once the leader has confirmed that this member has all that others may rely on. */
   private heal(term: number, leader: bigint): void {
     const { log } = this.self
     if (this.hasForgotten) log.keepVote({ term, candidate: leader })
@@ -173,7 +173,7 @@ export class Raft {
     else if (this.part.role === 'follower') this.part.accept(append)
   }
 
-  /** Follows the sender, unless its time is over. */
+  /** Follows the sender, unless its term is stale. */
   private isLedBy(from: bigint, term: number, now: Instant): boolean {
     if (term < this.term) return false
     if (!this.isFromLeader(from, term)) {
@@ -193,7 +193,7 @@ export class Raft {
     this.part = new Follower(this.self, leader)
   }
 
-  /** Tells a leader of the past that its time is over. */
+  /** Rejects a stale leader's message, which makes it step down. */
   private refuse(from: bigint): void {
     const appended = { isAccepted: false, index: 0, term: 0, round: 0, forgot: 0 }
     this.self.send(from, { kind: RaftKind.RAFT_APPENDED, appended })
@@ -203,7 +203,7 @@ export class Raft {
     if (this.isAsMissing(term - 1, ask)) return
     const isYes =
       term > this.term && !this.isLoyal(now) && this.self.isUpToDate(ask) && !this.isAhead(from, ask)
-    // Nothing is promised, so nothing has to be durable.
+    // A pre-vote promises nothing, so nothing has to be durable.
     const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
     this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
     if (!isYes || this.role !== 'candidate') return
@@ -249,7 +249,7 @@ export class Raft {
     this.self.sendAfterFlush(from, body)
   }
 
-  /** @param term - the one that was asked for, if the answer is yes; else that of the sender */
+  /** @param term - the requested term if the answer is yes; otherwise the sender's term */
   private count(from: bigint, isYes: boolean, term: number, isReal: boolean, now: Instant): void {
     if (!isYes && term > this.term) this.follow(term, null, now)
     const { part } = this
@@ -266,7 +266,10 @@ export class Raft {
     else this.campaign(now, false, candidate.there !== null)
   }
 
-  /** The quorum device answered a question of `toDevice`. @param answer - null if none came in time; there has to be an end to each question */
+  /**
+   * Handles the quorum device's answer to a request from `toDevice`. Must be called for every request.
+   * @param answer - null on timeout
+   */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
     const { part } = this
     if (answer?.verdict === Verdict.OLD_TERM && answer.term > this.term)
@@ -281,11 +284,11 @@ export class Raft {
     const { id, log, membership, commitIndex } = this.self
     // Only a faulty member can have sent a group without voters, or the last term that can be counted.
     if (this.members.voters.length === 0 || this.term >= Number.MAX_SAFE_INTEGER) return false
-    // Between a snapshot that came and `restored()`, its members are not known.
+    // Between receiving a snapshot and `restored()`, the membership is unknown.
     return !this.hasLost && log.baseIndex <= commitIndex && membership.mayLead(id, commitIndex)
   }
 
-  /** Asks the others whether they would elect this member. */
+  /** Starts a pre-vote: asks the others whether they would elect this member. */
   private ask(now: Instant): void {
     this.clock.asked(now)
     if (!this.mayLead) return this.missLeader(now)
@@ -323,7 +326,7 @@ export class Raft {
     if (this.part.role === 'leader' && this.part.isOver) this.follow(this.term, null, now)
   }
 
-  /** To be called when {@link pollAt} has come, after what had come from others by then. */
+  /** Call when {@link pollAt} is reached, after handling the messages received by then. */
   tick(now: Instant): void {
     if (this.part.role !== 'leader') {
       if (this.clock.isDue(now)) this.ask(now)
@@ -337,22 +340,22 @@ export class Raft {
     this.endLeadership(now)
   }
 
-  /** Nothing is there any more where a member was that `toProbe` named. */
+  /** Reports that a member named in `toProbe` is no longer at its address. */
   gone(member: bigint, now: Instant): void {
     if (this.part.role === 'follower' && this.leader === member) this.clock.gone(now)
   }
 
-  /** `log.durableIndex` or `log.durableTerm` moved. */
+  /** Call when `log.durableIndex` or `log.durableTerm` has changed. */
   flushed(now: Instant): void {
     if (this.part.role === 'leader') this.part.flushed(now)
     this.endLeadership(now)
   }
 
   /**
-   * Adds a command to the log. All of one turn leave in one message a member.
+   * Appends a command to the log. Commands of one turn are sent in one message per member.
    * @param data - owned from now on; not empty, and its first byte is not 255: see {@link isCommand}
-   * @returns its index, null if this member does not lead or is handing over. It is done when `commitIndex` has come there and the entry there still
-   * has the term that it had
+   * @returns its index; null if this member is not the leader or is handing over. The command is committed once
+   * `commitIndex` reaches that index and the entry there still has the same term
    */
   propose(data: Uint8Array, _now: Instant): number | null {
     return this.part.role === 'leader' ? this.part.propose(data) : null
@@ -370,9 +373,9 @@ export class Raft {
   }
 
   /**
-   * Lets another voter lead. Until it does, or an election timeout is over, there are no proposals.
-   * @returns false if this member does not lead
-   * @throws StackError `ERR_BAD_ARGUMENT` it is no other voter
+   * Transfers leadership to another voter. Proposals are refused until it takes over or an election timeout passes.
+   * @returns false if this member is not the leader
+   * @throws StackError `ERR_BAD_ARGUMENT` if `member` is not another voter
    */
   transferTo(member: bigint, now: Instant): boolean {
     if (this.part.role !== 'leader') return false
@@ -380,12 +383,12 @@ export class Raft {
     return true
   }
 
-  /** Voters that answer this leader, and could lead soon: the one that has most of the log is the first. */
+  /** Returns the responsive voters that could take over soon, the most up to date first. */
   successors(now: Instant): readonly bigint[] {
     return this.part.role === 'leader' ? this.part.successors(now) : []
   }
 
-  /** For a read that must see all that was done before it. @returns null if this member does not lead */
+  /** Starts a linearizable read. @returns null if this member is not the leader */
   confirm(now: Instant): ReadPoint | null {
     return this.part.role === 'leader' ? this.part.confirm(now) : null
   }
@@ -400,31 +403,31 @@ export class Raft {
     return this.part.hasConfirmed(read) ? 'confirmed' : 'waiting'
   }
 
-  /** Brings what `toLoad` asked for. Without entries, they went into a snapshot meanwhile. */
+  /** Supplies the entries that `toLoad` asked for. An empty list means that they were compacted meanwhile. */
   loaded(member: bigint, first: number, entries: readonly Entry[], _now: Instant): void {
     if (this.part.role === 'leader') this.part.loaded(member, first, entries)
   }
 
-  /** A member has installed a snapshot that ends with this entry, or has more than that. */
+  /** Reports that a member has installed a snapshot ending at `index`, or already has more. */
   snapshotSent(member: bigint, index: number, _now: Instant): void {
     if (this.part.role === 'leader') this.part.snapshotSent(member, index)
   }
 
-  /** Messages or a snapshot to a member may be lost. */
+  /** Reports that messages or a snapshot to a member may have been lost. */
   unreachable(member: bigint, _now: Instant): void {
     if (this.part.role === 'leader') this.part.unreachable(member)
   }
 
   /**
-   * A piece of a snapshot came, which is a sign of life of its sender.
-   * @param index - the last entry that it has
-   * @returns false if the sender does not lead, or this member has all of that
+   * Handles a snapshot piece, which also counts as a heartbeat.
+   * @param index - the snapshot's last entry
+   * @returns false if the sender is not the leader, or this member already has those entries
    */
   takesSnapshot(from: bigint, term: number, index: number, now: Instant): boolean {
     return this.isLedBy(from, term, now) && index > this.commitIndex
   }
 
-  /** A snapshot that a leader sent is stored. To be called as soon as the log has changed for it, if it has. */
+  /** Reports that a snapshot from the leader is stored. Call it right after any resulting change to the log. */
   restored(snapshot: MembersAt, _now: Instant): void {
     const { self } = this
     self.membership.restart(snapshot, self.log.lastIndex)

@@ -1,10 +1,12 @@
-/** When a member without a leader asks for votes, and until when it gives none. */
+/** Election timing: when a member without a leader asks for votes, and until when it refuses to vote. */
 import type { Random } from '../../base/prng.ts'
 import { after, type Duration, type Instant } from '../../base/time.ts'
 import type { RaftSettings } from './core-types.ts'
 
 const NEVER = Number.POSITIVE_INFINITY as Instant
-/** In times between two signs of life: silence before a member looks for the leader, and the first pause before it looks again. */
+/**
+ * In heartbeat intervals: the silence before a member probes the leader, and the first pause before it probes again.
+ */
 const PROBE_WAIT = 1.25
 const PROBE_PAUSE = 0.5
 /**
@@ -14,13 +16,15 @@ const PROBE_PAUSE = 0.5
 const GONE_WAIT = 0.25
 
 export class ElectionClock {
-  /** When this member asks whether it would be elected. Chance keeps members from asking at the same time. */
+  /** When this member starts a pre-vote. Randomized, so that members do not ask at the same time. */
   electionAt: Instant
   /**
    * End of its loyalty to a leader that it heard from, or may have before it started. That leader's reads rely on it.
    */
   private loyalUntil: Instant
-  /** When to look whether a silent leader is still there; never, if members are loyal until they elect another one. */
+  /**
+   * When to probe whether a silent leader is still there. Never, if members stay loyal to it until the next election.
+   */
   probeAt: Instant = NEVER
   private readonly settings: RaftSettings
   private readonly loyalty: Duration
@@ -75,7 +79,7 @@ export class ElectionClock {
     this.wait(now, 1, 2)
   }
 
-  /** The answers may be lost. */
+  /** Schedules a retry after asking for votes, since the answers may be lost. */
   asked(now: Instant): void {
     this.wait(now, 0.5, 1)
   }
@@ -94,7 +98,7 @@ export class ElectionClock {
     if (now < this.electionAt) return false
     const { heartbeat } = this.settings
     if (this.hasWaited || now <= this.electionAt + heartbeat) return true
-    // This member slept: a leader's messages may wait to be read.
+    // This member was stalled, so the leader's messages may be waiting unread.
     this.hasWaited = true
     this.electionAt = after(now, heartbeat)
     return false

@@ -9,7 +9,7 @@ export class Follower {
   /** Null until this member learns of a leader in this term. */
   readonly leader: bigint | null
   private readonly self: Standing
-  /** Up to here the log is the leader's. */
+  /** Index up to which the log matches the leader's. */
   private matched = 0
   /** The latest round received, and the latest answered. */
   private round = 0
@@ -34,7 +34,7 @@ export class Follower {
     this.isAnswerDue ||= entries.length > 0 || round > this.answeredRound
   }
 
-  /** Entries up to this one are the same everywhere. */
+  /** Entries up to this index are the same on all members. */
   private get settledIndex(): number {
     return Math.max(this.self.commitIndex, this.self.log.baseIndex)
   }
@@ -54,7 +54,7 @@ export class Follower {
   private store(first: number, entries: readonly Entry[]): void {
     const { log, membership } = this.self
     let at = 0
-    // A message may come twice, or late: what the log has already stays.
+    // A message may be duplicated or late, so keep the entries that already match.
     while (at < entries.length && first + at <= log.lastIndex && this.has(first + at, entries[at]!)) at++
     if (at === entries.length) return
     if (first + at <= log.lastIndex) {
@@ -75,12 +75,12 @@ export class Follower {
     return index <= this.settledIndex || this.self.log.termAt(index) === term
   }
 
-  /** One answer for all that came in a turn. */
+  /** Sends one reply for all messages received in a turn. */
   act(): void {
     if (!this.isAnswerDue) return
     this.isAnswerDue = false
     const durable = Math.min(this.matched, this.self.log.durableIndex)
-    // A leader that only wants to know whether it still leads need not wait for a disk.
+    // Answer a new heartbeat round at once: confirming leadership need not wait for the disk.
     if (durable === this.matched || this.round > this.answeredRound) this.answer(true, durable)
     this.answeredRound = this.round
     if (durable < this.matched) this.answer(true, this.matched, true)

@@ -1,4 +1,4 @@
-/** A leader that is about to end lets another member lead first. Else the others would have to miss it, and elect one. */
+/** Transfers leadership before a leader shuts down, so that the others need not wait for an election timeout. */
 import { delay } from '../../base/delay.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
@@ -15,7 +15,7 @@ export async function handOver(
   const { core } = log
   const until = after(clock.now(), milliseconds(PATIENCE_MS))
   let next: bigint | undefined
-  // While they elect the next one, they may need the vote of this member.
+  // Stay until the next leader is elected: the others may need this member's vote.
   while (core.role === 'leader' || (next !== undefined && core.leader === null)) {
     const now = clock.now()
     if (now >= until) return

@@ -1,12 +1,12 @@
 /**
- * Calls of other members that are answered when there is something to say to them: so an answer in the log takes no call of its own. That halves the
- * packets of a commit.
+ * Holds other members' calls open until there is a Raft reply for them, so that the reply needs no call of its own.
+ * That halves the packets per commit.
  */
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
 
-/** Less than a caller waits for any sign of life. */
+/** Maximum time that a call is held, in ms. Shorter than the caller's timeout. */
 const HELD_MS = 100
 /** Messages that may travel in the reply to a held call: only answers to requests that are already on their way. */
 const ANSWERS: ReadonlySet<RaftKind> = new Set([
@@ -26,7 +26,7 @@ export const said = (heard: Heard, messages: readonly RaftMessage[] = []): Said 
 
 export class HeldCalls {
   private readonly runtime: Time
-  /** By the member that called. */
+  /** Held calls, by calling member. */
   private held = new Map<bigint, Reply[]>()
   private readonly timer = new Timer(() => this.answerAll())
 
@@ -44,7 +44,7 @@ export class HeldCalls {
     })
   }
 
-  /** @returns whether a call of the member took these messages along */
+  /** @returns whether the messages were sent as the reply to a held call */
   answer(member: bigint, messages: readonly RaftMessage[]): boolean {
     const calls = this.held.get(member)
     if (calls === undefined || !messages.every(({ body }) => ANSWERS.has(body.kind))) return false
@@ -53,7 +53,7 @@ export class HeldCalls {
     return true
   }
 
-  /** With nothing: there was nothing to say, or this member ends. */
+  /** Answers all held calls with empty replies, on timeout or shutdown. */
   answerAll(): void {
     this.runtime.timers.cancel(this.timer)
     const { held } = this

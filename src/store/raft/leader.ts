@@ -13,7 +13,7 @@ import { Rounds } from './rounds.ts'
 import { hasVote, type Standing } from './standing.ts'
 import { WitnessTalk } from './witness.ts'
 
-/** Two clocks drift apart by less than this. */
+/** Upper bound on the relative drift between two clocks. */
 const DRIFT = 0.01
 /** Election timeouts after which a leader that reaches no majority steps down. */
 const QUIET_TIMEOUTS = 2
@@ -21,9 +21,9 @@ const QUIET_TIMEOUTS = 2
 const ANSWER_TIMEOUTS = 0.5
 /** Election timeouts without an answer after which a member is shown as silent: a busy machine is late at times. */
 const SILENT_TIMEOUTS = 1
-/** Longest wait for a message that takes the commit index along to the followers. */
+/** Maximum wait for a message on which to piggyback the commit index. */
 const COMMIT_NEWS: Duration = milliseconds(10)
-/** Entries that a member may lack when it gets a vote: it would hold up the others. */
+/** Maximum entries that a learner may lag when it is promoted. With more, it would hold up the others. */
 const PROMOTE_LAG = 10_000
 const NOTHING = new Uint8Array(0)
 
@@ -38,7 +38,7 @@ export class Leader {
   readonly leader: bigint
   /** The first entry of its term. Earlier entries are committed only together with it. */
   readonly firstIndex: number
-  /** It has to step down: it was removed, or reaches no majority. */
+  /** Whether the leader must step down, because it was removed or cannot reach a majority. */
   isOver = false
   private readonly self: Standing
   private readonly replication: Replication
@@ -48,9 +48,12 @@ export class Leader {
   private isSignOfLifeDue = true
   private commitNewsAt: Instant | null = null
   private isCommitNewsDue = false
-  /** From when on silence counts. */
+  /** Time from which the followers' silence is measured. */
   private awakeSince: Instant
-  /** Also until it has committed something: a majority may know of another change (Ongaro, raft-dev, July 2015). */
+  /**
+   * Whether membership changes must wait. Also true until this leader has committed an entry, since a majority may know
+   * of another change (Ongaro, raft-dev, July 2015).
+   */
   private isChanging = true
   private transfer: Transfer | null = null
   private hasTransferred = false
@@ -86,7 +89,7 @@ export class Leader {
 
   tick(now: Instant): void {
     const { heartbeat } = this.self.settings
-    // This member slept: answers may wait to be read. Once, for it may be late always.
+    // This member was stalled, so replies may be waiting unread. Allow for that only once, since it may always be late.
     if (now > this.signOfLifeAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
     if (now >= this.quietUntil) this.isOver = true
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
@@ -106,7 +109,7 @@ export class Leader {
     if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
   }
 
-  /** The quorum device answered, or did not. */
+  /** Handles the quorum device's answer, or its timeout. */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
     this.witness.said(question, answer, now)
     this.countRounds()
@@ -119,7 +122,7 @@ export class Leader {
     this.isCommitNewsDue = true
   }
 
-  /** Sends what there is to say. */
+  /** Sends all pending messages. */
   act(): void {
     this.rounds.leave(this.isSignOfLifeDue)
     this.replication.send(this.rounds.reported, this.isCommitNewsDue)
@@ -143,7 +146,7 @@ export class Leader {
       this.countRounds()
     }
     if (!isAccepted) return this.replication.refused(peer, index, term)
-    // Said before it started again, and what it said of its log holds no more.
+    // Ignore a reply sent before the member restarted: its report about its log is stale.
     if (appended.forgot !== peer.forgot && hasVote(peer.forgot)) return
     peer.accepted(index)
     if (index > this.self.commitIndex) this.commit(now)
@@ -175,7 +178,7 @@ export class Leader {
 
   private commit(now: Instant): void {
     const index = this.replication.reachedIndex
-    // Raft §5.4.2: a majority that has an entry of an earlier term proves nothing.
+    // Raft §5.4.2: an entry of an earlier term is not committed by counting replicas.
     if (index < this.firstIndex || index <= this.self.commitIndex) return
     assert(
       this.self.log.termAt(index) === this.self.term,
@@ -208,7 +211,7 @@ export class Leader {
     return index
   }
 
-  /** It was removed. The others need not wait until they miss it. */
+  /** Steps down after being removed, so that the others need not wait for an election timeout. */
   private resign(): void {
     this.isCommitNewsDue = true
     this.act()
@@ -296,7 +299,7 @@ export class Leader {
     return (this.rounds.confirmed + loyalty * (1 - DRIFT)) as Instant
   }
 
-  /** Up to there, a member's log is as this one. */
+  /** Returns the index up to which a member's log matches the leader's. */
   matchOf(member: bigint): number {
     return member === this.self.id ? this.self.log.lastIndex : (this.replication.peer(member)?.match ?? 0)
   }
@@ -318,7 +321,7 @@ export class Leader {
 
   snapshotSent(member: bigint, index: number): void {
     const peer = this.replication.peer(member)
-    // It may have been out of reach while it opened its store anew.
+    // The member may have been unreachable while it reopened its store.
     if (peer !== undefined && peer.next <= index) peer.probe(index + 1)
   }
 

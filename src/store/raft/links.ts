@@ -1,4 +1,4 @@
-/** Ways from one member of a log to the others, over RPC. */
+/** RPC connections from one member of a log to the others. */
 import type { ErrorCode } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import type { Disk } from '../../machine/disk.ts'
@@ -22,11 +22,13 @@ import {
 } from './raft-types.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 
-/** Without an answer for so long, a connection is made anew: TCP would repeat what was lost ever more rarely. */
+/**
+ * Time without a reply after which a connection is reopened, in ms. TCP's own retransmissions would keep backing off.
+ */
 const SILENCE_MS = 500
-/** A piece of a snapshot goes to the other member's disk before it is answered. */
+/** Timeout for a snapshot piece, in ms. The receiver writes it to disk before answering. */
 const PIECE_TIMEOUT_MS = 30_000
-/** Messages to one member on their way: more are lost, and sent again later. */
+/** Maximum calls in flight to one member. Further messages are dropped, and resent later. */
 const CALLS_MAX = 256
 
 /** Errors that the host or network reports when a program or a node has ended. */
@@ -66,11 +68,11 @@ export interface LinksOptions {
   readonly cluster: () => bigint
   readonly journal: Journal
   readonly self: Member
-  /** Where a quorum device may be a folder. */
+  /** Disk on which a quorum device's folder is accessed. */
   readonly disk: Disk
   /** Called with the answers of other members. */
   readonly onAnswers: (messages: readonly RaftMessage[]) => void
-  /** The snapshot has rotted. */
+  /** Called when the snapshot is corrupt. */
   readonly onDamaged: () => void
   /** Called when messages sent to a member may have been lost. */
   readonly onUnreachable: (member: bigint) => void
@@ -81,9 +83,9 @@ interface Link {
   client: RpcClient | null
   calls: number
   heardAt: Instant
-  /** The last call failed: the client tries again ever more rarely. */
+  /** Whether the last call failed, so that the client is backing off. */
   isLost: boolean
-  /** The node there has the data of another store. */
+  /** Whether the node at this address has the data of a different store. */
   isStranger: boolean
 }
 
@@ -91,7 +93,7 @@ export class Links implements Others {
   private readonly host: SocketHost
   private readonly options: LinksOptions
   private readonly links = new Map<bigint, Link>()
-  /** Members that sent something: the log may not name them yet. */
+  /** Members from which a message arrived. The log may not list them yet. */
   private readonly heard = new Map<bigint, Member>()
   private readonly device: DeviceLink
   private readonly held: HeldCalls
@@ -118,12 +120,12 @@ export class Links implements Others {
     }
   }
 
-  /** Tells the others that this member has started, by saying nothing: connections to its former life are made anew at once. */
+  /** Sends the others an empty call to announce this member's start, so that they reconnect immediately. */
   greet({ all }: Members): void {
     for (const member of all) if (member.id !== this.options.self.id) void this.say(member, [])
   }
 
-  /** A member said something, so it is there. @returns what there is to say to it, then */
+  /** Records that a member has called, and so is up. @returns the messages for it, once there are any */
   receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
     const link = this.links.get(from.id)
     if (link !== undefined && (link.isLost || isGreeting)) this.drop(link)
@@ -187,7 +189,7 @@ export class Links implements Others {
 
   private async connect(link: Link, member: Member): Promise<RpcClient> {
     const client = await this.clientOf(member, SILENCE_MS)
-    // Another message was faster.
+    // Another message has already opened a connection.
     if (link.client !== null) {
       client.close()
       return link.client
@@ -226,7 +228,7 @@ export class Links implements Others {
     if (member === undefined) return null
     let client: RpcClient | null = null
     try {
-      // On a connection of its own: signs of life do not wait behind it.
+      // Use a separate connection, so that heartbeats do not wait behind the snapshot.
       client = await this.clientOf(member, PIECE_TIMEOUT_MS)
       return await sendSnapshot(new RaftV1Client(client), journal, {
         cluster: cluster(),
@@ -254,7 +256,7 @@ export class Links implements Others {
     }
   }
 
-  /** A store that has no name yet has nothing that could be lost, and no quorum device. */
+  /** Asks the quorum device. A store without a cluster ID yet has nothing to lose, and no device. */
   async askDevice(question: Question, { witness }: Members): Promise<Answer | null> {
     const cluster = this.options.cluster()
     return witness === null || cluster === 0n ? null : this.device.ask({ ...witness, cluster }, question)

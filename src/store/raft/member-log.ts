@@ -38,10 +38,10 @@ import { isCommand, writeMembers } from './members.ts'
 import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
 import { RecentLog } from './recent-log.ts'
 
-/** Ways to the others. None of them waits, and none fails. */
+/** The transport to the other members. Its methods never block and never throw. */
 export interface Others {
   send(messages: readonly RaftMessage[], members: Members): void
-  /** Sends the last snapshot. @returns the last entry that it has; null if it did not arrive */
+  /** Sends the latest snapshot. @returns its last index; null if it did not arrive */
   sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null>
   /** @returns whether it is certain that nothing runs at the member's address; false also if that is unknown */
   isGone(member: bigint, members: Members): Promise<boolean>
@@ -61,19 +61,22 @@ export interface MemberLogOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly others: Others
-  /** The state machine is to apply what is committed, or a part of it if that is much. @returns the last entry that it has */
+  /**
+   * Makes the state machine apply the committed entries, or a part if there are many.
+   * @returns the last applied index
+   */
   readonly onCommitted: () => number
   /** Reports whether this member answers clients: it leads, and has applied everything that was answered before. */
   readonly onLeads: (leads: boolean) => void
-  /** Something has rotted on the disk that others need. This member still knows what it says. */
+  /** Called when data that other members need is corrupt on disk. This member still has it in its state. */
   readonly onDamaged: () => void
   /** Called once if two members claim to lead in the same term. */
   readonly onRival?: () => void
-  /** The journal ended: what is durable is found when it is opened anew. */
+  /** Called when the journal has failed. Reopening it shows what is durable. */
   readonly onEnded: (error: Error) => void
 }
 
-/** Read from the disk at once for a member that is late. */
+/** Maximum bytes read from disk at once for a lagging member. */
 const LOADED_BYTES = 1024 * 1024
 
 /**
@@ -85,10 +88,10 @@ const NO_VOTE_MS = 3_000
 const NO_CANDIDACY_MS = 5_000
 
 const WARY_PAUSE = milliseconds(10)
-/** Before a snapshot is sent again that did not arrive. */
+/** Delay before resending a snapshot that did not arrive. */
 const SNAPSHOT_PAUSE_MS = 200
 const SOON = microseconds(1)
-/** Whatever waits to be read is read in that time. */
+/** Pause that lets pending input be read. */
 const READ_PAUSE = milliseconds(1)
 const LATE = milliseconds(5)
 const DONE = Promise.resolve()
@@ -121,17 +124,17 @@ export class MemberLog implements CommandLog {
   private readonly commits: Waiter<number>[] = []
   private nextCommit: Waiter<number> | null = null
   private readonly reads: Waiter<ReadPoint>[] = []
-  /** Members that a snapshot is on its way to. */
+  /** Members to which a snapshot is being sent. */
   private readonly restoring = new Set<bigint>()
   private isDue = false
-  /** When the timer was to come, and whether it came late the last time. */
+  /** When the timer was due, and whether it last fired late. */
   private dueAt = 0 as Instant
   private wasLate = false
   private readonly startedAt: Instant
-  /** Some of what is committed waits to be applied. */
+  /** Whether some committed entries are not applied yet. */
   private hasMore = false
   private leads = false
-  /** The term in which it does. */
+  /** The term in which this member leads. */
   private leadTerm = 0
   private isClosed = false
 
@@ -144,7 +147,7 @@ export class MemberLog implements CommandLog {
     this.core = new Raft({ id, log, members, changes: log.changes, settings, random, now: clock.now() })
   }
 
-  /** Nothing happens until {@link begin}. */
+  /** Opens the log, which stays inactive until {@link begin}. */
   static async open(options: MemberLogOptions): Promise<MemberLog> {
     return new MemberLog(options, await RecentLog.open(options.journal, options.keptBytes))
   }
@@ -185,7 +188,7 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
-  /** Resolves when all that was appended is committed. @throws LeaderLost it may be all the same */
+  /** Resolves when all appended entries are committed. @throws LeaderLost; the entries may be committed anyway */
   private flushed(): Promise<void> {
     if (this.isClosed || !this.leads) return Promise.reject(new LeaderLost())
     const { lastIndex } = this.log
@@ -244,7 +247,9 @@ export class MemberLog implements CommandLog {
     if (!hadRival && this.core.rivalMessages > 0) this.options.onRival?.()
   }
 
-  /** A timer that comes late may be before messages that came in time, and wait to be read: these have their turn first. */
+  /**
+   * Handles the timer. If it fired late, first lets unread messages be processed, since they may have arrived in time.
+   */
   private tick(now: Instant): void {
     const isLate = now > after(this.dueAt, LATE)
     if (isLate && !this.wasLate) {
@@ -256,7 +261,10 @@ export class MemberLog implements CommandLog {
     if (this.isCandidate(now)) this.core.tick(now)
   }
 
-  /** Others lead sooner while this member still applies what it knows to be committed. */
+  /**
+   * Whether this member may stand for election. Not while it is still applying committed entries: another member could
+   * lead sooner.
+   */
   private isCandidate(now: Instant): boolean {
     if (this.hasMore && this.core.role !== 'leader') return false
     return !this.isWary || now >= after(this.startedAt, milliseconds(NO_CANDIDACY_MS))
@@ -272,7 +280,7 @@ export class MemberLog implements CommandLog {
     return isQuestion && this.isWary && now < after(this.startedAt, milliseconds(NO_VOTE_MS))
   }
 
-  /** @returns false if this member does not want that snapshot */
+  /** @returns false if this member rejects the snapshot */
   takesSnapshot(from: bigint, term: number, index: number): boolean {
     let takes = false
     this.event(now => {
@@ -285,7 +293,7 @@ export class MemberLog implements CommandLog {
     this.event(now => this.core.unreachable(member, now))
   }
 
-  /** In whole microseconds: rounds are numbered by it. */
+  /** The current time in whole microseconds, since round numbers are based on it. */
   private get now(): Instant {
     return Math.floor(this.options.clock.now()) as Instant
   }
@@ -316,14 +324,14 @@ export class MemberLog implements CommandLog {
     for (const member of toSnapshot) void this.sendSnapshot(member)
     for (const member of toProbe) void this.probe(member)
     this.hasMore = !this.settle()
-    // Never at once again: a deadline that has passed and moves nothing would stop the program.
+    // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const pause = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
     options.timers.arm(this.timer, at)
   }
 
-  /** @param hasSent - others have something to do meanwhile: it leaves first, since a disk that is fast is written to on the spot */
+  /** @param hasSent - messages were just sent; let them leave first, since a fast disk is written synchronously */
   private async makeDurable(
     messages: readonly RaftMessage[],
     toDevice: readonly Question[],
@@ -365,7 +373,7 @@ export class MemberLog implements CommandLog {
       const { for: read, resolve, reject } = this.reads.shift()!
       core.stateOf(read) === 'confirmed' ? resolve() : reject(new LeaderLost())
     }
-    // All that an earlier leader answered is committed and applied as soon as something of this term is.
+    // Once an entry of this term is committed and applied, so is everything that an earlier leader acknowledged.
     if (!this.leads && isLeader && log.termAt(commitIndex) === term) {
       this.leads = true
       this.leadTerm = term
@@ -388,7 +396,7 @@ export class MemberLog implements CommandLog {
       try {
         entries = await this.log.read(first, LOADED_BYTES)
       } catch (error) {
-        // Otherwise they went into a snapshot meanwhile.
+        // Any other error means that the entries were compacted meanwhile.
         if (isDamage(error)) {
           this.options.onDamaged()
           return this.event(now => this.core.unreachable(member, now))
@@ -403,11 +411,11 @@ export class MemberLog implements CommandLog {
   }
 
   private async sendSnapshot(member: bigint): Promise<void> {
-    // A second one would end the first, which has come further.
+    // A second transfer would abort the first, which is further along.
     if (this.restoring.has(member)) return
     this.restoring.add(member)
     const index = await this.options.others.sendSnapshot(member, this.core.members, this.core.term)
-    // It starts, or opens what it has: that may take seconds.
+    // The member may be starting or opening its store, which can take seconds.
     if (index === null) await delay(this.options, SNAPSHOT_PAUSE_MS)
     this.restoring.delete(member)
     this.event(now => {
@@ -422,7 +430,7 @@ export class MemberLog implements CommandLog {
     this.options.onEnded(error)
   }
 
-  /** Nothing happens any more, until the journal is opened anew. */
+  /** Stops all activity until the journal is reopened. */
   pause(): void {
     if (!this.isClosed) this.stop()
   }

@@ -54,12 +54,12 @@ const idsIn = (ids: readonly string[]): bigint[] => ids.map(BigInt)
 export const mayVote = ({ voters, leaving }: Members, id: bigint): boolean =>
   voters.includes(id) || leaving.includes(id)
 
-/** The members that a log has had since its last snapshot. */
+/** The membership history of a log since its last snapshot. */
 export class MemberHistory {
-  /** In order. The first is from the snapshot, or older than it. */
+  /** Memberships in log order. The first is from the snapshot, or older. */
   private history: MembersAt[]
 
-  /** @param snapshot - what the latest one says */
+  /** @param snapshot - the membership in the latest snapshot */
   constructor(snapshot: MembersAt, later: readonly MembersAt[]) {
     this.history = [snapshot, ...later.filter(({ index }) => index > snapshot.index)]
   }
@@ -68,7 +68,7 @@ export class MemberHistory {
     return this.history.at(-1)!
   }
 
-  /** As the entry `index` left them. */
+  /** Returns the membership in effect at entry `index`. */
   asOf(index: number): Members {
     return (this.history.findLast(one => one.index <= index) ?? this.history[0]!).members
   }
@@ -80,12 +80,12 @@ export class MemberHistory {
     this.history.push(one)
   }
 
-  /** Entries from `index` on are void: what they said is, too. */
+  /** Discards the membership changes from `index` on. */
   truncate(index: number): void {
     while (this.history.length > 1 && this.latest.index >= index) this.history.pop()
   }
 
-  /** A snapshot took the place of the log's beginning, or of all of it. */
+  /** Updates the history after a snapshot replaced the start of the log, or all of it. */
   restart(first: MembersAt, lastIndex: number): void {
     this.history = [first, ...this.history.filter(({ index }) => index > first.index && index <= lastIndex)]
   }

@@ -1,17 +1,17 @@
-/** Messages with entries that a member has not answered yet: how many may be on their way. */
+/** Limits the append messages in flight to one member. */
 
 const MESSAGES_MAX = 64
 const BYTES_MAX = 4 * 1024 * 1024
 
 export class MessageWindow {
-  /** The last entry and the size of each, in a ring. */
+  /** Ring buffers with each message's last index and size. */
   private readonly lasts = new Float64Array(MESSAGES_MAX)
   private readonly sizes = new Float64Array(MESSAGES_MAX)
   private first = 0
   private count = 0
   private bytes = 0
 
-  /** One message may be larger than the window. */
+  /** Whether the window is full. A single message may exceed it. */
   get isFull(): boolean {
     return this.count === MESSAGES_MAX || this.bytes >= BYTES_MAX
   }
@@ -24,7 +24,7 @@ export class MessageWindow {
     this.bytes += bytes
   }
 
-  /** Entries up to `index` have arrived. */
+  /** Frees the messages acknowledged up to `index`. */
   free(index: number): void {
     while (this.count > 0 && this.lasts[this.first]! <= index) {
       this.bytes -= this.sizes[this.first]!

@@ -4,20 +4,20 @@ import type { Appended } from './raft-types.ts'
 import { hasVote } from './standing.ts'
 
 /**
- * - `probing`: one message at a time, until one fits to the member's log
- * - `streaming`: many at once
- * - `loading`: entries come from the disk
- * - `restoring`: it gets a snapshot
+ * - `probing`: one message at a time, until one matches the member's log
+ * - `streaming`: many messages in flight
+ * - `loading`: entries are being read from disk
+ * - `restoring`: the member is receiving a snapshot
  */
 export type PeerState = 'probing' | 'streaming' | 'loading' | 'restoring'
 
 export class RaftPeer {
   readonly id: bigint
   state: PeerState = 'probing'
-  /** Durable there up to this entry, which is ours too. */
+  /** Highest index that is durable on the member and matches the leader's log. */
   match = 0
   next: number
-  /** The latest round that it answered. */
+  /** The latest round that the member answered. */
   answeredRound = 0
   reportedCommit = 0
   /**
@@ -26,9 +26,9 @@ export class RaftPeer {
    */
   forgot = 0
   wholeAt = 0
-  /** The latest round then: what answers a later one was said after that. */
+  /** The latest round when the loss was noticed. Replies to later rounds were sent after that. */
   private forgotRound = 0
-  /** The last life in which it had lost something, and got it back. */
+  /** The last incarnation in which the member lost data and recovered it. */
   private healed = 0
   private isProbeOut = false
   private readonly window = new MessageWindow()
@@ -38,7 +38,7 @@ export class RaftPeer {
     this.next = next
   }
 
-  /** Whether the next entries may leave now. */
+  /** Whether the next entries may be sent now. */
   get isReady(): boolean {
     return this.state === 'streaming' ? !this.window.isFull : this.state === 'probing' && !this.isProbeOut
   }
@@ -57,10 +57,10 @@ export class RaftPeer {
     if (this.match >= (this.state === 'probing' ? this.next - 1 : this.next)) this.stream(this.match + 1)
   }
 
-  /** @param next - where the logs may fit */
+  /** @param next - the index at which the logs may match */
   refused(next: number): void {
     if (this.forgot !== 0) this.match = Math.min(this.match, next - 1)
-    // From before it accepted more, or before we tried further back.
+    // Ignore a stale rejection, from before the member accepted more or before we probed further back.
     if (next <= this.match || next >= this.next || this.state === 'restoring') return
     this.probe(next)
   }
@@ -77,13 +77,13 @@ export class RaftPeer {
     this.window.clear()
   }
 
-  /** The next sign of life finds out what it has. */
+  /** Falls back to probing after lost messages. The next heartbeat finds out what the member has. */
   lose(): void {
     this.probe(this.match > 0 ? this.match + 1 : this.next)
     this.isProbeOut = true
   }
 
-  /** It began anew, and does not have what it had. */
+  /** Records that the member restarted and lost data. */
   forget(forgot: number, wholeAt: number, round: number): void {
     this.forgot = forgot
     this.wholeAt = wholeAt

@@ -3,7 +3,7 @@
  * Half of a group plus the quorum device is a majority, if all of that half are holders: see witness.ts.
  */
 
-/** @returns the highest value that `count` of them have reached */
+/** @returns the highest value that at least `count` items have reached */
 function reachedBy<T>(count: number, some: readonly T[], measure: (one: T) => number): number {
   let best = 0
   for (const one of some) {

@@ -1,4 +1,6 @@
-/** A journal with its latest entries in memory: those that are not applied yet, and what members may need that are a little late. */
+/**
+ * A journal with its latest entries in memory: those not applied yet, and those that slightly lagging members may need.
+ */
 import type { Vote } from '../journal/header.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { LogEnd } from '../journal/log-index.ts'
@@ -6,15 +8,15 @@ import type { MembersAt, RaftLog } from './core-types.ts'
 import { readMembers } from './members.ts'
 import type { Entry } from './raft-types.ts'
 
-/** The front of the list is let go in pieces: each moves what is behind it. */
+/** Number of entries dropped from the front at once, since each drop moves the rest. */
 const PIECE = 4_096
 
 export class RecentLog implements RaftLog {
   readonly journal: Journal
   durableTerm: number
-  /** Something is not durable, and no flush has been asked for. */
+  /** Whether some data is not durable and no flush has been requested. */
   isDirty = false
-  /** Members as the log says, behind its last snapshot, when it was opened. */
+  /** The membership changes after the last snapshot, as found when the log was opened. */
   readonly changes: readonly MembersAt[]
   private readonly recent: Entry[] = []
   /** Index of the first entry in `recent`. */
@@ -34,7 +36,7 @@ export class RecentLog implements RaftLog {
     for (const entry of found) this.add(entry)
   }
 
-  /** @param keptBytes - of applied entries, in memory */
+  /** @param keptBytes - bytes of applied entries to keep in memory */
   static async open(journal: Journal, keptBytes: number): Promise<RecentLog> {
     const found: Entry[] = []
     for await (const { term, data } of journal.read()) found.push({ term, data })
@@ -113,7 +115,7 @@ export class RecentLog implements RaftLog {
     return this.recent[index - this.first]!.data
   }
 
-  /** Entries before this one are on the disk alone. */
+  /** First index in memory. Earlier entries are only on disk. */
   get firstIndex(): number {
     return this.first
   }
@@ -130,7 +132,7 @@ export class RecentLog implements RaftLog {
     this.first += count
   }
 
-  /** Entries that are not in memory any more; as {@link entries}. */
+  /** Like {@link entries}, but reads from disk. */
   async read(first: number, bytes: number): Promise<readonly Entry[]> {
     const found: Entry[] = []
     let sum = 0

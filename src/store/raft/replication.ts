@@ -1,4 +1,4 @@
-/** How the entries of a leader get to the others, and how far they have come. */
+/** Replicates a leader's entries to the other members, and tracks their progress. */
 import { RaftPeer } from './peer.ts'
 import { reached } from './quorum.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
@@ -23,7 +23,7 @@ const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.answere
 
 export class Replication {
   private readonly self: Standing
-  /** This member among the voters: it counts itself when its own disk has an entry. */
+  /** The leader's own progress as a voter. It counts once its own disk has an entry. */
   private readonly own: RaftPeer
   private readonly peers = new Map<bigint, RaftPeer>()
   private voters: readonly RaftPeer[] = []
@@ -45,7 +45,7 @@ export class Replication {
     this.own.match = this.self.log.durableIndex
   }
 
-  /** The members have changed. */
+  /** Updates the peers after a membership change. */
   regroup(): void {
     const { all, voters, leaving } = this.self.membership.latest.members
     const ids = new Set([...all.map(({ id }) => id), ...voters, ...leaving])
@@ -63,17 +63,17 @@ export class Replication {
     return this.peers.get(id)
   }
 
-  /** A voter that has everything, if there is one. */
+  /** Another voter that has the whole log, if any. */
   get successor(): RaftPeer | undefined {
     return this.voters.find(peer => matchOf(peer) === this.self.log.lastIndex && peer !== this.own)
   }
 
-  /** The last entry that a majority has on its disks. */
+  /** The last index that is durable on a majority. */
   get reachedIndex(): number {
     return this.reachedWith(this.holders)
   }
 
-  /** The same, if the quorum device knew these holders. */
+  /** Like `reachedIndex`, assuming that the quorum device knew these holders. */
   reachedWith(holders: readonly bigint[]): number {
     return reached(this.voters, this.leaving, matchOf, ({ id }) => holders.includes(id))
   }
@@ -104,7 +104,7 @@ export class Replication {
     }
   }
 
-  /** @returns whether there was something */
+  /** @returns whether anything was sent */
   private sendEntries(peer: RaftPeer): boolean {
     const { log, outbox } = this.self
     let isReported = false
@@ -129,7 +129,7 @@ export class Replication {
     const { log } = this.self
     const previousTerm = log.termAt(peer.next - 1)
     if (previousTerm === null && peer.state !== 'restoring') this.restore(peer)
-    // Everybody has what was before the first entry.
+    // If the previous term is unknown, use index 0, which matches every log.
     const previousIndex = previousTerm === null ? 0 : peer.next - 1
     const { latest } = this
     const isSame = latest?.append.previousIndex === previousIndex && latest.bytes === 0
@@ -141,7 +141,7 @@ export class Replication {
     this.self.outbox.snapshot(peer.id)
   }
 
-  /** @returns null if they are not in memory */
+  /** @returns null if the entries are not in memory */
   private sharedFrom(first: number): Shared | null {
     const { latest } = this
     if (latest?.append.previousIndex === first - 1 && latest.bytes > 0) return latest
@@ -154,7 +154,7 @@ export class Replication {
     const entries = found.length > ENTRIES ? found.slice(0, ENTRIES) : found
     const commit = this.self.commitIndex
     const append = { previousIndex, previousTerm, commit, round: this.round, entries }
-    // An empty entry has a size, too.
+    // Count one extra byte per entry, so that empty entries have a size.
     let bytes = entries.length
     for (const { data } of entries) bytes += data.length
     this.latest = { append, body: { kind: RaftKind.RAFT_APPEND, append }, bytes }
@@ -167,7 +167,7 @@ export class Replication {
     if (bytes > 0) peer.sent(append.previousIndex + append.entries.length, bytes)
   }
 
-  /** Entries came from the disk for a member that is late. */
+  /** Sends entries that were read from disk for a lagging member. */
   loaded(id: bigint, first: number, entries: readonly Entry[]): void {
     const peer = this.peers.get(id)
     if (peer?.state !== 'loading' || peer.next !== first) return
@@ -175,17 +175,17 @@ export class Replication {
     peer.stream(first)
     const previousTerm = log.termAt(first - 1)
     const last = entries.at(-1)
-    // They may have been read before another leader replaced them.
+    // The entries may have been read before another leader replaced them.
     if (previousTerm === null || last?.term !== log.termAt(first + entries.length - 1)) return
     this.say(peer, this.share(first - 1, previousTerm, entries))
   }
 
-  /** @param index - the latest entry of the member that may be ours too, with its term */
+  /** @param index - the member's latest entry that may match ours; `term` is its term */
   refused(peer: RaftPeer, index: number, term: number): void {
     const { log } = this.self
     const { baseIndex } = log
     const at = lastOfTerm(log, baseIndex, Math.max(baseIndex, index), term)
-    // Otherwise a snapshot has what we would need to know.
+    // If not known, the matching entry has been compacted into a snapshot.
     const isKnown = index >= baseIndex && log.termAt(at)! <= term
     peer.refused(isKnown ? at + 1 : baseIndex)
   }

@@ -6,14 +6,14 @@
 import type { Instant } from '../../base/time.ts'
 
 export class Rounds {
-  /** The latest whose messages have left. */
+  /** The latest round whose messages were sent. */
   reported = 0
   /** A majority has answered this round, or a later one. Infinite if no other member has a vote. */
   confirmed = 0
   /** The next round, if one was requested. */
   private wanted: number | null = null
 
-  /** For something that happened before: messages that have left already do not count. */
+  /** Returns a round that starts after this call. Messages already sent do not count. */
   begin(now: Instant): number {
     this.wanted ??= Math.max(this.reported + 1, now)
     return this.wanted
@@ -24,7 +24,10 @@ export class Rounds {
     return this.confirmed === Number.POSITIVE_INFINITY ? this.reported : this.begin(now)
   }
 
-  /** One leaves at a time, so that many reads share it; but a sign of life never waits for answers. */
+  /**
+   * Starts the wanted round. Only one is in flight, so that many reads share it; but a heartbeat never waits for
+   * replies.
+   */
   leave(isSignOfLife: boolean): void {
     if (this.wanted === null || (this.confirmed < this.reported && !isSignOfLife)) return
     this.reported = this.wanted

@@ -1,4 +1,4 @@
-/** A snapshot on its way from one member to another, piece by piece. */
+/** Transfers a snapshot from one member to another, piece by piece. */
 import type { Journal } from '../journal/journal.ts'
 import type { SnapshotInfo } from '../journal/snapshot.ts'
 import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
@@ -6,7 +6,7 @@ import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
 const PIECE_BYTES = 512 * 1024
 const NOTHING = new Uint8Array(0)
 
-/** @returns the last entry that it has, which the other member has then; null if that does not want it */
+/** @returns the snapshot's last index, which the other member now has; null if that member rejects it */
 export async function sendSnapshot(
   to: Pick<RaftV1Client, 'piece'>,
   journal: Journal,
@@ -43,7 +43,7 @@ export class SnapshotIntake {
   /** Wakes the side that is waiting for a part, or for the last one to be taken. */
   private wake: () => void = () => {}
 
-  /** @param onLast - called when all of it is there */
+  /** @param onLast - called when the last piece has arrived */
   constructor({ index, indexTerm, from }: Piece, onLast: () => void) {
     this.info = { index, term: indexTerm }
     this.from = from
@@ -54,7 +54,7 @@ export class SnapshotIntake {
     return index === this.info.index && indexTerm === this.info.term && from === this.from
   }
 
-  /** @returns whether it is the one that comes next. Resolves when there is room for another one */
+  /** @returns whether this was the expected piece. Resolves when there is room for another */
   async add({ number, bytes, endsPart, isLast }: Piece): Promise<boolean> {
     if (number !== this.next || this.isGivenUp) return false
     this.next++
@@ -82,7 +82,7 @@ export class SnapshotIntake {
     wake()
   }
 
-  /** Another one begins, or the member ends. */
+  /** Aborts the transfer, because another one begins or the member stops. */
   giveUp(): void {
     this.isGivenUp = true
     this.woken()

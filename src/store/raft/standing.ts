@@ -7,7 +7,10 @@ import type { AskVote, RaftBody } from './raft-types.ts'
 
 /** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
 export const FORGOTTEN = 0x7fffffffffffffffn
-/** Added to the life of a member that knows what it had, and lacks some of that: its votes count, and its log does not. */
+/**
+ * Flag added to the incarnation of a member that knows what it had but has lost some entries. Its votes count, but its
+ * log does not.
+ */
 const LOST = 2 ** 31
 
 /** Whether a member that reported this value still has its vote. */
@@ -18,7 +21,7 @@ export class Standing {
   readonly log: RaftLog
   readonly settings: RaftSettings
   readonly membership: MemberHistory
-  /** Tells this life from those before, as long as it may have forgotten something. */
+  /** Incarnation number, which distinguishes this start from earlier ones while the member may have lost data. */
   readonly life: number
   readonly outbox = new RaftOutbox()
   /** Changed only by {@link commitUpTo}. */
@@ -48,7 +51,7 @@ export class Standing {
     return this.log.vote.candidate === FORGOTTEN
   }
 
-  /** It knows what it had, and its disk has lost some of that. */
+  /** Whether the member knows which entries it had, and its disk has lost some. */
   get lacksEntries(): boolean {
     return this.log.lost != null
   }
@@ -85,22 +88,22 @@ export class Standing {
     this.log.keepVote({ term, candidate: this.hasForgotten ? FORGOTTEN : candidate })
   }
 
-  /** Says something in this term: at once, unless a crash could still take the term back. */
+  /** Sends a message in this term: immediately if the term is durable, otherwise after the flush. */
   send(to: bigint, body: RaftBody): void {
     const message = { from: this.id, to, term: this.term, body }
     if (this.log.durableTerm === this.term) this.outbox.send(message)
     else this.outbox.sendAfterFlush(message)
   }
 
-  /** Says something that holds only when all that the log has now is durable. */
+  /** Sends a message once the current log is durable. */
   sendAfterFlush(to: bigint, body: RaftBody): void {
     this.outbox.sendAfterFlush({ from: this.id, to, term: this.term, body })
   }
 }
 
 /**
- * The last entry, up to `index`, whose term is not later than `term`. Terms never go down in a log.
- * @param floor - the answer if no entry behind it fits
+ * Finds the last entry up to `index` whose term is at most `term`. Terms never decrease in a log.
+ * @param floor - the result if no later entry qualifies
  */
 export function lastOfTerm(log: RaftLog, floor: number, index: number, term: number): number {
   let [low, high] = [floor, index]

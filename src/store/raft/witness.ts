@@ -12,9 +12,12 @@ import type { Members, Witness } from './raft-types.ts'
 import type { Replication } from './replication.ts'
 import type { Standing } from './standing.ts'
 
-/** In election timeouts: a voter that is silent for so long is missing. Before the others miss their leader. */
+/**
+ * Silence after which a voter counts as missing, in election timeouts. Short enough to act before the others start an
+ * election.
+ */
 const MISSING_TIMEOUTS = 0.5
-/** In election timeouts, between two looks at the device: so its failure is known before it is needed. */
+/** Interval between checks of the device, in election timeouts, so that its failure is known before it is needed. */
 const LOOK_TIMEOUTS = 10
 
 export class WitnessTalk {
@@ -84,7 +87,7 @@ export class WitnessTalk {
     this.lookAt = this.restUntil = 0
   }
 
-  /** Asks the device what there is to ask. */
+  /** Sends the device any request that is due. */
   ask(now: Instant): void {
     const { witness } = this.members
     if (witness === null) return
@@ -113,7 +116,7 @@ export class WitnessTalk {
     return isWhole && replication.isOnAllMembers(since) ? { ...reported, holders: voters, isWhole } : null
   }
 
-  /** @param answer - null if none came */
+  /** @param answer - null if the device did not answer */
   said(question: Question, answer: Answer | null, now: Instant): void {
     if (question !== this.asked) return
     this.asked = null

@@ -1,4 +1,7 @@
-/** A member whose disk has lost what it promised forgets all of it, and the others bring it up to date. */
+/**
+ * Recovers a member whose disk has lost data that it acknowledged: it starts afresh, and the others bring it up to
+ * date.
+ */
 import { crc32c } from '../../base/crc32c.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
@@ -13,7 +16,9 @@ import { readMembers } from '../raft/members.ts'
 import type { Members } from '../raft/raft-types.ts'
 import { FORGOTTEN } from '../raft/standing.ts'
 
-/** A member with another disk is another member: it does not know what the former one promised. */
+/**
+ * Derives a member ID from its name and journal. A new disk gives a new ID, since it lacks the old member's promises.
+ */
 export function idOf(name: string, { number }: Pick<Journal, 'number'>): bigint {
   const half = BigInt(crc32c(new TextEncoder().encode(name)) >>> 2)
   return ((half + 1n) << 32n) | BigInt(number)
@@ -41,7 +46,7 @@ export async function beginAgain({ disk, folder, name }: Place, error: unknown):
     const snapshot = await lastSnapshot(disk, folder)
     const mark = await readMark(disk, folder)
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
-    // It may be the only one that still has something, as the last member of a store.
+    // Keep the earlier damaged journal then: it may hold the only remaining data, as on a store's last member.
     const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
     // A member that has begun again before must have other members.
     if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
@@ -56,7 +61,7 @@ export async function beginAgain({ disk, folder, name }: Place, error: unknown):
 const hasOthers = (members: Members | null, self: bigint): boolean =>
   members !== null && [...members.voters, ...members.leaving].some(id => id !== self)
 
-/** The latest members that files of a store name. */
+/** Finds the latest membership in a store's files. */
 export class MembersFound {
   latest: Members | null = null
   private index = 0
@@ -75,7 +80,7 @@ export class MembersFound {
   }
 }
 
-/** @returns null if none is whole */
+/** @returns null if no snapshot is intact */
 async function lastSnapshot(disk: Disk, folder: string): Promise<SnapshotInfo | null> {
   for (const number of numbersOf('snapshot', await disk.list(folder)).reverse()) {
     const path = `${folder}/${fileName('snapshot', number)}`

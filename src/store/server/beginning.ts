@@ -1,12 +1,12 @@
 /**
- * Where a new store may begin: in a folder that is made for it. An empty one may be the mount point of a disk that is not mounted, and the holder of a lease
- * of the store on that disk must not meet a second holder.
+ * A new store may start only in a folder created for it. An existing empty folder may be the mount point of an
+ * unmounted disk, and a new store there could grant a lease that is already held.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { ANEW, isOfJournal } from '../journal/files.ts'
 
-/** The first file that a journal makes. Alone, it shows that a store was to begin here. */
+/** The first file that a journal creates. On its own, it shows that a store was meant to start here. */
 const LOCK = 'lock'
 
 const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)
@@ -31,7 +31,10 @@ export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
   )
 }
 
-/** Lets a new store begin in a folder that exists. @throws StackError `ERR_ALREADY` it has a store; `ERR_NOT_FOUND` */
+/**
+ * Allows a new store to start in an existing folder.
+ * @throws StackError `ERR_ALREADY` if the folder has a store; `ERR_NOT_FOUND`
+ */
 export async function allowBeginning(disk: Disk, folder: string): Promise<void> {
   if (hasStore(await disk.list(folder)))
     throw new StackError('ERR_ALREADY', `${folder} has a store already`, { hint: 'start its node' })

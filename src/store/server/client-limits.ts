@@ -5,19 +5,19 @@
 import type { RefusalReason } from '../protocol/refusal.ts'
 
 export interface ClientLimits {
-  /** Transactions and reads that are not answered. */
+  /** Maximum pending transactions and reads. */
   readonly requests: number
-  /** Bytes of these requests. */
+  /** Maximum total size of the pending requests, in bytes. */
   readonly bytes: number
-  /** Transactions over several stores that are not decided. */
+  /** Maximum undecided cross-store transactions. */
   readonly transactions: number
-  /** Questions about changes that wait for one. */
+  /** Maximum waiting queries for changes. */
   readonly watches: number
-  /** Leases at the same time. */
+  /** Maximum concurrent leases. */
   readonly leases: number
 }
 
-/** The reasons stand in docs/reference/node-config.md. */
+/** Default limits. The reasons are in docs/reference/node-config.md. */
 export const CLIENT_LIMITS: ClientLimits = {
   requests: 1_024,
   bytes: 16 * 1024 * 1024,
@@ -46,7 +46,10 @@ export class ClientQuotas {
     this.limits = limits
   }
 
-  /** Takes so much of several limits, or nothing. @returns which one refuses it; null if none does */
+  /**
+   * Reserves amounts under several limits, all or nothing.
+   * @returns the refusal for the exceeded limit; null on success
+   */
   take(client: string, wanted: Partial<Held>): RefusalReason | null {
     const held = this.heldBy(client)
     const names = Object.keys(wanted) as (keyof Held)[]
@@ -63,7 +66,7 @@ export class ClientQuotas {
     this.forget(client, held)
   }
 
-  /** As {@link take}, for what comes most often. */
+  /** Fast path of {@link take}, for one request. */
   takeRequest(client: string, bytes: number): RefusalReason | null {
     const held = this.heldBy(client)
     const { limits } = this
@@ -86,7 +89,7 @@ export class ClientQuotas {
     if (Object.values(held).every(count => count === 0)) this.clients.delete(client)
   }
 
-  /** A lease was granted, for which there was room. */
+  /** Records a lease that was granted under a reservation. */
   holds(client: string, lease: bigint): void {
     this.holders.set(lease, client)
   }
@@ -107,7 +110,7 @@ export class ClientQuotas {
     return this.holders.has(lease)
   }
 
-  /** A lease has ended. */
+  /** Releases the quota of a lease that has ended. */
   ended(lease: bigint): void {
     const client = this.holders.get(lease)
     if (client === undefined) return

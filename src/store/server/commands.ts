@@ -17,9 +17,9 @@ type Answer<T> = (applied: Applied) => T
 interface Pending {
   readonly index: number
   readonly command: Command
-  /** Makes of it what is waited for. */
+  /** Converts the command's result to the value that the caller awaits. */
   readonly answer: Answer<unknown>
-  /** It may have another answer than its refusal. */
+  /** Whether a refusal may be replaced by a later result; see `onRefused`. */
   readonly isPatient: boolean
   readonly resolve: (answer: unknown) => void
   readonly reject: (error: unknown) => void
@@ -28,18 +28,18 @@ interface Pending {
 export interface CommandsOptions {
   readonly log: CommandLog
   readonly state: StoreState
-  /** The last entry that the state has. */
+  /** Index of the last applied entry. */
   readonly applied: number
   readonly time: { readonly clock: Clock; readonly timers: Timers }
   /** Called for each command that was not refused. */
   readonly onApplied: (command: Command, applied: Applied) => void
-  /** @returns what comes instead of the refusal of a command whose caller is patient; null if nothing does */
+  /** @returns the result that replaces the refusal for a patient caller; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
-  /** Called after some were applied. */
+  /** Called after commands were applied. */
   readonly onLook: (bytes: number) => void
 }
 
-/** Members send each other messages of 4 MiB, with one command at least. */
+/** Maximum command size. Messages between members are limited to 4 MiB, and must fit at least one command. */
 const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
 
 /**
@@ -51,7 +51,7 @@ const OTHERS_BYTES_AT_ONCE = 64 * 1024
 const asItIs: Answer<Applied> = applied => applied
 
 export class Commands {
-  /** The last entry that the state has. */
+  /** Index of the last applied entry. */
   applied: number
   private readonly options: CommandsOptions
   private readonly xdr = new XdrBytes()
@@ -65,12 +65,15 @@ export class Commands {
     this.applied = options.applied
   }
 
-  /** @throws StoreRefusal `not-leader`, at once; by the promise, why it was refused */
+  /** @throws StoreRefusal `not-leader`, synchronously; any other refusal as a rejection */
   propose(command: Command): Promise<Applied> {
     return this.ask(command, asItIs, false)
   }
 
-  /** The same for a part of what it does. @param isPatient - see {@link CommandsOptions.onRefused} */
+  /**
+   * Like `propose`, but `answer` selects the part of the result to return.
+   * @param isPatient - see {@link CommandsOptions.onRefused}
+   */
   ask<T>(command: Command, answer: Answer<T>, isPatient: boolean): Promise<T> {
     const answered = this.append(command, answer, isPatient)
     this.options.log.decide()
@@ -87,7 +90,7 @@ export class Commands {
     return replies as Promise<unknown> as Promise<readonly TxnReply[]>
   }
 
-  /** For members that do not know {@link CommandKind.SEVERAL}. */
+  /** Fallback for members that do not support {@link CommandKind.SEVERAL}. */
   private changeOneByOne(several: readonly Change[]): Promise<readonly TxnReply[]> {
     const replies = several.map(async change => {
       try {
@@ -100,7 +103,10 @@ export class Commands {
     return Promise.all(replies)
   }
 
-  /** For what no client waits for: it shares the sync of the next command that one does wait for, if that comes soon. */
+  /**
+   * Proposes a command that no client waits for. It shares the sync of the next urgent command, if one comes within
+   * `ms`.
+   */
   proposeLater(command: Command, ms: number): Promise<Applied> {
     const { time } = this.options
     const answered = this.append(command, asItIs, false)
@@ -202,7 +208,7 @@ export class Commands {
 
 type OnApplied = CommandsOptions['onApplied']
 
-/** Does a command of the log. @param onApplied - if it was not refused */
+/** Applies a command from the log. @param onApplied - called unless the command is refused */
 export function applyOrRefuse(state: StoreState, command: Command, onApplied: OnApplied): void {
   if (command.kind === CommandKind.SEVERAL) return void changeEach(state, command.several, onApplied)
   try {

@@ -36,12 +36,12 @@ export class JointTxns {
     this.checkTime = checkTime
   }
 
-  /** Parts of transactions that other stores coordinate, and have not decided as far as this one knows. */
+  /** Prepared parts of transactions that other stores coordinate, whose decision this store does not know yet. */
   get prepared(): readonly Prepare[] {
     return [...this.state.prepared.values()]
   }
 
-  /** Transactions that this store decided to commit, and not all participants may know of. */
+  /** Transactions that this store decided to commit, and that some participants may not know of yet. */
   get committed(): readonly Commit[] {
     return [...this.state.committed.values()]
   }
@@ -60,14 +60,14 @@ export class JointTxns {
     return this.state.decisions.all()
   }
 
-  /** Votes yes. @throws StoreRefusal no */
+  /** Votes yes. @throws StoreRefusal to vote no */
   async prepare(prepare: Prepare): Promise<void> {
     // A repeated request gets the same answer, even if the lease has expired since.
     if (!this.state.prepared.has(txnName(prepare.id))) this.checkTime(prepare.change.holder)
     await this.commands.propose({ kind: CommandKind.PREPARE, prepare })
   }
 
-  /** Whether a part that only reads could be done now. @throws StoreRefusal */
+  /** Checks that a read-only part is still valid. @throws StoreRefusal */
   check(change: Change): void {
     this.checkTime(change.holder)
     this.state.check(change)
@@ -77,7 +77,10 @@ export class JointTxns {
     await this.commands.proposeLater({ kind: CommandKind.DECIDE, decide }, DECIDED_MS)
   }
 
-  /** Decides to commit, and does this store's part. @throws StoreRefusal it could not: aborted */
+  /**
+   * Decides to commit, and applies this store's part.
+   * @throws StoreRefusal if that fails; the transaction is then aborted
+   */
   async commit(commit: Commit): Promise<TxnDone> {
     if (!this.state.prepared.has(txnName(commit.id))) this.checkTime(commit.change.holder)
     const { revision, txn } = await this.commands.propose({ kind: CommandKind.COMMIT, commit })
@@ -89,7 +92,7 @@ export class JointTxns {
     return [...this.state.sites.values()]
   }
 
-  /** @throws StoreRefusal its part cannot be done, or it is decided */
+  /** @throws StoreRefusal if this store's part cannot be done, or the transaction is already decided */
   async keepSite(site: SiteState): Promise<void> {
     this.checkTime(site.prepare?.change.holder ?? null)
     await this.commands.propose({ kind: CommandKind.SITE, site })

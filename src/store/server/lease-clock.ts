@@ -3,7 +3,7 @@ import { after, type Clock, type Instant, milliseconds } from '../../base/time.t
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Grant } from '../protocol/store-types.ts'
 
-/** After a lease could not be ended: the disk had too much to do. */
+/** Delay before retrying to expire a lease when the disk was too busy, in ms. */
 const RETRY_MS = 1_000
 
 interface Entry {
@@ -25,7 +25,7 @@ export class LeaseClock {
     this.onExpired = onExpired
   }
 
-  /** Counts from now. A manager that starts again gives every lease its whole time once more. */
+  /** Starts a lease's TTL now. After a restart, every lease gets its full TTL again. */
   start({ lease, ttlMs }: Grant): void {
     const deadline = after(this.clock.now(), milliseconds(ttlMs))
     const entry = { deadline, ttlMs, timer: new Timer(now => this.look(lease, now)) }
@@ -33,7 +33,7 @@ export class LeaseClock {
     this.timers.arm(entry.timer, deadline)
   }
 
-  /** A renewal only writes the new deadline; the timer finds it when it is due. */
+  /** Expires a lease or re-arms its timer. A renewal only updates the deadline, not the timer. */
   private look(lease: bigint, now: Instant): void {
     const entry = this.entries.get(lease)!
     if (entry.deadline > now) this.timers.arm(entry.timer, entry.deadline)
@@ -45,7 +45,7 @@ export class LeaseClock {
     if (this.entries.get(lease) === entry) this.timers.arm(entry.timer, at)
   }
 
-  /** @returns false if it has expired, though the log may not say so yet */
+  /** @returns false if the lease has expired, even if the log does not say so yet */
   isRunning(lease: bigint): boolean {
     const entry = this.entries.get(lease)
     return entry !== undefined && entry.deadline > this.clock.now()
@@ -57,7 +57,7 @@ export class LeaseClock {
     return deadline === undefined ? 0 : Math.max(0, Math.round((deadline - this.clock.now()) / 1_000))
   }
 
-  /** Gives a lease its whole time again. @returns that time, or null if it has expired */
+  /** Restarts a lease's TTL. @returns the TTL; null if the lease has expired */
   renew(lease: bigint): number | null {
     const entry = this.entries.get(lease)
     const now = this.clock.now()

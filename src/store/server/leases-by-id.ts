@@ -7,7 +7,7 @@ import type { LeaseClock } from './lease-clock.ts'
 /** The facts about a lease that are in the log, and so known to every member. */
 export interface LeaseLogged {
   readonly ttlMs: number
-  /** That end with it. */
+  /** Keys attached to the lease. */
   readonly keys: ReadonlySet<string>
 }
 
@@ -27,18 +27,18 @@ export class LeasesById {
     this.clock = clock
   }
 
-  /** Without the sessions of this store's own clients. */
+  /** The IDs of all leases, except the sessions of this store's own clients. */
   get ids(): bigint[] {
     return this.leases.plain
   }
 
-  /** @returns null if there is none */
+  /** @returns null if there is no such lease */
   logged(lease: bigint): LeaseLogged | null {
     const found = this.leases.get(lease)
     return found && { ttlMs: found.grant.ttlMs, keys: found.keys ?? NONE }
   }
 
-  /** @returns null if it has ended */
+  /** @returns null if the lease has ended */
   look(lease: bigint): LeaseTimed | null {
     const logged = this.logged(lease)
     return logged === null || !this.clock.isRunning(lease)
@@ -46,13 +46,13 @@ export class LeasesById {
       : { ...logged, leftMs: this.clock.leftMs(lease) }
   }
 
-  /** Gives it its whole time again. @returns that time, in milliseconds; null if it has ended */
+  /** Restarts a lease's TTL. @returns the TTL in ms; null if the lease has ended */
   renew(lease: bigint): number | null {
     return this.clock.renew(lease)
   }
 }
 
-/** A store, as far as it is needed here. */
+/** The part of a store that is needed here. */
 interface LeaseKeeper {
   readonly revision: bigint
   readonly isCertain: boolean
@@ -60,13 +60,13 @@ interface LeaseKeeper {
   confirm(): Promise<void> | null
 }
 
-/** How long a lease lasts, for another member; 0 milliseconds if it has ended. @throws StoreRefusal `leader-lost` */
+/** Returns a lease's remaining time for another member; 0 ms if it has ended. @throws StoreRefusal `leader-lost` */
 export async function leaseTime(
   store: LeaseKeeper,
   lease: bigint,
   renews: boolean,
 ): Promise<Omit<LeaseSeen, 'refusal'>> {
-  // A leader that was replaced, and does not know it, would let two have a lease.
+  // Confirm leadership first: a leader that was replaced without knowing it could give a lease two holders.
   if (!store.isCertain) await store.confirm()
   if (renews) store.leasesById.renew(lease)
   const { ttlMs = 0, leftMs = 0 } = store.leasesById.look(lease) ?? {}

@@ -6,9 +6,9 @@ import { after, type Clock, type Instant, milliseconds } from '../../base/time.t
 import { Timer, type Timers } from '../../base/timers.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 
-/** Less than a client waits for an answer. */
+/** Maximum wait for locked keys, in ms. Shorter than a client's call timeout. */
 const WAIT_MS = 8_000
-/** More are refused at once: they would take the places of calls that decide. */
+/** Maximum waiting callers. More are refused immediately, or they would crowd out the calls that bring decisions. */
 const WAITING_MAX = 128
 
 export const isLocked = (error: unknown): boolean =>
@@ -18,7 +18,7 @@ export class LockWaits {
   private readonly time: { readonly clock: Clock; readonly timers: Timers }
   private readonly waiting = new Set<() => void>()
   private readonly hurry: () => void
-  /** Transactions that were decided. */
+  /** Number of transactions decided so far. */
   private wakes = 0
 
   /** @param hurry - called when a caller begins to wait: received decisions may not be applied yet */
@@ -27,13 +27,16 @@ export class LockWaits {
     this.hurry = hurry
   }
 
-  /** Does what was refused just now because keys were locked: again after each decision. @throws StoreRefusal `locked` for too long */
+  /**
+   * Retries an operation that was just refused for locked keys, after each decision.
+   * @throws StoreRefusal `locked` on timeout
+   */
   async again<T>(refusal: unknown, act: () => Promise<T>): Promise<T> {
     const { clock } = this.time
     const end = after(clock.now(), milliseconds(WAIT_MS))
     for (let last = refusal, { wakes } = this; ; ) {
       if (!isLocked(last) || clock.now() >= end) throw last
-      // Decided between the refusal and now: nothing may come any more that ends a pause.
+      // Do not pause if a decision came since the refusal: no further wake-up may follow.
       if (wakes === this.wakes) {
         if (this.waiting.size >= WAITING_MAX) throw last
         this.hurry()
@@ -62,7 +65,7 @@ export class LockWaits {
     })
   }
 
-  /** A transaction was decided. */
+  /** Wakes the waiting callers after a transaction was decided. */
   wake(): void {
     this.wakes++
     for (const wake of [...this.waiting]) wake()

@@ -15,7 +15,7 @@ import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
 import type { Replica } from './replica.ts'
 
-/** Until another node is given up that is to be added. */
+/** Timeout for contacting a node that is being added, in ms. */
 const ASK_MS = 3_000
 
 export interface MembershipService {
@@ -74,7 +74,7 @@ export class ReplicaMembership implements MembershipService {
       const { address, port } = this.replica().leader ?? NOWHERE
       return { address, port }
     } catch (error) {
-      // It is opened anew.
+      // The store is being reopened.
       if (error instanceof StoreRefusal) return NOWHERE
       throw error
     }
@@ -128,7 +128,7 @@ export class ReplicaMembership implements MembershipService {
     return left.length === 0 || there * 2 > left.length || (witness !== null && there * 2 === left.length)
   }
 
-  /** @param place - empty for none */
+  /** @param place - location of the quorum device; empty for none */
   private async setWitness(replica: Replica, place: string): Promise<void> {
     if (place === '') return this.enter(replica, { witness: null })
     const trouble = await replica.tryDevice(place)
@@ -147,7 +147,7 @@ export class ReplicaMembership implements MembershipService {
     const isMember = replica.log.core.members.all.some(one => one.id === id)
     if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
     if (isMember && cluster !== 0n && cluster !== replica.store.cluster) refuse('member-taken')
-    // The same node with a new disk takes the place of its former self.
+    // Allow the same name at the same address: a node with a new disk replaces its old member.
     const isNamesake = (one: Member): boolean => one.id !== id && one.name === name && one.address !== address
     if (replica.log.core.members.all.some(isNamesake)) refuse('member-name')
     const level = await this.ask(address, port, rpc => new RaftV1Client(rpc).level())
@@ -178,7 +178,10 @@ export class ReplicaMembership implements MembershipService {
     }
   }
 
-  /** Lets the log have the commands that all members know by now: see levels.ts. @throws StoreRefusal one of them does not answer */
+  /**
+   * Raises the log's command level to what all members now support; see levels.ts.
+   * @throws StoreRefusal if a member does not answer
+   */
   private async raise(replica: Replica): Promise<void> {
     const { core } = replica.log
     const { members } = core
@@ -199,20 +202,20 @@ export class ReplicaMembership implements MembershipService {
     const { store, log, self } = this.replica()
     const { all, voters, leaving } = log.core.members
     if (!store.isLeading || leaving.length > 0) return
-    // Refused while the members change, and asked again later.
+    // Raising is refused during a membership change, and retried later.
     this.raising ??= this.raise(this.replica())
       .catch(() => {})
       .finally(() => {
         this.raising = null
       })
-    // At its former address, clients would look for their leader in vain.
+    // Check whether this member's address has changed: clients would look for their leader at the old one.
     const isMoved = ({ id, address, port }: Member): boolean =>
       id === self.id && (address !== self.address || port !== self.port)
     if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})
     const next = all.find(({ id }) => !voters.includes(id))
     if (next === undefined) return
     const former = all.filter(one => one.name === next.name && isOlder(one, next, all)).map(({ id }) => id)
-    // Refused until it has the log.
+    // The promotion is refused until the new member has caught up.
     log.change({ promote: [next.id], remove: former }).catch(() => {})
   }
 }

@@ -14,7 +14,7 @@ import { Store } from './store.ts'
 export interface OpenStoreOptions {
   /** Name of the store's owner; it cannot be opened under another. `store` by default. */
   readonly name?: string
-  /** This host by default. */
+  /** The machine to run on. Default: this host. */
   readonly machine?: Machine
 }
 
@@ -40,7 +40,10 @@ export async function openStore(folder: string, options: OpenStoreOptions = {}):
   return new StoreClient(Object.assign(new StoreV1Client(caller), { txn, close }))
 }
 
-/** The program and its store copy what they give each other, as over a network: neither can change what the other has. */
+/**
+ * Copies arguments and results as a network would, so that neither the program nor its store can modify the other's
+ * data.
+ */
 class LocalCaller implements RpcCaller {
   private readonly xdr = new XdrBytes()
   private readonly handlers
@@ -50,7 +53,7 @@ class LocalCaller implements RpcCaller {
   } as unknown as RpcContext
 
   private readonly machine: Machine
-  /** Calls that are not answered keep the program running, as those over a network do, until the store is closed. */
+  /** Number of pending calls. Like network calls, they keep the process alive until the store is closed. */
   private open = 0
   private isClosed = false
   private letGo: (() => void) | null = null

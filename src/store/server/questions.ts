@@ -6,9 +6,9 @@ import { refuseIf } from '../protocol/refusal.ts'
 import type { ChangesRequest, ChangesTold } from '../protocol/store-types.ts'
 import type { Store } from './store.ts'
 
-/** Longest time that a question waits. */
+/** Maximum time that a query waits, in ms. */
 const WAIT_MS_MAX = 60_000
-/** Questions that wait at the same time, about 1 KiB each. */
+/** Maximum concurrent waiting queries. Each uses about 1 KiB. */
 const WAITING_MAX = 100_000
 
 interface CachedAnswer {
@@ -31,7 +31,10 @@ export class Questions {
     this.time = time
   }
 
-  /** @param context - of a call; null in the store's own program @throws StoreRefusal `compacted`, `too-many-wait` */
+  /**
+   * @param context - the call's context; null for the store's own program
+   * @throws StoreRefusal `compacted`, `too-many-wait`
+   */
   async answer(store: Store, question: ChangesRequest, context: RpcContext | null): Promise<ChangesTold> {
     const reported = store.changesFrom(question)
     if (reported.revisions.length > 0 || reported.next <= store.revision) return reported

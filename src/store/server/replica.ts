@@ -1,4 +1,4 @@
-/** A store that several nodes have, as one of them runs it. */
+/** One node's replica of a replicated store. */
 import { StackError } from '../../base/errors.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
@@ -27,10 +27,13 @@ import { Store, type StoreOptions } from './store.ts'
 import { SNAPSHOT_BYTES } from './upkeep.ts'
 
 export interface ReplicaSettings {
-  /** Where the others reach this node. */
+  /** Address at which the other members reach this node. */
   readonly address: string
   readonly port: number
-  /** Without a sign of life from the leader for so long, or up to twice as long, the others elect another one; sooner if nothing is there any more. */
+  /**
+   * Election timeout, in ms. Without a heartbeat for one to two times this, the others elect a new leader; sooner if
+   * the leader is found to be gone.
+   */
   readonly electionMs?: number | undefined
   /** The level of commands that it knows; upgrade tests set an older one. */
   readonly level?: number | undefined
@@ -49,7 +52,7 @@ const TWO_LEADERS =
   'two members claim to lead in one term, and the second is ignored: stop any node that runs on a copy of the directory of another'
 
 export interface ReplicaEvents {
-  /** The journal ended, or a snapshot of another member took its place: to be opened anew. */
+  /** Called when the replica must be reopened: the journal failed, or another member's snapshot replaced it. */
   readonly onOver: (error: Error | null) => void
   readonly onLeads: (leads: boolean) => void
 }
@@ -57,7 +60,7 @@ export interface ReplicaEvents {
 export class Replica implements RaftV1Service {
   readonly store: Store
   readonly log: MemberLog
-  /** As it is now: the log may name a former address. */
+  /** This member with its current address. The log may still have an older one. */
   readonly self: Member
   private readonly ownLevel: number
   private readonly links: Links
@@ -83,7 +86,7 @@ export class Replica implements RaftV1Service {
     this.events = events
   }
 
-  /** @throws StackError as `Journal.open`, but for damage that the other members can mend */
+  /** @throws StackError as `Journal.open`, except for damage that the other members can repair */
   static async open(
     host: SocketHost,
     options: StoreOptions,
@@ -130,7 +133,7 @@ export class Replica implements RaftV1Service {
     const founded = restored.state.cluster || (await clusterIn(journal))
     const links = new Links(host, {
       ...{ journal, self, disk: options.disk },
-      // The quorum device is asked before anything is applied.
+      // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => restored.state.cluster || founded,
       onAnswers: messages => replica.log.receive(messages),
       onDamaged: () => replica.saveAnew(),
@@ -161,7 +164,7 @@ export class Replica implements RaftV1Service {
     return replica
   }
 
-  /** Its node listens. */
+  /** Announces this member to the others, once its node is listening. */
   greet(): void {
     this.links.greet(this.log.core.members)
   }
@@ -173,7 +176,7 @@ export class Replica implements RaftV1Service {
     this.events.onLeads(leads)
   }
 
-  /** Its disk lost what another member needs. */
+  /** Saves the state again after the disk lost data that another member needs. */
   private saveAnew(): void {
     this.savedAnew ??= this.store
       .scrub(async () => !this.isClosed)
@@ -204,7 +207,7 @@ export class Replica implements RaftV1Service {
     this.events.onOver(null)
   }
 
-  /** @returns why this place is none for a quorum device; null if it is one */
+  /** @returns why `place` cannot be a quorum device; null if it can */
   tryDevice(place: string): Promise<DeviceTrouble | null> {
     return this.links.tryDevice(place)
   }
@@ -278,7 +281,7 @@ export class Replica implements RaftV1Service {
   private take(piece: Piece): void {
     this.intake?.giveUp()
     const before = this.saved.catch(() => {})
-    // From its last piece on, what the log was is void: this member is silent until it is opened anew.
+    // The snapshot's last piece invalidates the old log, so this member stays inactive until it is reopened.
     const intake = new SnapshotIntake(piece, () => this.log.pause())
     this.intake = intake
     this.saved = before.then(() => this.save(intake))

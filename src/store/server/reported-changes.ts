@@ -8,12 +8,12 @@ import { rangeTest } from './watches.ts'
 
 /** Size limit of one answer; its last change may exceed it. */
 const ANSWER_BYTES = 256 * 1024
-/** Revisions that are looked through for one answer. */
+/** Maximum revisions scanned for one reply. */
 const LOOKED_AT_MAX = 100_000
 
 export type ChangesPlace = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'>
 
-/** Changes of a range from a place on, as many as one answer takes. @throws StoreRefusal `compacted` */
+/** Returns a range's changes from a position on, as many as fit in one reply. @throws StoreRefusal `compacted` */
 export function changesFrom(history: History, { skip, since, ...range }: ChangesPlace): ChangesTold {
   refuseCompacted(since > 0n && since < history.compacted, history.compacted)
   const revisions: ChangesOfRevision[] = []

@@ -7,7 +7,7 @@ import { StoreState } from '../state/state.ts'
 
 export interface Restored {
   readonly state: StoreState
-  /** The last entry that it has. */
+  /** Index of the last applied entry. */
   readonly applied: number
   /** The members of the log, from a snapshot; null if one node has it alone. */
   readonly members: Uint8Array | null

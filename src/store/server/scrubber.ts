@@ -8,16 +8,16 @@ import { Timer, type Timers } from '../../base/timers.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 
-/** Between two readings. */
+/** Interval between scrubs, in ms. */
 const REST_MS = 24 * 3_600_000
-/** Between two parts of a snapshot, or so many entries of the log: others need the disk, too. */
+/** Pause between snapshot parts or batches of log entries, in ms, to leave the disk to other work. */
 const PAUSE_MS = 50
 const ENTRIES_AT_ONCE = 1_000
 
 /** @returns whether to go on */
 export type Pause = () => Promise<boolean>
 
-/** @returns what is wrong; null if nothing is, or what was read is not needed any more */
+/** @returns the damage found; null if there is none, or the data read is no longer needed */
 export async function damageOf(journal: Journal, pause: Pause): Promise<StackError | null> {
   try {
     if (journal.snapshot !== null)
@@ -27,7 +27,7 @@ export async function damageOf(journal: Journal, pause: Pause): Promise<StackErr
       if (++entries % ENTRIES_AT_ONCE === 0 && !(await pause())) return null
   } catch (error) {
     if (isDamage(error)) return error as StackError
-    // A newer snapshot took its place meanwhile.
+    // Not found means that a newer snapshot replaced the data meanwhile.
     if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
   }
   return null

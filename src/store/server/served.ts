@@ -1,4 +1,4 @@
-/** A store's service for other nodes: as for programs of its own, within what one client may ask. */
+/** A store's service for other nodes: the same as for local programs, but with per-client limits. */
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -28,9 +28,9 @@ interface Group {
 
 export class ServedStore extends StoreService {
   private readonly quotas: ClientQuotas
-  /** Changes that are not answered, by session and number. */
+  /** Pending changes, by session and number. */
   private readonly underWay = new Map<bigint, Map<number, Promise<TxnReply>>>()
-  /** The same of those that came together. */
+  /** Pending batches of changes. */
   private readonly groups = new Set<Group>()
   /** Peer and client of the last call, cached because the next call usually has the same. */
   private last = { peer: '', client: '' }
@@ -40,7 +40,10 @@ export class ServedStore extends StoreService {
     this.quotas = quotas
   }
 
-  /** A copy gets the answer of the one before it: if it were refused, that one could still be done. */
+  /**
+   * Runs a change. A duplicate shares the original's reply; refusing it would mislead, since the original may still
+   * take effect.
+   */
   override txn(change: Change, context?: RpcContext): Promise<TxnReply> {
     const { request, txn } = change
     const ofSession = request === null ? undefined : this.underWay.get(request.session)
@@ -65,7 +68,7 @@ export class ServedStore extends StoreService {
     return reply
   }
 
-  /** As {@link txn}, each by itself. */
+  /** Handles each change of a batch like {@link txn}. */
   protected override async changeEach(
     changes: readonly Change[],
     command: Uint8Array | null,
@@ -99,7 +102,7 @@ export class ServedStore extends StoreService {
   /** The pending reply to a change that arrived earlier as part of a group. */
   private inGroup(request: Request): Promise<TxnReply> | undefined {
     for (const { changes, replies } of this.groups) {
-      // Their numbers go up.
+      // Request numbers increase within a batch.
       if (request.number > (changes.at(-1)?.request?.number ?? 0)) continue
       const at = changes.findIndex(
         one => one.request?.number === request.number && one.request.session === request.session,
@@ -115,7 +118,7 @@ export class ServedStore extends StoreService {
     if (ofSession.size === 0) this.underWay.delete(session)
   }
 
-  /** The address alone: `10.0.0.1:700`, `[fd00::1]:700`. */
+  /** Returns a caller's address without the port, from a peer such as `10.0.0.1:700` or `[fd00::1]:700`. */
   private clientOf(context: RpcContext | undefined): string {
     if (context === undefined) return ''
     const { peer } = context
@@ -165,7 +168,7 @@ export class ServedStore extends StoreService {
       reply = await act()
       return reply
     } finally {
-      // A copy gets the answer of the one before it, which is counted.
+      // A duplicate gets the original's lease, which is already counted.
       if (reply?.isGranted === true && !this.quotas.isHeld(reply.grant.lease))
         this.quotas.holds(client, reply.grant.lease)
       else this.quotas.give(client, { leases: 1 })
@@ -183,7 +186,10 @@ export class ServedStore extends StoreService {
     return super.compact(revision).finally(() => this.announceTo(client))
   }
 
-  /** A follower that passes a change on answers its own client only after it has applied the change itself. */
+  /**
+   * Sends the commit index early to a follower that forwarded a change. It answers its client only after applying the
+   * change itself.
+   */
   private announceTo(client: string): void {
     try {
       this.current().announceCommit(client.startsWith('[') ? client.slice(1, -1) : client)
@@ -217,7 +223,7 @@ export class ServedStore extends StoreService {
   }
 }
 
-/** Roughly, of memory. */
+/** Estimates a transaction's memory use. */
 function bytesOf({ compares, success, failure }: Txn): number {
   let bytes = 0
   for (const { key, value } of compares) bytes += ITEM_BYTES + key.length + value.length

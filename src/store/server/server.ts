@@ -1,4 +1,4 @@
-/** A node's store for other nodes: opened, served, and opened anew if its disk refused something. */
+/** Serves a node's store to other nodes, and reopens it after a disk error. */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -22,13 +22,13 @@ import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
 import { Store, type StoreOptions } from './store.ts'
 
-/** After its disk refused something, a store is tried again so often. */
+/** Interval between attempts to reopen a store after a disk error, in ms. */
 const REOPEN_MS = 1_000
-/** Between two looks at transactions that are not over. */
+/** Interval between checks of unfinished transactions, in ms. */
 const RESOLVE_MS = 1_000
-/** That run at the same time, of all clients: most wait for the disk. */
+/** Maximum concurrent calls of all clients. Most of them wait for the disk. */
 const CALLS_MAX = 65_536
-/** That other members have under way. */
+/** Maximum concurrent calls from other members. */
 const MEMBER_CALLS = 4_096
 /** Calls on a connection that are not counted for its client: queries from other stores. */
 const OTHER_CALLS = 256
@@ -43,7 +43,7 @@ export interface StoreServerOptions extends Pick<StoreSitesOptions, 'threePhase'
   readonly limits?: Partial<ClientLimits> | undefined
   readonly snapshotBytes?: number | undefined
   readonly segmentBytes?: number | undefined
-  /** Several nodes have this store. */
+  /** Set if the store is replicated across several nodes. */
   readonly replicated?: Omit<ReplicaSettings, 'port'> | undefined
 }
 
@@ -58,14 +58,14 @@ export class StoreServer {
   private readonly asking = new Timer(() => this.resolve())
   private readonly scrubber: Scrubber
   private store: Store | null = null
-  /** If several nodes have it. */
+  /** This node's replica, if the store is replicated. */
   private replica: Replica | null = null
   private readonly replicaSettings: ReplicaSettings | null
   private readonly membership: ReplicaMembership | null
-  /** Resolves when the folder is free, or its store open: one ends before the next is opened. */
+  /** Serializes opening and closing, so that one store is closed before the next is opened. */
   private last: Promise<void> = Promise.resolve()
   private isClosed = false
-  /** The last thing that its disk refused was for want of room. */
+  /** Whether the last disk error was a full disk. */
   private isFull = false
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
@@ -102,7 +102,7 @@ export class StoreServer {
       sites: new StoreSites({ ...common, random, clock, timers, threePhase }),
       wallMs,
     }
-    // That it is being opened anew is in the log already, once and not for each call.
+    // Do not log each failed call while the store is reopening: that is already logged once.
     const onError = (error: unknown): void => {
       if (this.store !== null) this.logEvent('error', 'store.failed', error)
     }
@@ -130,7 +130,7 @@ export class StoreServer {
             piece: piece => server.member().piece(piece),
             level: () => server.member().level(),
           }),
-          // They wait for a disk, or for something to say.
+          // These calls wait for a disk, or are held until there is a reply.
           { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },
         )
       const { requests, transactions } = quotas.limits
@@ -157,7 +157,7 @@ export class StoreServer {
     const { disk, folder } = this.options
     const found = await mayBegin(disk, folder)
     const store = await this.openStore(found)
-    // Its node ended meanwhile.
+    // The node stopped meanwhile.
     if (this.isClosed) return store.close()
     this.store = store
     if (found) this.host.runtime.event('info', 'store.new', `J1: a new store begins in ${folder}`)
@@ -284,7 +284,7 @@ export class StoreServer {
     await (this.replica ?? this.store)?.close()
   }
 
-  /** Ends as the death of its process does. */
+  /** Stops as if the process had died. */
   abandon(): void {
     this.stop()
     void this.server.close()

@@ -56,7 +56,7 @@ export class StoreService implements StoreV1Service {
   private readonly parts: CommitParts | null
   private readonly membership: MembershipService
 
-  /** @param current - another one after the disk refused something */
+  /** @param current - returns the current store, which is reopened after a disk error */
   constructor(
     current: () => Store,
     name: string,
@@ -71,7 +71,7 @@ export class StoreService implements StoreV1Service {
     this.questions = new Questions(time)
   }
 
-  /** @param context - of a call; none in the store's own program */
+  /** @param context - the call's context; omitted for the store's own program */
   txn(change: Change, context?: RpcContext): Promise<TxnReply> {
     try {
       return this.current()
@@ -86,7 +86,7 @@ export class StoreService implements StoreV1Service {
     return this.changeEach(readSeveral(command), command, context)
   }
 
-  /** @param command - has these changes; null if it has others, too */
+  /** @param command - these changes as an encoded command; null if the original command has other changes too */
   protected async changeEach(
     changes: readonly Change[],
     command: Uint8Array | null,
@@ -115,7 +115,7 @@ export class StoreService implements StoreV1Service {
       : { isGranted: true, grant: outcome }
   }
 
-  /** @returns 0 if the lease has ended; -1 if another member answers */
+  /** @returns 0 if the lease has ended; -1 if another member is the leader */
   async renew(holder: Holder): Promise<number> {
     try {
       const store = this.current()
@@ -219,7 +219,7 @@ export class StoreService implements StoreV1Service {
     return (await refusalOr(() => this.membership.change(request))) ?? ''
   }
 
-  /** Changes from a revision on, at once if there are some, else as soon as there are. */
+  /** Returns changes from a revision on: immediately if there are any, otherwise as soon as one occurs. */
   async changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
     const reported = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
     return typeof reported === 'string'

@@ -74,13 +74,13 @@ export interface StoreOptions extends UpkeepOptions {
   readonly folder: string
   /** Name of the store's owner; it cannot be opened under another. */
   readonly name: string
-  /** Begins a new store where the folder has none. */
+  /** Whether to create a new store if the folder has none. */
   readonly found?: boolean
   /** Must be unpredictable: ids and cookies of leases come from it. */
   readonly random: Random
   readonly clock: Clock
   readonly timers: Timers
-  /** Called once if the journal ended: what is durable is found when the store is opened anew. */
+  /** Called once if the journal fails. Reopening the store shows what is durable. */
   readonly onEnded?: (error: StackError) => void
   readonly onLeaseEnded?: (lease: bigint) => void
   /** As in `JournalOptions`. */
@@ -92,10 +92,10 @@ function refuseToAnswer(): never {
   throw new StoreRefusal('not-leader')
 }
 
-/** Revisions are counted in 53 bits. This leaves room for decades of changes. */
+/** Highest revision to jump to. Revisions have 53 bits, and this leaves room for decades of changes. */
 const JUMP_MAX = 2n ** 53n - 2n ** 50n
 
-/** A transaction over several stores may be over then. */
+/** Commands that may finish a cross-store transaction and so unlock keys. */
 const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
   CommandKind.DECIDE,
   CommandKind.COMMIT,
@@ -105,7 +105,7 @@ const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
 export class Store {
   readonly findings: readonly Finding[]
   readonly leasesById: LeasesById
-  /** Its parts in transactions over several stores. */
+  /** This store's parts in cross-store transactions. */
   readonly joint: JointTxns
   private readonly options: StoreOptions
   private readonly log: CommandLog
@@ -118,7 +118,7 @@ export class Store {
   private isEnded = false
   /** Only the leader tracks lease times and answers clients. */
   private leads: boolean
-  /** How often this member has begun to lead. */
+  /** Number of times this member has become the leader. */
   leadership = 0
   private readonly locked: LockWaits
   /** Called after each batch of commands was applied. */
@@ -191,7 +191,10 @@ export class Store {
     }
   }
 
-  /** One of several that have the same log: `lead` and `follow` say what it is, and `apply` that there is more to do. */
+  /**
+   * Creates a replica on a shared log. The owner calls `lead` and `follow` on role changes, and `apply` when more is
+   * committed.
+   */
   static join(options: StoreOptions, log: CommandLog, restored: Restored): Store {
     return new Store(options, log, restored)
   }
@@ -237,12 +240,12 @@ export class Store {
     return this.state.cluster
   }
 
-  /** All that keys were since the last compaction: only to be looked at. */
+  /** The history of all keys since the last compaction; read-only. */
   get history(): History {
     return this.state.history
   }
 
-  /** The last command of its log that it has done. */
+  /** Index and term of the last applied command. */
   get applied(): { readonly index: number; readonly term: number } {
     const index = this.commands.applied
     return { index, term: this.log.journal.termAt(index) ?? 0 }
@@ -256,7 +259,7 @@ export class Store {
     return this.state.history.compacted
   }
 
-  /** Keys that exist. */
+  /** Number of existing keys. */
   get keyCount(): number {
     return this.state.history.count
   }
@@ -266,16 +269,16 @@ export class Store {
   }
 
   /**
-   * Does a transaction; when it resolves, its changes are durable.
-   * @param holder - the lease under which it is done: refused if that has ended
-   * @throws StoreRefusal nothing has changed
-   * @throws StackError `ERR_HOST` the journal ended: the transaction may have been done
+   * Runs a transaction. Its changes are durable when it resolves.
+   * @param holder - lease on which it is conditional: it is refused if the lease has ended
+   * @throws StoreRefusal if nothing was changed
+   * @throws StackError `ERR_HOST` if the journal failed; the transaction may have taken effect
    */
   txn(txn: Txn, holder: Holder | null = null, request: Request | null = null): Promise<TxnDone> {
     return this.change({ txn, holder, request })
   }
 
-  /** The same, as clients send it. */
+  /** Like `txn`, with the arguments in the form that clients send. */
   change(change: Change): Promise<TxnDone> {
     try {
       return this.tryChange(change, true)
@@ -291,11 +294,11 @@ export class Store {
    */
   changeAll(changes: readonly Change[], command: Uint8Array | null = null): Promise<readonly TxnReply[]> {
     if (changes.every(({ holder }) => holder === null)) return this.commands.changeEach(changes, command)
-    // A lease may have expired, and the log not know it yet.
+    // Check each change separately: a lease may have expired before the log records it.
     return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalReply)))
   }
 
-  /** Keys were locked. */
+  /** Retries a change that was refused because keys were locked. */
   private changeLater(change: Change, refusal: unknown): Promise<TxnDone> {
     return this.locked.again(refusal, async () => this.tryChange(change, false))
   }
@@ -314,12 +317,12 @@ export class Store {
     return this.commands.ask({ kind: CommandKind.CHANGE, change }, doneOf, isPatient)
   }
 
-  /** Reads what this member has: if it does not lead, that may be old. */
+  /** Reads this member's local state, which may be stale if it is not the leader. */
   read(txn: Txn): TxnDone {
     return { revision: this.revision, result: this.state.read(txn) }
   }
 
-  /** The log learns a moment later that a lease has expired. */
+  /** Refuses an expired lease by the clock, since the log records the expiry slightly later. */
   private checkTime(holder: Holder | null): void {
     if (holder !== null) refuseIf(!this.clock.isRunning(holder.lease), 'lease-lost')
   }
@@ -331,7 +334,7 @@ export class Store {
     return this.grantAs({ lease: id, ttlMs, cookie, savepoint })
   }
 
-  /** The same for a client that chose the number and the cookie: if this comes twice, it is done once. */
+  /** Grants a lease whose number and cookie the client chose. Idempotent. */
   async grantAs(grant: Grant): Promise<Grant> {
     const { leases } = this.state
     if (leases.holds(grant)) return grant
@@ -352,7 +355,7 @@ export class Store {
     return this.state.leases.holds(holder) ? this.clock.renew(holder.lease) : null
   }
 
-  /** Leases that have keys, for people. */
+  /** Lists the leases that have keys, for display. */
   leases(): LeasesTold {
     const leases: LeaseTold[] = []
     for (const { grant, keys } of this.state.leases.withKeys()) {
@@ -363,7 +366,7 @@ export class Store {
     return { leases, others: this.leaseCount - leases.length }
   }
 
-  /** Its holder has finished. @throws StoreRefusal `lease-lost` */
+  /** Releases a lease whose holder has finished. @throws StoreRefusal `lease-lost` */
   async release(holder: Holder): Promise<void> {
     refuseIf(!this.state.leases.holds(holder), 'lease-lost')
     await this.commands.propose({ kind: CommandKind.FINISH, finished: holder.lease })
@@ -388,12 +391,15 @@ export class Store {
     this.log.announceCommit(caller)
   }
 
-  /** Forgets what keys were before `revision`. */
+  /** Discards the history before `revision`. */
   compact(revision: bigint): Promise<void> {
     return this.upkeep.compact(revision)
   }
 
-  /** Goes on at a revision, if that is later, and compacts all before it: clients that knew an earlier one have to read again. */
+  /**
+   * Jumps to `revision` if it is later, and compacts all history before it. Clients at an earlier revision must read
+   * again.
+   */
   async jump(revision: bigint): Promise<void> {
     refuseIf(revision > JUMP_MAX, 'future')
     await this.commands.propose({ kind: CommandKind.JUMP, jumped: revision })
@@ -404,12 +410,12 @@ export class Store {
     return this.upkeep.save()
   }
 
-  /** Rereads its disk, and saves anew what has rotted there. */
+  /** Rereads the store's files, and saves the state again if they are corrupt. */
   scrub(pause: Pause): Promise<void> {
     return this.upkeep.scrub(pause)
   }
 
-  /** @returns ends it */
+  /** @returns a function that cancels the watch */
   watch(watch: Watch): () => void {
     return this.watches.add(watch)
   }
@@ -419,7 +425,7 @@ export class Store {
     return changesFrom(this.state.history, place)
   }
 
-  /** Its log ended. */
+  /** Handles the failure of the log. */
   private lost(error: StackError): void {
     this.commands.fail(error)
     if (this.isEnded) return
@@ -434,7 +440,7 @@ export class Store {
     this.commands.end()
   }
 
-  /** There is more in the log that is committed. @returns the last entry that the state has */
+  /** Applies newly committed entries. @returns the last applied index */
   apply(): number {
     return this.commands.apply()
   }
@@ -454,7 +460,7 @@ export class Store {
     this.options.onLeaseEnded?.(lease)
   }
 
-  /** Ends as the death of its process does. */
+  /** Stops as if the process had died. */
   abandon(): void {
     this.stop()
     void this.log.abandon()
@@ -467,7 +473,7 @@ export class Store {
   }
 }
 
-/** Alone, it could change what the others still have. */
+/** Returns the error for opening a replica as a single-node store, which could diverge from the other replicas. */
 const ofSeveral = (folder: string): StackError =>
   new StackError('ERR_CONFLICT', `several nodes have the store in ${folder}`, {
     hint: 'write "replicated: true" in the configuration of this one, too',

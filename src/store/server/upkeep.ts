@@ -1,4 +1,4 @@
-/** Lets a store's old revisions and old log go. */
+/** Discards a store's old revisions and old log entries. */
 import type { CommandLog } from '../journal/command-log.ts'
 import type { SavedPart } from '../protocol/store-types.ts'
 import { savedParts } from '../state/saved.ts'
@@ -6,13 +6,16 @@ import type { StoreState } from '../state/state.ts'
 import { damageOf, type Pause } from './scrubber.ts'
 
 export interface UpkeepOptions {
-  /** Revisions whose values are kept, if these have less than 256 MiB; 100,000 by default. */
+  /** Number of revisions to keep, as long as their values total under 256 MiB. Default: 100,000. */
   readonly historyRevisions?: number | undefined
-  /** Bytes of log after which a snapshot is made; 64 MiB by default. A large store waits for as much as its last snapshot had. */
+  /**
+   * Log size after which a snapshot is made, in bytes. Default: 64 MiB, or the size of the last snapshot if that is
+   * larger.
+   */
   readonly snapshotBytes?: number | undefined
   /**
-   * Called if a snapshot or a compaction fails: it is tried again, and the log grows meanwhile. Also if the disk has lost what was stored, which is
-   * saved anew then.
+   * Called if a snapshot or compaction fails; it is retried, and the log grows meanwhile. Also called if stored data is
+   * found corrupt, which is then saved again.
    */
   readonly onUpkeepFailed?: ((error: Error) => void) | undefined
 }
@@ -23,17 +26,17 @@ interface Kept {
   readonly state: StoreState
   /** A follower cannot drop revisions by itself: the leader's log says when. */
   leads(): boolean
-  /** The last entry that the state has. */
+  /** Returns the last applied entry. */
   applied(): { readonly index: number; readonly term: number }
   encode(part: SavedPart): Uint8Array
-  /** Forgets what keys were before a revision. */
+  /** Discards the history before a revision. */
   compact(revision: bigint): Promise<unknown>
   /** Adds an entry that changes nothing. */
   touch(): Promise<unknown>
 }
 
 const HISTORY_REVISIONS = 100_000
-/** Compaction begins at so many times that. */
+/** Compaction starts when the history exceeds its limit by this factor. */
 const HISTORY_SPARE = 1.1
 /** Most bytes of the keys' earlier values; above this, half of the revisions are dropped. */
 const HISTORY_BYTES = 256 * 1024 * 1024
@@ -47,7 +50,7 @@ export class Upkeep {
   private loggedBytes = 0
   private savedBytes = 0
   private last: Promise<unknown> = Promise.resolve()
-  /** Begun by itself, and not done. */
+  /** Automatic operations in progress. */
   private readonly busy = new Set<'compact' | 'save'>()
 
   constructor(
@@ -73,7 +76,7 @@ export class Upkeep {
   look(): void {
     const { revision, compacted, pastBytes, isCompacting } = this.kept.state.history
     if (!this.kept.leads()) {
-      // The leader's log says what goes.
+      // A follower compacts only as the leader's log dictates.
     } else if (Number(revision - compacted) > this.historyRevisions * HISTORY_SPARE)
       this.begin('compact', () => this.compact(revision - BigInt(this.historyRevisions)))
     else if (pastBytes > HISTORY_BYTES && !isCompacting)
@@ -95,7 +98,7 @@ export class Upkeep {
     await this.kept.compact(revision)
   }
 
-  /** Makes a snapshot, so that the store starts faster and the log becomes short. Transactions go on meanwhile. */
+  /** Makes a snapshot, which speeds up the store's start and shortens the log. Transactions continue meanwhile. */
   save(): Promise<void> {
     const { log, state } = this.kept
     return this.inTurn(async () => {
@@ -113,12 +116,12 @@ export class Upkeep {
     })
   }
 
-  /** Rereads the disk, and saves anew what has rotted there. */
+  /** Rereads the store's files, and saves the state again if they are corrupt. */
   async scrub(pause: Pause): Promise<void> {
     const damage = await damageOf(this.kept.log.journal, pause)
     if (damage === null) return
     this.onFailed(damage)
-    // A snapshot takes the place of an older one alone.
+    // Append an entry first: a snapshot can only replace one with a lower index.
     if (this.kept.leads()) await this.kept.touch()
     await this.save()
   }
@@ -137,7 +140,7 @@ export class Upkeep {
     await done
   }
 
-  /** Resolves when what was begun is done. */
+  /** Resolves when all started operations are done. */
   async end(): Promise<void> {
     await this.last
   }

@@ -3,7 +3,7 @@ import { type History, type KeyRevision, rangeEnd } from '../state/history.ts'
 
 export interface Watch {
   readonly key: string
-  /** As in a range. */
+  /** End of the watched range, as in `Range`. */
   readonly end: string
   /** Called with the changes of one revision, in order, none left out. */
   readonly onChanges: (revision: bigint, changes: readonly KeyRevision[]) => void
@@ -12,13 +12,13 @@ export interface Watch {
    * The watcher reads the history from this revision on.
    */
   readonly onBehind?: (revision: bigint) => void
-  /** Nothing more comes: the store has ended, or this member leads no more. */
+  /** Called when no more changes will come: the store has closed, or this member is no longer the leader. */
   readonly onEnd?: () => void
   /** The watch continues when another member leads: changes are delivered as this member gets them. */
   readonly isOfMember?: boolean
 }
 
-/** A revision with more changes is not handed to watches that can read it in pieces. */
+/** Maximum changes per revision that are pushed to watches with `onBehind`. They read larger revisions in pieces. */
 const PUBLISHED_MAX = 4_096
 
 export class Watches {
@@ -48,7 +48,7 @@ export class Watches {
     for (const watch of this.all) watch.onEnd?.()
   }
 
-  /** Another member leads. */
+  /** Ends the watches that need the leader, after another member took over. */
   follow(): void {
     for (const watch of this.all) if (watch.isOfMember !== true) watch.onEnd?.()
   }
@@ -76,13 +76,13 @@ export class Watches {
         watch.onChanges(revision, [history.changeOf(place)])
   }
 
-  /** The revision has jumped over this one. */
+  /** Notifies the watches that the store jumped past `revision`. */
   skip(revision: bigint): void {
     for (const watch of this.all) watch.onBehind?.(revision)
   }
 }
 
-/** @returns tests whether a key is in a range */
+/** @returns a function that tests whether a key is in the range */
 export function rangeTest(range: { readonly key: string; readonly end: string }): (key: string) => boolean {
   const end = rangeEnd(range.key, range.end)
   return key => key >= range.key && (end === null || key < end)

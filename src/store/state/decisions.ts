@@ -12,7 +12,10 @@ const DECISIONS_MAX = 10_000
 
 export class Decisions {
   private readonly decided = new Map<string, Decided>()
-  /** Apart, since people need to see them however many others follow. As many at most. */
+  /**
+   * Manual decisions, with the same size limit. Kept separately, so that later decisions cannot evict them before an
+   * operator sees them.
+   */
   private readonly byHand = new Map<string, Decided>()
 
   has(name: string): boolean {
@@ -33,7 +36,7 @@ export class Decisions {
     return [...this.byHand.values(), ...this.decided.values()]
   }
 
-  /** @param prepared - what waited for it; null if nothing did */
+  /** @param prepared - the prepared part that awaited this decision; null if there was none */
   add(name: string, { id, isCommitted, byHand }: Decide, prepared: Prepare | null): void {
     const known = this.get(name)
     if (known === undefined) {

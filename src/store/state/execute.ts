@@ -1,6 +1,5 @@
 /**
- * Transactions on a history. All comparisons are made first, and all that can be refused is refused, before anything changes:
- * so a transaction is done as a whole or not at all.
+ * Executes transactions on a history. All comparisons and checks come before any change, so a transaction is atomic.
  */
 import { unreachable } from '../../base/assert.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -23,7 +22,7 @@ import { weightOf, weightOfAll } from '../protocol/weight.ts'
 import { type History, owned, rangeEnd } from './history.ts'
 import { checkRange, rangeInSteps, readRange } from './range.ts'
 
-/** Transactions within transactions. */
+/** Maximum nesting depth of transactions. */
 const DEPTH_MAX = 16
 /**
  * Largest answer of a transaction that changes something, in bytes. Whether a longer one can be sent would be known too
@@ -42,14 +41,14 @@ export interface LeaseBook {
   isClaimed(key: string, by: bigint): boolean
 }
 
-/** A transaction of which it is clear what it will do. */
+/** A transaction whose comparisons have been evaluated, with the steps it will run. */
 interface Plan {
   readonly succeeded: boolean
   readonly steps: readonly Step[]
 }
 type Step = { readonly operation: Operation; readonly plan: Plan | null }
 
-/** @param by - the lease under which it is done; 0n for none @throws StoreRefusal nothing has changed then */
+/** @param by - the lease under which it runs; 0n for none @throws StoreRefusal; nothing is changed then */
 export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n): TxnResult {
   const single = onlyPut(txn)
   if (single !== null) return putOnly(history, leases, single, by)
@@ -83,7 +82,7 @@ function* readPlan(history: History, { succeeded, steps }: Plan, revision: bigin
   return { succeeded, results }
 }
 
-/** Most transactions put one key, whatever it was. */
+/** Detects the most common transaction: one unconditional put. */
 function onlyPut({ compares, success }: Txn): Put | null {
   const [first] = success
   if (first?.kind !== OperationKind.PUT || success.length > 1 || compares.length > 0) return null
@@ -119,7 +118,10 @@ export function checkPart(history: History, leases: LeaseBook, txn: Txn, by: big
   checkChanges(history, leases, plan, by)
 }
 
-/** Does a part that was prepared. A lease that has expired since aborts nothing: what depends on it is gone at once. */
+/**
+ * Applies a prepared part. A lease that has expired since does not abort it: keys attached to that lease are gone at
+ * once.
+ */
 export function executePart(history: History, leases: LeaseBook, txn: Txn): TxnResult {
   const steps = txn.success.filter(operation => {
     if (operation.kind !== OperationKind.PUT) return true
@@ -157,7 +159,7 @@ function holds(history: History, compare: Compare): boolean {
     all = agrees(orderOfTarget(value, compare), compare.result)
     return all
   })
-  // As in etcd: what does not exist, a whole range too, has 0 for all numbers, and no value to compare with.
+  // As in etcd, a missing key or empty range has 0 for all numbers, and no value to compare.
   if (isEmpty)
     return (
       compare.target !== CompareTarget.COMPARE_VALUE && agrees(orderOf(0n, compare.number), compare.result)
@@ -200,7 +202,7 @@ function agrees(order: number, result: Comparison): boolean {
   }
 }
 
-/** Refuses what cannot be done, among it two changes of one key. */
+/** Refuses invalid changes, including two changes to one key. */
 function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigint): void {
   const puts = new Set<string>()
   const removed: Remove[] = []
@@ -228,7 +230,7 @@ function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigin
     refuseIf(answerBytes(history, plan) > ANSWER_BYTES_MAX, 'answer-too-long')
 }
 
-/** At most: a range may find all that is put before it. */
+/** Returns an upper bound on the reply's size, assuming that a range finds everything put before it. */
 function answerBytes(history: History, plan: Plan): number {
   let [bytes, put, ranges] = [0, 0, 0]
   for (const operation of operationsOf(plan))

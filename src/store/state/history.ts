@@ -18,12 +18,12 @@ export interface KeyRevision {
 
 interface Key extends Keyed {
   readonly number: number
-  /** Its last version, a deletion too. */
+  /** The key's latest version, which may be a deletion. */
   latest: VersionPosition
 }
 
 const NOTHING = new Uint8Array(0)
-/** Versions that are read in one go while all values are taken. */
+/** Number of versions read per batch when iterating over all values. */
 const PORTION = 1_000
 
 /** Interprets the `end` of a range: see store.x. */
@@ -40,33 +40,36 @@ export const owned = (value: KeyValue): KeyValue => ({ ...value, value: value.va
 export class History {
   /** Revision of the last change. An empty store is at 1, as in etcd. */
   revision = 1n
-  /** The same for what is counted here. */
+  /** `revision` as a number, for internal use. */
   private last = 1
   /** Values at revisions before this one are forgotten; the changes of this revision are not. */
   compacted = 0n
-  /** Keys that exist. */
+  /** Number of existing keys. */
   count = 0
   /** Bytes of the keys' earlier values. */
   pastBytes = 0
   private readonly keys = new SortedKeys<Key>()
-  /** By their numbers. */
+  /** Keys by their numbers. */
   private readonly numbered: Key[] = []
   private readonly freeNumbers: number[] = []
   private readonly versions = new Versions()
   private readonly log = new RevisionLog()
   /** For each reader that holds the history, the compacted revision when it began. Oldest first. */
   private readonly holds = new Set<{ readonly compacted: bigint }>()
-  /** The compaction that has been carried out: it lags behind `compacted` while the history is held, or that takes several steps. */
+  /**
+   * Revision up to which compaction has been carried out. It lags behind `compacted` while the history is held, or
+   * during a multi-step compaction.
+   */
   private forgotten = 0n
   private isForgetting = false
   /** Runs the work of a compaction. Its progress is invisible to readers, so a store spreads it over turns. */
   run: (steps: Steps<void>) => unknown = atOnce
-  /** The key that was loaded last: its values come one after the other. */
+  /** The last key loaded, cached because a key's values are loaded consecutively. */
   private loaded: Key | null = null
   /** Changes of the transaction in progress. */
   private changes: VersionPosition[] = []
 
-  /** Memory of all versions. */
+  /** Memory used by all versions, in bytes. */
   get bytes(): number {
     return this.versions.bytes
   }
@@ -114,8 +117,8 @@ export class History {
   }
 
   /**
-   * Visits a part of a range without making its values: see {@link valueOf}.
-   * @param most - keys that are looked at, deleted ones too
+   * Visits part of a range without building its values; see {@link valueOf}.
+   * @param most - maximum keys to examine, including deleted ones
    * @param visit - returns false to stop
    * @returns the key at which the next part begins; null if there is none, or `visit` stopped
    */
@@ -154,7 +157,7 @@ export class History {
     let last = 0
     this.keys.visit(key, rangeEnd(key, end), ({ latest }) => {
       const modified = versions.modified(latest)
-      // A deletion that a compaction forgot may still be held.
+      // Ignore a compacted deletion that is only still there because the history is held.
       const isKnown = versions.changes(latest) > 0 || modified >= compacted
       if (isKnown && modified > last) last = modified
       return true
@@ -177,7 +180,7 @@ export class History {
     return 0n
   }
 
-  /** @param key - of one that exists */
+  /** @param key - must exist */
   remove(key: string): void {
     const known = this.keys.get(key)
     assert(known !== undefined && this.versions.changes(known.latest) > 0, 'only what exists is removed')
@@ -220,7 +223,7 @@ export class History {
     return key.latest
   }
 
-  /** Ends a transaction, whose changes share a revision. @returns whether there were some */
+  /** Ends a transaction, whose changes share one revision. @returns whether there were any changes */
   commit(): boolean {
     const { changes } = this
     if (changes.length === 0) return false
@@ -263,7 +266,7 @@ export class History {
     this.forgetAll()
   }
 
-  /** Goes on at a later revision, at which nothing changes, and compacts all before it. */
+  /** Jumps to a later revision without changes, and compacts all history before it. */
   jump(revision: bigint): void {
     assert(revision > this.revision, 'a jump goes forward')
     this.revision = revision
@@ -272,7 +275,7 @@ export class History {
     this.compact(revision)
   }
 
-  /** For a reader that needs several turns: later compactions forget nothing until it is done. @returns ends the hold */
+  /** Defers compactions for a reader that needs several turns. @returns a function that releases the hold */
   hold(): () => void {
     const hold = { compacted: this.compacted }
     this.holds.add(hold)
@@ -314,7 +317,7 @@ export class History {
     this.isForgetting = false
   }
 
-  /** Forgets what a key was before a version; and a deletion, if it was done before the compacted revision. */
+  /** Drops a key's versions before `place`, and `place` itself if it is a deletion before the compacted revision. */
   private forget(place: VersionPosition, isOlder: boolean): void {
     const { versions } = this
     for (let old = versions.before(place); old !== NOWHERE; old = versions.before(place)) {
@@ -337,7 +340,10 @@ export class History {
     this.log.move(versions.modified(to), from, to)
   }
 
-  /** Every value that is not compacted, by key, the oldest first. The history may grow while they are taken; {@link hold} it. */
+  /**
+   * Yields all uncompacted values by key, oldest first. The history may grow during the iteration, but must be held
+   * with {@link hold}.
+   */
   *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
     for (let start: string | null = ''; start !== null; ) {
       const portion: KeyValue[] = []
@@ -366,7 +372,7 @@ export class History {
     return places.reverse()
   }
 
-  /** For revisions whose changes were not made in the order of their keys; taken as {@link values} are. */
+  /** Yields the order of changes for each revision that is not in key order. Iterate it like {@link values}. */
   *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
     for (let revision = firstKept(compacted); revision <= last; revision++) {
       const keys = this.placesAt(revision).map(place => this.keyOf(place))
@@ -385,7 +391,7 @@ export class History {
     this.log.set(Number(revision), arranged)
   }
 
-  /** An empty history begins with what {@link load} is given then: the values of another one, in order. */
+  /** Prepares an empty history for {@link load}, which then gets another history's values in order. */
   begin(revision: bigint, compacted: bigint): void {
     if (compacted > revision)
       throw new StackError('ERR_DAMAGED', 'a snapshot is compacted beyond its last revision')

@@ -15,18 +15,21 @@ import { type KeyRevision, owned } from './history.ts'
 
 interface Lease {
   readonly grant: Grant
-  /** Keys that end with it. This and what follows is made when there is some: a store may have millions of leases. */
+  /**
+   * Keys attached to the lease. This and the following fields are created lazily, since a store may have millions of
+   * leases.
+   */
   keys: Set<string> | null
-  /** With a savepoint: what keys were before they were changed under it; null if they did not exist. */
+  /** With a savepoint: each changed key's earlier value; null if the key did not exist. */
   undo: Map<string, KeyValue | null> | null
   session: Session | null
 }
 
 /** State that keeps a duplicate change from being applied twice. */
 interface Session {
-  /** Its client has finished with all numbers below, so their answers are gone. */
+  /** The client has finished with all change numbers below this, so their replies are dropped. */
   settled: number
-  /** To its changes, by their numbers. */
+  /** Cached replies, by change number. */
   readonly answers: Map<number, TxnDone>
 }
 
@@ -35,18 +38,18 @@ const NONE: readonly never[] = []
 const LEASES_MAX = 4_000_000
 const TTL_MS_MAX = 9_000_000_000_000
 
-/** Keys that a lease with a savepoint may change; its last transaction may go beyond. */
+/** Maximum keys that a lease with a savepoint may change. Its last transaction may exceed this. */
 const UNDO_MAX = 100_000
-/** Answers of a session that its client has not settled. */
+/** Maximum cached replies per session that the client has not settled. */
 const ANSWERS_MAX = 16_384
 
 const inOrder = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
 
 export class LeaseTable implements LeaseBook {
   private readonly leases = new Map<bigint, Lease>()
-  /** Keys that were changed under a lease with a savepoint, which is not over. */
+  /** Keys changed under a live lease with a savepoint, each with that lease. */
   private readonly claims = new Map<string, bigint>()
-  /** The last one that changed something: changes of one client come together. */
+  /** The last session lease used for a change. Cached, since one client's changes arrive together. */
   private latest: Lease | undefined
 
   get size(): number {
@@ -72,7 +75,7 @@ export class LeaseTable implements LeaseBook {
     return this.latest
   }
 
-  /** Before it is in the log. @throws StoreRefusal `ttl-range`, `leases-full` */
+  /** Validates a grant before it enters the log. @throws StoreRefusal `ttl-range`, `leases-full` */
   checkNew({ ttlMs }: Grant): void {
     refuseIf(!(ttlMs >= 1 && ttlMs <= TTL_MS_MAX), 'ttl-range')
     refuseIf(this.size >= LEASES_MAX, 'leases-full')
@@ -83,7 +86,7 @@ export class LeaseTable implements LeaseBook {
     this.leases.set(grant.lease, { grant, keys: null, undo: null, session: null })
   }
 
-  /** Forgets a lease. @returns the keys that end with it, and what it changed, in order; null if there is none */
+  /** Removes a lease. @returns its attached keys and its undo list, in order; null if there is no such lease */
   end(
     lease: bigint,
   ): { readonly keys: string[]; readonly undo: [key: string, before: KeyValue | null][] } | null {
@@ -111,7 +114,7 @@ export class LeaseTable implements LeaseBook {
     return found !== undefined && isSame(found.grant.cookie, cookie)
   }
 
-  /** @throws StoreRefusal what is changed under this lease may have to be undone, and other stores could not undo their part */
+  /** @throws StoreRefusal if the lease has a savepoint, since other stores could not undo their parts */
   checkShared(holder: Holder | null): void {
     refuseIf(holder !== null && this.hasSavepoint(holder.lease), 'savepoint-shared')
   }
@@ -122,7 +125,7 @@ export class LeaseTable implements LeaseBook {
     refuseIf((this.leases.get(holder.lease)!.undo?.size ?? 0) > UNDO_MAX, 'savepoint-full')
   }
 
-  /** Not if it has ended, since a part was prepared under it perhaps. */
+  /** Whether a lease has a savepoint. False if it has ended, which can happen after a part was prepared under it. */
   hasSavepoint(lease: bigint): boolean {
     return this.leases.get(lease)?.grant.savepoint === true
   }
@@ -153,8 +156,8 @@ export class LeaseTable implements LeaseBook {
   }
 
   /**
-   * Changes nothing, so that a call may look before its change is in the log.
-   * @returns what was answered to a change when it came before; null if it did not
+   * Looks up the cached reply to a change. Read-only, so it may be called before the change is in the log.
+   * @returns the earlier reply; null if the change is new
    * @throws StoreRefusal `session-lost`, `settled`, `session-full`
    */
   answered({ session, number }: Request): TxnDone | null {
@@ -162,21 +165,21 @@ export class LeaseTable implements LeaseBook {
     refuseIf(found === undefined, 'session-lost')
     if (found!.session === null) return null
     const { settled, answers } = found!.session
-    // A copy that was long on its way would undo what came after it.
+    // A long-delayed duplicate would undo later changes.
     refuseIf(number < settled, 'settled')
     const answer = answers.get(number) ?? null
     refuseIf(answer === null && answers.size >= ANSWERS_MAX, 'session-full')
     return answer
   }
 
-  /** Its client has finished with all changes below a number. */
+  /** Drops the cached replies to all changes below a number, which the client has finished with. */
   settle({ session, settled }: SavedSettled): void {
     const lease = this.ofSession(session)
     if (lease === undefined) return
     const known = sessionOf(lease)
     if (settled <= known.settled) return
     known.settled = settled
-    // In the order of their numbers, nearly.
+    // The replies are almost in numeric order.
     for (const old of known.answers.keys()) {
       if (old >= known.settled) break
       known.answers.delete(old)
@@ -215,7 +218,7 @@ export class LeaseTable implements LeaseBook {
     return settled
   }
 
-  /** Takes a saved lease, or one more piece of it. */
+  /** Restores a saved lease, or one more piece of it. */
   restore({ grant, undo, answers }: SavedLease): void {
     if (!this.leases.has(grant.lease)) this.grant(grant)
     const lease = this.leases.get(grant.lease)!

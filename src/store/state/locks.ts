@@ -8,7 +8,7 @@ import { rangeEnd } from './history.ts'
 
 interface Span {
   readonly start: string
-  /** Null for all that follow. */
+  /** Exclusive end key; null for no upper bound. */
   readonly end: string | null
 }
 
@@ -22,7 +22,7 @@ const spanOf = ({ key, end }: { readonly key: string; readonly end: string }): S
   end: rangeEnd(key, end),
 })
 
-/** Whatever a transaction may touch, on either branch. */
+/** Returns all keys that a transaction may read or write, on either branch. */
 export function accessOf(txn: Txn): Access {
   const reads = txn.compares.map(spanOf)
   const writes: Span[] = []
@@ -52,7 +52,10 @@ export class Locks {
     this.held.delete(id)
   }
 
-  /** Whether a transaction would read what another one writes, or write what it touches. */
+  /**
+   * Whether a transaction conflicts with a lock: it reads what a prepared one writes, or writes what that one reads or
+   * writes.
+   */
   meets(txn: Txn): boolean {
     if (this.held.size === 0) return false
     const { reads, writes } = accessOf(txn)

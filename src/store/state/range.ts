@@ -14,7 +14,7 @@ import { type History, owned } from './history.ts'
 import type { VersionPosition } from './versions.ts'
 
 const NOTHING = new Uint8Array(0)
-/** Keys that are looked at in one step: more if they are only counted. */
+/** Keys examined per step: more if they are only counted. */
 const STEP_KEYS = { read: 4_096, counted: 65_536 } as const
 
 /** @throws StoreRefusal */
@@ -24,21 +24,22 @@ export function checkRange(history: History, range: Range): void {
   refuseCompacted(range.revision > 0n && range.revision < history.compacted, history.compacted)
 }
 
-/** @param range - that {@link checkRange} lets pass */
+/** @param range - must have passed {@link checkRange} */
 export function readRange(history: History, range: Range): RangeResult {
   const result = atOnce(rangeInSteps(history, range, history.next))
   return range.keysOnly ? result : { ...result, values: result.values.map(owned) }
 }
 
 /**
- * The same without copies: values are views of the store's memory. Hold the history if it can change between the steps.
- * @param present - the revision that is read if the range names none
+ * Like `readRange`, without copies: values are views of the store's memory. Hold the history if it can change between
+ * steps.
+ * @param present - the revision to read if the range names none
  */
 export function* rangeInSteps(history: History, range: Range, present: bigint): Steps<RangeResult> {
   const revision = range.revision > 0n ? range.revision : present
   const found: KeyValue[] = []
   let [count, bytes, isFull] = [0, 0, false]
-  // Sorted by keys they come in order, so no more than the limit has to be kept.
+  // When sorting by key, values arrive in order, so only `limit` of them need to be kept.
   const isInOrder = isByKey(range)
   const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
   const room = range.countOnly ? 0 : isInOrder ? limit + 1 : Number.POSITIVE_INFINITY

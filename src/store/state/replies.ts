@@ -15,7 +15,7 @@ export const replyOf = (done: TxnDone): TxnReply => ({ isDone: true, done })
 export const replyThatFits = (done: TxnDone): TxnReply =>
   weightOfResult(done.result) > ANSWER_BYTES_MAX ? { isDone: false, refusal: TOO_LONG } : replyOf(done)
 
-/** @throws what is no refusal */
+/** @throws `refusal` itself if it is not a StoreRefusal */
 export function refusalReply(refusal: unknown): TxnReply {
   if (refusal instanceof StoreRefusal) return { isDone: false, refusal: refusal.told }
   throw refusal

@@ -1,7 +1,7 @@
 /** Which versions each revision made, since the last compaction. */
 import type { VersionPosition } from './versions.ts'
 
-/** Most revisions change one key. */
+/** The versions of one revision. Usually a single one, since most revisions change one key. */
 export type VersionPositions = VersionPosition | VersionPosition[]
 
 /** Revisions that follow each other without a gap. */
@@ -14,7 +14,10 @@ interface Run {
 const NONE: VersionPosition[] = []
 
 export class RevisionLog {
-  /** Oldest first. There are several only from a jump of the revision until what was before it is forgotten. */
+  /**
+   * Runs of revisions, oldest first. There are several only after a revision jump, until the earlier ones are
+   * compacted.
+   */
   private readonly runs: Run[] = [{ first: 2, revisions: [] }]
 
   /** Adds the next revision. */
@@ -22,7 +25,7 @@ export class RevisionLog {
     this.runs.at(-1)!.revisions.push(places)
   }
 
-  /** The next revision that is added has this number. */
+  /** Sets the number of the next revision to be added. */
   continueAt(first: number): void {
     this.runs.push({ first, revisions: [] })
   }
@@ -34,7 +37,7 @@ export class RevisionLog {
     return runs[at]!
   }
 
-  /** @returns none for a revision that is not known */
+  /** @returns an empty list for an unknown revision */
   at(revision: number): readonly VersionPosition[] {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first] ?? NONE
@@ -56,7 +59,7 @@ export class RevisionLog {
     else places?.push(place)
   }
 
-  /** A version is somewhere else now. */
+  /** Updates a version's location after it was moved. */
   move(revision: number, from: VersionPosition, to: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first]
@@ -64,7 +67,7 @@ export class RevisionLog {
     else if (places !== undefined) places[places.indexOf(from)] = to
   }
 
-  /** Removes the revisions before one. @returns their versions, the oldest first */
+  /** Removes the revisions before `revision`. @returns their versions, oldest first */
   *removeBefore(revision: number): Generator<VersionPosition> {
     const removed = this.runs.map(run => {
       const revisions = run.revisions.splice(0, Math.max(0, revision - run.first))

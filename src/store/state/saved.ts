@@ -16,13 +16,13 @@ import {
 } from '../protocol/store-types.ts'
 import { RECORD_BYTES, weightOf, weightOfResult } from '../protocol/weight.ts'
 
-/** Roughly, and never less than one item: the program stands still while a part is encoded. */
+/** Approximate size of a snapshot part, which has at least one item. Encoding a part blocks the program. */
 const PART_BYTES = 256 * 1024
 
 export interface SavedState extends SavedHead {
   readonly leases: Iterable<SavedLease>
   readonly settled: Iterable<SavedSettled>
-  /** By key, the oldest first. */
+  /** All values, by key and oldest first. */
   readonly values: Iterable<KeyValue>
   readonly orders: Iterable<SavedOrder>
   readonly prepared: readonly Prepare[]
@@ -50,7 +50,7 @@ export function* savedParts(saved: SavedState, members: Uint8Array | null): Gene
   for (const site of saved.sites) yield { kind: PartKind.SAVED_SITES, sites: [site] }
 }
 
-/** A lease that has much to undo, or has answered much, comes several times, each time with some of it. */
+/** Splits a lease with many undo entries or cached replies into several pieces. */
 function* piecesOf(leases: Iterable<SavedLease>): Generator<SavedLease> {
   for (const lease of leases) {
     const { grant, undo, answers } = lease

@@ -4,11 +4,13 @@ export interface Keyed {
   readonly key: string
 }
 
-/** A chunk is split when it has more. Finding a key looks at two arrays; adding one moves half a chunk on average. */
+/**
+ * Maximum records per chunk before it is split. A lookup searches two arrays; an insert moves half a chunk on average.
+ */
 const CHUNK_MAX = 512
 
 export class SortedKeys<T extends Keyed> {
-  /** None is empty, but for the first of an empty map. */
+  /** The chunks. None is empty, except the first in an empty map. */
   private readonly chunks: T[][] = [[]]
   /**
    * Cache of the keys that were looked up. Most keys of a large store never are, and a map of all would take longer to
@@ -38,7 +40,7 @@ export class SortedKeys<T extends Keyed> {
     this.count++
     const last = this.chunks.at(-1)!
     if (last.length === 0 || record.key > last.at(-1)!.key) {
-      // In order, as a snapshot has them: full chunks are left behind, not halves.
+      // Appending in key order, as from a snapshot, leaves full chunks rather than half-full ones.
       if (last.length < CHUNK_MAX) last.push(record)
       else this.chunks.push([record])
       return

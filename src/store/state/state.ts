@@ -1,6 +1,6 @@
 /**
- * The state machine of a store: the same commands in the same order make the same state, anywhere. It reads no clock; that a lease expired, or that old
- * revisions go, is a command too.
+ * A store's deterministic state machine: the same commands in the same order give the same state. It reads no clock;
+ * lease expiry and compaction are commands too.
  */
 import { unreachable } from '../../base/assert.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
@@ -25,7 +25,7 @@ import { LeaseTable } from './leases.ts'
 import { accessOf, Locks } from './locks.ts'
 import type { SavedState } from './saved.ts'
 
-/** All but those that are several. */
+/** Any command except a batch. */
 export type OneCommand = Exclude<Command, { readonly kind: typeof CommandKind.SEVERAL }>
 
 /** The result of a command. */
@@ -37,7 +37,7 @@ export interface Applied {
   readonly hasChanged: boolean
 }
 
-/** Transactions that wait for their decision. */
+/** Maximum prepared transactions awaiting a decision. */
 const PREPARED_MAX = 10_000
 
 export const txnName = (id: Uint8Array): string => Buffer.from(id).toString('hex')
@@ -47,7 +47,7 @@ export class StoreState {
   readonly prepared = new Map<string, Prepare>()
   /** Transactions that this store decided, until all participants know it. */
   readonly committed = new Map<string, Commit>()
-  /** Transactions that this store decides with others, until all of them know what came of it. */
+  /** Transactions that this store decides with others, kept until all of them know the outcome. */
   readonly sites = new Map<string, SiteState>()
   /** Outcomes of transactions that are no longer in `prepared`. */
   readonly decisions = new Decisions()
@@ -145,7 +145,7 @@ export class StoreState {
     this.locks.add(name, accessOf(prepare.change.txn))
   }
 
-  /** @returns what was prepared; its keys are free */
+  /** @returns the prepared part, whose keys are now unlocked */
   private unlock(name: string): Prepare | null {
     const prepared = this.prepared.get(name) ?? null
     this.prepared.delete(name)
@@ -157,7 +157,7 @@ export class StoreState {
     const name = txnName(decide.id)
     refuseIf(decide.byHand && !this.prepared.has(name), 'not-in-doubt')
     const prepared = this.unlock(name)
-    // A person decided in its stead.
+    // An operator decided instead of the site.
     if (decide.byHand) this.sites.delete(name)
     this.decisions.add(name, decide, prepared)
     return prepared !== null && decide.isCommitted ? this.doPart(prepared.change) : this.applied(null)
@@ -188,7 +188,7 @@ export class StoreState {
     return applied
   }
 
-  /** Removes what ends with a lease. If its holder had not finished, what it changed is again what it was at the savepoint. */
+  /** Ends a lease and removes its keys. If its holder had not finished, rolls its changes back to the savepoint. */
   private end(lease: bigint, isFinished: boolean): Applied {
     const ended = this.leases.end(lease)
     refuseIf(ended === null, 'lease-missing')
@@ -201,7 +201,7 @@ export class StoreState {
 
   private undo(key: string, before: KeyValue | null): void {
     const now = this.history.get(key)
-    // A lease that it depended on may have ended meanwhile.
+    // The lease of the key's earlier value may have ended meanwhile.
     const isGone = before === null || (before.lease !== 0n && !this.leases.has(before.lease))
     if (now === null && isGone) return
     const lease = isGone ? 0n : before.lease
@@ -222,7 +222,7 @@ export class StoreState {
     return { revision: this.history.revision, txn, hasChanged }
   }
 
-  /** Takes a part of a snapshot. An empty state is given all of them, in order. */
+  /** Loads one part of a snapshot. Load all parts into an empty state, in order. */
   load(part: SavedPart): void {
     switch (part.kind) {
       case PartKind.HEAD:
@@ -259,7 +259,10 @@ export class StoreState {
     }
   }
 
-  /** All of it, as it is now. Later commands do not change what this gives, if the history is held until all values are taken. */
+  /**
+   * Returns the whole current state. Later commands do not affect the result, provided that the history is held until
+   * all values are read.
+   */
   save(): SavedState {
     const { revision, compacted } = this.history
     return {

@@ -8,41 +8,41 @@ import { assert } from '../../base/assert.ts'
 import type { Budget, Steps } from '../../base/steps.ts'
 import { unfilled } from '../../base/unfilled.ts'
 
-/** Where a version is: a number that can be compared, and that another version has later. */
+/** The location of a version, as a comparable number. It may later be reused for another version. */
 export type VersionPosition = number
 export const NOWHERE: VersionPosition = -1
 
 /** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
 const PAGE_BYTES = 256 * 1024
 const WORD = 8
-/** A place has the number of its page above these bits, and a word in it below. */
+/** Number of low bits of a place that hold the word offset. The page number is above them. */
 const PAGE_BITS = Math.log2(PAGE_BYTES / WORD)
 const PAGE_WORDS = 2 ** PAGE_BITS
 const IN_PAGE = PAGE_WORDS - 1
-/** 32 GiB. */
+/** Maximum number of pages: 32 GiB in total. */
 const PAGES_MAX = 2 ** (32 - PAGE_BITS)
 
-/** Words of a version before its value. */
+/** Word offsets of a version's header fields, which precede its value. */
 const CREATED = 0
 const MODIFIED = 1
 const CHANGES = 2
 const LEASE = 3
-/** The versions before and after it. */
+/** Links to the previous and the next version. */
 const BEFORE = 4
 const AFTER = 5
-/** In the halves of this word: the number of its key, and the length of its value. */
+/** This word's halves hold the key's number and the value's length. */
 const SIZES = 6
 const HEAD_WORDS = 7
-/** Instead of the number of a key, where a version is not needed any more. */
+/** Key number that marks a dropped version. */
 const DROPPED = -1
 
 interface Page {
   readonly bytes: Uint8Array
   readonly leases: BigInt64Array
-  /** Revisions, places and counts: a store needs centuries to reach 2^53. */
+  /** The page as doubles, for revisions, places and counts. A store needs centuries to reach 2^53. */
   readonly numbers: Float64Array
   readonly halves: Int32Array
-  /** Words that are written, and those of versions that are needed. */
+  /** Number of words written, and of words in live versions. */
   used: number
   live: number
 }
@@ -51,10 +51,10 @@ const wordsOf = (valueBytes: number): number => HEAD_WORDS + Math.ceil(valueByte
 
 export class Versions {
   private readonly pages: (Page | null)[] = []
-  /** Numbers of pages that have gone. */
+  /** Numbers of freed pages, for reuse. */
   private readonly free: number[] = []
   private current = -1
-  /** Pages of which less than half is needed. */
+  /** Pages that are less than half live. */
   private readonly sparse = new Set<number>()
 
   private pageOf(place: VersionPosition): Page {
@@ -62,9 +62,9 @@ export class Versions {
   }
 
   /**
-   * Copies the value. {@link date} says the rest of the version.
-   * @param owner - the number of its key
-   * @param before - the version before this one, or {@link NOWHERE}
+   * Adds a version with a copy of the value. {@link date} sets its other fields.
+   * @param owner - the key's number
+   * @param before - the previous version, or {@link NOWHERE}
    */
   add(owner: number, value: Uint8Array, before: VersionPosition): VersionPosition {
     const at = this.room(wordsOf(value.length))
@@ -105,7 +105,7 @@ export class Versions {
     return at
   }
 
-  /** @returns its number; all of it is used */
+  /** @returns the new page's number; the whole page counts as used */
   private newPage(words: number): number {
     const bytes = unfilled(words * WORD)
     const { buffer } = bytes
@@ -122,7 +122,7 @@ export class Versions {
     return number
   }
 
-  /** Memory of all pages. */
+  /** Memory used by all pages, in bytes. */
   get bytes(): number {
     return this.pages.reduce((sum, page) => sum + (page?.bytes.length ?? 0), 0)
   }
@@ -135,7 +135,7 @@ export class Versions {
     return this.pageOf(place).numbers[(place & IN_PAGE) + CREATED]!
   }
 
-  /** 0 for a deletion. */
+  /** Returns a version's change count; 0 for a deletion. */
   changes(place: VersionPosition): number {
     return this.pageOf(place).numbers[(place & IN_PAGE) + CHANGES]!
   }
@@ -174,7 +174,7 @@ export class Versions {
     return this.pageOf(place).bytes.subarray(start, start + this.valueBytes(place))
   }
 
-  /** It is not needed any more: those around it follow each other. */
+  /** Drops a version, and links its neighbours to each other. */
   drop(place: VersionPosition): void {
     const [before, after] = [this.before(place), this.after(place)]
     if (before !== NOWHERE) this.setAfter(before, after)
@@ -186,7 +186,7 @@ export class Versions {
     if (number !== this.current) this.retire(number)
   }
 
-  /** Nothing is written to this page any more. */
+  /** Frees a page that is no longer written to, or marks it sparse, if less than half is live. */
   private retire(number: number): void {
     const page = this.pages[number]
     if (page === undefined || page === null || page.live * 2 >= page.used) return
@@ -203,7 +203,7 @@ export class Versions {
    */
   *tidy(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
     for (const number of [...this.sparse]) {
-      // It goes with its last version.
+      // Read these first: the page is freed with its last version.
       const { used, halves } = this.pages[number]!
       for (let word = 0; word < used; ) {
         const sizes = 2 * (word + SIZES)
@@ -222,7 +222,7 @@ export class Versions {
     this.date(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))
     this.setAfter(to, after)
     if (after !== NOWHERE) this.setBefore(after, to)
-    // Its neighbours have forgotten it.
+    // Unlink the old copy: its neighbours now point to the new one.
     this.setBefore(from, NOWHERE)
     this.setAfter(from, NOWHERE)
     this.drop(from)

@@ -1,4 +1,4 @@
-/** Taking, sharing and freeing blocks: allocb(9F), esballoc(9F), dupb(9F), dupmsg(9F), freeb(9F), freemsg(9F). */
+/** Allocating, sharing and freeing blocks: allocb(9F), esballoc(9F), dupb(9F), dupmsg(9F), freeb(9F), freemsg(9F). */
 import { assert } from '../../base/assert.ts'
 import type { Arena } from './arena.ts'
 import { HEADROOM_BYTES } from './arena.ts'
@@ -25,10 +25,10 @@ export function allocHeader(arena: Arena): UniqueMblk | null {
 }
 
 /**
- * A message around the caller's memory, without a copy.
- * @param bytes - the caller's; not to be changed until `freeRoutine` ran
- * @param freeRoutine - called once, when the last reference goes, possibly within this stack's code: it must not throw
- * @returns the block with `rptr` 0 and `wptr` at the end, or null when too many are alive
+ * Wraps the caller's memory in a message, without copying.
+ * @param bytes - the caller's memory; must not change until `freeRoutine` has run
+ * @param freeRoutine - called once, when the last reference is freed, possibly from inside the stack; must not throw
+ * @returns the block with `rptr` 0 and `wptr` at the end, or null when too many exist
  * @see esballoc(9F)
  */
 export function esballoc(arena: Arena, bytes: Uint8Array, freeRoutine: FreeRoutine): UniqueMblk | null {
@@ -56,7 +56,7 @@ export function dupb(mp: BorrowedMblk): Mblk | null {
   return copy
 }
 
-/** Carries over what the first block says of the whole message. */
+/** Copies the message-level fields from one first block to another. */
 export function copyHead(to: Mblk, from: BorrowedMblk): void {
   to.type = from.type
   to.band = from.band

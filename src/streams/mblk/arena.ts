@@ -1,14 +1,14 @@
 /**
- * The arena: one fixed slab of memory per stack, cut into blocks of three sizes with last-in-first-out free
- * lists, so that the block used next is the one whose cache lines are warm. The slab never grows; when a size
- * has run out the caller of `allocb` gets `null`, and a counter says so.
+ * The arena: one fixed slab of memory per stack, cut into blocks of three sizes. Free lists are last-in-first-out, so
+ * the next block is warm in the cache. The slab never grows: when a size runs out, `allocb` returns `null` and a
+ * counter is incremented.
  */
 import { AssertionError, assert } from '../../base/assert.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import { Dblk, type FreeRoutine, type Holder, Mblk, type UniqueMblk } from './mblk.ts'
 import { M_DATA } from './types.ts'
 
-/** Headers, with room in front so that more headers are prepended in place. */
+/** Block size for headers, with headroom so that more headers can be prepended in place. */
 export const HEADER_BLOCK_BYTES = 256
 /** One Ethernet-size packet with headroom and the virtio header. */
 export const FRAME_BLOCK_BYTES = 2_048
@@ -29,11 +29,11 @@ export class SizeClass {
   readonly blockBytes: number
   readonly base: number
   readonly limit: number
-  /** Blocks handed out since the arena was made; those below are on the free list or in use. */
+  /** Number of blocks ever handed out. Blocks below this index are on the free list or in use. */
   fresh = 0
   free: Dblk | null = null
   inUse = 0
-  /** The most that were ever in use at once. */
+  /** Peak number of blocks in use. */
   peak = 0
   /** Requests that found no block of this size. */
   exhausted = 0
@@ -51,9 +51,12 @@ export interface ArenaOptions {
   readonly sizeBytes?: number
   /** Fill freed blocks with a pattern and check it when they are taken again. For tests: it costs a pass over each block. */
   readonly poison?: boolean
-  /** The slab itself, zeroed, in place of `sizeBytes`: memory that another process maps, too. */
+  /** Zeroed memory to use as the slab instead of allocating `sizeBytes`, such as memory shared with another process. */
   readonly memory?: Uint8Array
-  /** Only these parts of `memory` are the arena's to hand out; each is a block of one of the three sizes, with its index as cookie. */
+  /**
+   * The only parts of `memory` that the arena may hand out. Each is a block of one of the three sizes, with its index
+   * as cookie.
+   */
   readonly blocks?: readonly (readonly [offset: number, bytes: number])[]
   /** How many foreign blocks (`esballoc`) and extra views (`dupb`) may be alive at once. */
   readonly viewLimit?: number
@@ -73,7 +76,7 @@ export class Arena {
   /** The same memory as native int32 words, for control blocks (`rptr >> 2`); every block begins on a word. */
   readonly words: Int32Array
   readonly classes: readonly SizeClass[]
-  /** Bytes and calls of every bulk copy, by place. */
+  /** Bytes and calls of all bulk copies, by the place where they happen. */
   readonly copies: CopyCounts = makeCopyCounts()
   /** How bytes are moved and summed: portable code, or the shim's. */
   memory: Memory = portableMemory
@@ -109,7 +112,7 @@ export class Arena {
     ]
   }
 
-  /** Size classes with nothing but the blocks that were given. */
+  /** Builds size classes that contain only the given blocks. */
   private adopt(blocks: readonly (readonly [offset: number, bytes: number])[]): SizeClass[] {
     const sizes = [
       ['header', HEADER_BLOCK_BYTES],
@@ -153,7 +156,7 @@ export class Arena {
     return null
   }
 
-  /** Blocks that are out, of the size that is nearest to its end, in per cent. */
+  /** Percentage of blocks in use, in the size class that is closest to running out. */
   get fullness(): number {
     let most = 0
     for (let i = 0; i < this.classes.length; i++) {
@@ -231,7 +234,7 @@ export class Arena {
     return mp
   }
 
-  /** Takes a view back, and with the last one the block. Only `freeb` calls this. */
+  /** Frees a view, and the block with its last view. Only `freeb` calls this. */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
     assert(mp.live, 'freeb: the block is already free')
@@ -265,7 +268,7 @@ export class Arena {
     return { blocksInUse, viewsInUse: this.viewsInUse, foreignInUse: this.foreignInUse, holders }
   }
 
-  /** Its own view may be home, and another one out. */
+  /** Names a block's holder. The block's own view may be free while another view is still in use. */
   private holderOf(dblk: Dblk): string {
     const { own } = dblk
     if (own.live && own.at !== null) return own.at.holderName
@@ -296,7 +299,7 @@ export class Arena {
     return { name, percent: Math.round((100 * most) / Math.max(1, scarce.inUse)) }
   }
 
-  /** @throws AssertionError unless every block and view has come home. */
+  /** @throws AssertionError unless every block and view has been freed */
   assertWhole(): void {
     const state = this.state()
     const out = state.blocksInUse + state.viewsInUse + state.foreignInUse
@@ -305,8 +308,8 @@ export class Arena {
   }
 
   /**
-   * Frees the messages that a holder had in hand when it ceased to be: what is at `holder`, on no queue, and no part of
-   * another message. A pass over all views: for the rare case of a module that failed.
+   * Frees the messages that a removed holder was processing: those at `holder` that are not queued or part of another
+   * message. Scans all views, so it is only for the rare case of a failed module.
    * @returns messages freed
    */
   reclaim(holder: Holder): number {

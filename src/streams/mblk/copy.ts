@@ -1,6 +1,6 @@
 /**
- * Every bulk move of bytes in the stack goes through {@link copyBytes}, which counts it by place. "Zero copy" is
- * what these counters say, never a word.
+ * Every bulk copy in the stack goes through {@link copyBytes}, which counts it by place. So "zero copy" is measured by
+ * these counters, not just claimed.
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
 
@@ -10,10 +10,10 @@ import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
  */
 export type CopyPlace = 'stack' | 'edge' | 'kernel'
 
-/** At the port between processes: by us, or in the kernel's half of its socket (which the port reports). */
+/** Copies at the IPC port: by us, or in the kernel's half of its socket (which the port reports). */
 export type PortCopyPlace = 'ipc' | 'ipc-kernel'
 
-/** Into memory that a link shares with the process of another node. */
+/** Copies into memory that a link shares with another node's process. */
 export type LinkCopyPlace = 'link'
 
 export interface CopyCount {
@@ -34,7 +34,7 @@ export function makeCopyCounts(): CopyCounts {
   }
 }
 
-/** How bytes are moved and summed. The shim brings a faster one for long runs. */
+/** Routines that move and checksum bytes. The shim supplies faster ones for long runs. */
 export interface Memory {
   /** Moves `length` bytes; source and destination may overlap. */
   move(to: Uint8Array, toOffset: number, from: ReadonlyBytes, fromOffset: number, length: number): void
@@ -42,7 +42,7 @@ export interface Memory {
   sum(bytes: ReadonlyBytes, start: number, end: number, sum: number): number
 }
 
-/** Below this a loop is cheaper than making a view or calling out. */
+/** Length in bytes below which a loop is cheaper than creating a view or calling native code. */
 const SHORT_BYTES = 96
 
 /** Moves by a loop when short, by `copyWithin` inside one memory, through a view otherwise. */
@@ -87,9 +87,9 @@ export interface TextBytes {
 }
 
 /**
- * Encodes text where it will lie, in place of encoding it elsewhere and moving it, and counts its bytes at `place`.
- * @param room - bytes; text that needs more is cut
- * @returns bytes
+ * Encodes text directly into its destination, and counts its bytes at `place`.
+ * @param room - available bytes; longer text is truncated
+ * @returns bytes written
  */
 export function writeText(
   context: CopyContext,

@@ -9,7 +9,7 @@ import type { Arena, SizeClass } from './arena.ts'
 
 declare const unique: unique symbol
 
-/** A message that may be looked at, not kept, changed or freed. */
+/** A message that may be read, but not kept, changed or freed. */
 export interface BorrowedMblk {
   readonly type: number
   readonly band: number
@@ -59,20 +59,20 @@ export class Mblk implements BorrowedMblk {
   csumStart = 0
   /** With `OFFLOAD_CSUM_NEEDED`: where the checksum field lies, in bytes from `csumStart`. */
   csumOffset = 0
-  /** Payload bytes of each segment of a super-segment or super-datagram; 0 if it is none. */
+  /** Payload bytes per segment of a super-segment or super-datagram; 0 for an ordinary packet. */
   gsoSize = 0
   /**
    * Next hop on a link with several neighbours: 0 for the packet's own destination, {@link NEXT_HOP_ALL}, or a
    * gateway's number.
    */
   nextHop = 0
-  /** The queue whose procedure has the message in hand, or on which it waits. */
+  /** The queue whose procedure is processing the message, or on which it is queued. */
   at: Holder | null = null
   /** Whether it is linked on a queue. */
   queued = false
-  /** Bytes for which the queue counts it. */
+  /** Bytes that the message adds to its queue's count. */
   queuedBytes = 0
-  /** False while it lies in the pool. */
+  /** False while the block is in the free pool. */
   live = false
 
   constructor(dblk: Dblk, bytes: ReadonlyBytes) {
@@ -81,15 +81,18 @@ export class Mblk implements BorrowedMblk {
   }
 }
 
-/** Called once when the last reference to foreign memory goes, with the number that it was given; see esballoc(9F) and free_rtn(9S). */
+/**
+ * Called once when the last reference to foreign memory is freed, with the cookie that it was given; see esballoc(9F)
+ * and free_rtn(9S).
+ */
 export type FreeRoutine = (bytes: Uint8Array, cookie: number) => void
 
 /** A region of memory with a reference count. */
 export class Dblk {
   readonly arena: Arena
-  /** Null for memory that is not the arena's. */
+  /** The block's size class; null for memory outside the arena. */
   readonly sizeClass: SizeClass | null
-  /** The view that is born with this block (as `db_mblk` in illumos): taking both is one step. */
+  /** The view created with this block (like `db_mblk` in illumos), so that both are allocated in one step. */
   readonly own: Mblk
   bytes: Uint8Array
   base: number

@@ -18,9 +18,9 @@ export function linkb(mp: Mblk, tail: Mblk): void {
 }
 
 /**
- * Takes the first block off.
+ * Detaches the first block.
  * @param mp - stays the caller's, now a single block
- * @returns the rest, now a message of its own, or null
+ * @returns the rest as a separate message, or null
  * @see unlinkb(9F)
  */
 export function unlinkb(mp: Mblk): Mblk | null {
@@ -110,7 +110,7 @@ function trimTail(mp: Mblk, keep: number): boolean {
   return true
 }
 
-/** Frees leading blocks that hold no bytes, keeping at least one; what the head says of the message moves on. */
+/** Frees leading empty blocks, keeping at least one. The message-level fields move to the new first block. */
 export function dropEmptyHead(mp: Mblk): Mblk {
   while (mp.rptr === mp.wptr && mp.cont !== null) {
     const next: Mblk = mp.cont

@@ -34,7 +34,7 @@ export function pullupmsg(mp: Mblk, size: number): Mblk | null {
   return joined
 }
 
-/** Frees the blocks at the front that `adjmsg` emptied, the first included; those behind stay as they are. */
+/** Frees the leading blocks that `adjmsg` emptied, including the first. Later blocks are unchanged. */
 function dropConsumed(mp: Mblk): Mblk | null {
   let rest: Mblk | null = mp
   while (rest !== null && rest.rptr === rest.wptr) {
@@ -131,9 +131,9 @@ export function messageFrom(
 }
 
 /**
- * A private copy of the first block; of several blocks if foreign memory does not fit the largest.
+ * Returns a private copy of the first block. Foreign memory larger than the largest block is copied into several.
  * @param mp - borrowed
- * @param arena - where the copy lies; beside the original by default
+ * @param arena - arena for the copy; the original's by default
  * @see copyb(9F)
  */
 export function copyb(
@@ -149,9 +149,9 @@ export function copyb(
 }
 
 /**
- * A private copy of a whole message, block by block.
+ * Returns a private copy of a whole message, block by block.
  * @param mp - borrowed
- * @param arena - where the copy lies; beside the original by default
+ * @param arena - arena for the copy; the original's by default
  * @see copymsg(9F)
  */
 export function copymsg(

@@ -9,10 +9,11 @@ import { type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk
 import { adjmsg } from './message.ts'
 
 /**
- * Its transport header is right, except for the checksum. The caller corrects that, and the headers in front.
- * @param whole - borrowed; `headerBytes` contiguous
- * @param start - where the segment's payload begins in `whole`; it has `part` bytes
- * @param size - bytes of `whole`
+ * Builds one segment. Its transport header is correct except for the checksum; the caller fixes that and the outer
+ * headers.
+ * @param whole - borrowed; its first `headerBytes` are contiguous
+ * @param start - offset in `whole` of the segment's payload, which has `part` bytes
+ * @param size - size of `whole`, in bytes
  * @returns null when no block is left
  */
 export function segmentOf(

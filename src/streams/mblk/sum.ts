@@ -2,7 +2,7 @@
 import { addSum, swapSum } from '../../base/checksum.ts'
 import type { BorrowedMblk } from './mblk.ts'
 
-/** From here on the memory's own routine (the shim's, where there is one) is worth the call. */
+/** Length in bytes from which the memory's own routine (the shim's, if present) is worth calling. */
 const LONG_BYTES = 192
 
 /**

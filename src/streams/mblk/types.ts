@@ -32,7 +32,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [M_ERROR]: 'M_ERROR',
 }
 
-/** The name of a message type, for people. */
+/** Returns the name of a message type, for display. */
 export function typeName(type: number): string {
   return NAMES[type] ?? `M_0x${type.toString(16)}`
 }

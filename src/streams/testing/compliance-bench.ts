@@ -1,4 +1,4 @@
-/** A case of the compliance suite: what it gets, and what it may expect of the module. */
+/** The fixture of a compliance case, and the options that say what to expect of the module. */
 
 import type { Duration } from '../../base/time.ts'
 import type { Arena } from '../mblk/arena.ts'
@@ -8,7 +8,7 @@ import type { Queue } from '../queue.ts'
 import type { Rig } from './probe.ts'
 
 export interface ComplianceOptions {
-  /** Options of `open` in every case; a module that needs none is opened without. */
+  /** Options passed to `open` in every case. Omit them if the module needs none. */
   readonly open?: unknown
   /** Options that `open` (and `configure`, if there is one) must refuse with `ERR_BAD_CONFIG`. */
   readonly bad?: readonly unknown[]
@@ -16,11 +16,11 @@ export interface ComplianceOptions {
   readonly message?: (arena: Arena, index: number) => Mblk
   /** False for a module that changes, holds or drops ordinary messages: then only order, bounds and leaks are checked. */
   readonly transparent?: boolean
-  /** How far the clock moves for what the module holds back; nothing by default. */
+  /** How far to advance the clock for messages that the module delays. Default: 0. */
   readonly patience?: Duration
 }
 
-/** A case's surroundings: the rig with the module in it, and how to use it. */
+/** The fixture of a case: the rig with the module in it, plus helpers. */
 export interface Bench extends Rig {
   readonly info: AnyModule
   /** The read queue of the module under test. */

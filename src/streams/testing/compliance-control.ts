@@ -1,4 +1,4 @@
-/** Messages that are no data: they travel on, and M_FLUSH is obeyed on the way. */
+/** Cases for control messages: they must be passed on, and M_FLUSH must be obeyed. */
 
 import { assert } from '../../base/assert.ts'
 import { makeError, makeHangup } from '../condition.ts'
@@ -24,7 +24,7 @@ import type { Bench, Check } from './compliance-bench.ts'
 import { bothWays, flood } from './compliance-flow.ts'
 import { flat } from './messages.ts'
 
-/** Types that no module knows, one of either priority. */
+/** Message types that no module knows: one ordinary and one high-priority. */
 const STRANGE_ORDINARY = 0x3e
 const STRANGE_URGENT = 0xbe
 

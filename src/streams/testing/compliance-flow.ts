@@ -31,7 +31,10 @@ export function bothWays(check: (bench: Bench, ends: Ends, direction: Direction)
   }
 }
 
-/** Sends as long as there is room. @returns how many went; fewer than the limit if the module or the far end is full */
+/**
+ * Sends messages as long as there is room.
+ * @returns the number sent; below the limit if the module or the far end is full
+ */
 export function flood(bench: Bench, from: Probe, limit = FLOOD_MESSAGES): number {
   let count = 0
   while (count < limit && from.canSend()) {
@@ -49,7 +52,7 @@ function expectSame(bench: Bench, got: readonly Mblk[], sent: readonly string[],
     assert(text(mp) === sent[i], `${what}: message ${i} is another than was sent`)
 }
 
-/** No queue of the module holds more than its high-water mark and one message. */
+/** Asserts that no queue of the module exceeds its high-water mark by more than one message. */
 export function expectBounded(bench: Bench): void {
   const largest = messageBytesOf(bench)
   for (const q of [bench.queue, bench.queue.other]) {
@@ -94,7 +97,8 @@ export const flowCases: Readonly<Record<string, Check>> = {
     for (let i = 0; i < 4 * MESSAGES; i++) {
       if (i % 97 === 0) to.blocked = true
       else if (i % 97 === 80) to.unblock()
-      // One procedure at a time, so that messages come while the way is open and older ones still wait.
+      // Run one procedure at a time, so that new messages arrive while the path is open and older ones are still
+      // queued.
       scheduler.run(1)
       if (!from.canSend()) continue
       const mp = bench.message(i)

@@ -1,4 +1,6 @@
-/** Coming and going: opened, popped, closed at any moment, out of memory, and still whole. */
+/**
+ * Life cycle cases: a module must not leak when it is opened, popped or closed at any moment, or runs out of memory.
+ */
 
 import { assert } from '../../base/assert.ts'
 import { allocb, freemsg } from '../mblk/alloc.ts'
@@ -62,7 +64,7 @@ export const lifeCases: Readonly<Record<string, Check>> = {
       top.send(bench.message(sent++))
       bottom.send(bench.message(sent++))
       stream.push(info, bench.options.open)
-      // The probe is the topmost no longer, so the new one is taken off by pop.
+      // The new instance is now above the probe, so pop removes it.
       stream.pop()
       const own = stream.instances().at(-1)!.queue
       stream.insert(info, bench.options.open, own)

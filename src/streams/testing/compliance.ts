@@ -18,7 +18,7 @@ import { makeTestRuntime } from './runtime.ts'
 /** One rule and its check. */
 export interface ComplianceCase {
   readonly name: string
-  /** Runs the check; throws what is wrong. */
+  /** Runs the check, and throws on a violation. */
   run(): void
 }
 

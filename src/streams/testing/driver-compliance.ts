@@ -28,10 +28,10 @@ import { numberedPacket } from './packets.ts'
 import { type Probe, pushProbe } from './probe.ts'
 import { makeTestRuntime, type TestRuntime } from './runtime.ts'
 
-/** A driver to test and what surrounds it. */
+/** A driver under test, with its fixture. */
 export interface DriverUnderTest {
   readonly info: AnyDriver
-  /** Takes what the driver has sent, so that it can go on sending; called while a case waits for room. */
+  /** Consumes what the driver has sent, so that it can keep sending. Called while a case waits for room. */
   drain?(): void
   /** Undoes what was set up, after the stream was closed. */
   dispose?(): void
@@ -41,7 +41,7 @@ export interface DriverComplianceOptions {
   readonly open?: unknown
   /** Options that `open` must refuse with `ERR_BAD_CONFIG`. */
   readonly bad?: readonly unknown[]
-  /** False for a driver that is no link and answers no link query. */
+  /** False for a driver that is not a link, and so answers no link query. */
   readonly link?: boolean
   readonly patience?: Duration
 }

@@ -5,9 +5,9 @@ import type { BorrowedMblk, UniqueMblk } from '../mblk/mblk.ts'
 import { messageBytes } from '../mblk/message.ts'
 
 /**
- * A message with these bytes.
- * @param places - where a new block begins, ascending; a place given twice makes an empty block
- * @param headroom - in front of the data of every block
+ * Builds a message from `bytes`.
+ * @param places - offsets at which a new block begins, ascending; a repeated offset makes an empty block
+ * @param headroom - bytes left free before the data of every block
  */
 export function chainOf(
   arena: Arena,

@@ -36,14 +36,14 @@ export class Probe {
     return bcanputnext(this.sending!, band)
   }
 
-  /** Lets what waited arrive. */
+  /** Unblocks the probe, so that queued messages arrive. */
   unblock(): void {
     this.blocked = false
     const q = this.arriving!
     if (q.first !== null) q.scheduler.enable(q)
   }
 
-  /** Hands over what arrived. */
+  /** Returns the messages that arrived, and passes their ownership to the caller. */
   take(): Mblk[] {
     return this.got.splice(0)
   }

@@ -10,11 +10,11 @@ export interface TestRuntime {
   readonly arena: Arena
   readonly clock: ManualClock
   readonly events: StackEvent[]
-  /** Runs until nothing is left to do at this moment. Throws after very many turns: something enables itself for ever. */
+  /** Runs until idle at this instant. Throws after very many turns, which means that a queue enables itself forever. */
   settle(): void
   /** Settles, then moves the clock, stopping at every deadline on the way, and settles there. */
   advance(delay: Duration): void
-  /** Closes every stream that is open and checks that every block came home. Call it at the end of each test. */
+  /** Closes all open streams and checks that no block was leaked. Call it at the end of each test. */
   finish(): void
 }
 

@@ -1,6 +1,6 @@
 /**
- * A congestion control: how the window grows after slow start, and how far it shrinks after a loss. It sees these few numbers of a
- * connection, and nothing else of TCP. Slow start, recovery and pacing are the same for all.
+ * A congestion control algorithm: how the window grows after slow start, and how far it shrinks after a loss. It sees
+ * only these few values of a connection. Slow start, recovery and pacing are shared by all algorithms.
  */
 
 /** Numbers that last as long as the connection. */
@@ -17,9 +17,9 @@ export interface CongestionWindow {
 
 /** Numbers that last while the connection has data to send. All begin as zero or false. */
 export interface CongestionState {
-  /** The algorithm's own. */
+  /** The algorithm's private state. */
   readonly cc: Float64Array
-  /** True since `epochUs`. TCP clears it after the connection was idle. */
+  /** Whether an epoch is running, since `epochUs`. TCP clears it after the connection was idle. */
   inEpoch: boolean
   epochUs: number
 }

@@ -8,6 +8,6 @@ export type CongestionName = keyof typeof CONGESTION_CONTROLS
 
 export const CONGESTION_NAMES = Object.keys(CONGESTION_CONTROLS) as readonly CongestionName[]
 
-/** Also reads `reno`, as Linux calls NewReno. */
+/** Looks up a congestion control by name. Also accepts `reno`, Linux's name for NewReno. */
 export const congestionNamed = (name: unknown): CongestionName | undefined =>
   name === 'reno' ? 'newreno' : CONGESTION_NAMES.find(known => known === name)

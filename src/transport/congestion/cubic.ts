@@ -3,24 +3,27 @@ import type { CongestionControl, CongestionState, CongestionWindow } from './con
 
 export const cubic: CongestionControl = { acked, ssthresh }
 
-/** RFC 9438 §4.1, §4.6: segments per second cubed; what remains of the window after a loss. */
+/** C, in segments per second cubed, and β, the fraction of the window kept after a loss (RFC 9438 §4.1, §4.6). */
 export const CUBIC_C = 0.4
 export const CUBIC_BETA = 0.7
-/** §4.3: growth of the Reno-like window that is as aggressive with {@link CUBIC_BETA} as Reno is with one half. */
+/**
+ * §4.3: α, the growth rate that makes the Reno-friendly window as aggressive with {@link CUBIC_BETA} as Reno is with
+ * one half.
+ */
 const ALPHA = (3 * (1 - CUBIC_BETA)) / (1 + CUBIC_BETA)
 
 /** `state.cc`: seconds from the epoch's start to the plateau. */
 const K = 0
-/** Bytes of the plateau. */
+/** Window at the plateau, in bytes. */
 const ORIGIN = 1
-/** W_est: what Reno would have. */
+/** W_est: the window that Reno would have. */
 const ESTIMATE = 2
 /** cwnd when it was last reduced. */
 const PRIOR = 3
-/** Part of a byte that is still to be added. */
+/** Fractional byte carried over to the next increase. */
 const REST = 4
 
-/** An epoch older than this stands where it stands: int32 microseconds wrap. */
+/** Cap on an epoch's age, in µs, because int32 microseconds wrap. */
 const EPOCH_MAX_US = 1_500_000_000
 
 /** W_cubic(t) of §4.2 in bytes. @param t - seconds since the epoch began */
@@ -57,7 +60,7 @@ function acked(window: CongestionWindow, state: CongestionState, bytes: number, 
     if (estimate > cwnd) window.cwnd = Math.floor(estimate)
     return
   }
-  // §4.4, §4.5: where the curve will be one round trip from now, at most half as much again.
+  // §4.4, §4.5: the target is the curve one round trip from now, capped at 1.5 times cwnd.
   const goal = cubicWindow(t + window.srtt / 1e6, cc[K]!, cc[ORIGIN]!, mss)
   const target = goal < cwnd ? cwnd : Math.min(goal, 1.5 * cwnd)
   const grown = cc[REST]! + ((target - cwnd) * Math.min(bytes, cwnd)) / cwnd
@@ -71,7 +74,7 @@ function beginEpoch(window: CongestionWindow, state: CongestionState, nowUs: num
   state.inEpoch = true
   state.epochUs = nowUs
   const { cwnd } = window
-  // §4.2: after slow start without a loss, or above it, the plateau is here.
+  // §4.2: after slow start without a loss, or above W_max, the plateau is the current window.
   cc[ORIGIN] = Math.max(window.wMax, cwnd)
   cc[K] = cubicK(cc[ORIGIN]!, cwnd, window.sndMss)
   cc[ESTIMATE] = cwnd
@@ -79,8 +82,8 @@ function beginEpoch(window: CongestionWindow, state: CongestionState, nowUs: num
 }
 
 /**
- * The window is reduced (§4.6), W_max remembered, a little less of it where it shrinks anyway (§4.7 fast convergence).
- * @param flightBytes - what the network was asked to carry, at most cwnd
+ * Reduces the window (§4.6) and records W_max, lowered if the window was already shrinking (§4.7 fast convergence).
+ * @param flightBytes - bytes in flight, at most cwnd
  * @returns the new slow start threshold
  */
 function ssthresh(window: CongestionWindow, state: CongestionState, flightBytes: number): number {

@@ -18,7 +18,7 @@ function acked(window: CongestionWindow, state: CongestionState, bytes: number):
   cc[ACKED] = Math.min(counted, window.cwnd)
 }
 
-/** RFC 5681 §3.1 equation 4. @param flightBytes - what the network was asked to carry */
+/** RFC 5681 §3.1 equation 4. @param flightBytes - bytes in flight */
 function ssthresh(window: CongestionWindow, state: CongestionState, flightBytes: number): number {
   state.cc[ACKED] = 0
   return Math.max(flightBytes >> 1, 2 * window.sndMss)

@@ -34,14 +34,17 @@ import {
 import type { Tcp } from '../tcp.ts'
 import { TW_TIMESTAMPS } from './time-wait.ts'
 
-/** Where the window of a TIME-WAIT record stands in its flags. */
+/** Bit position of the window in a TIME-WAIT record's flags. */
 export const TW_WINDOW_SHIFT = 16
 
-/** The user sends no more: a FIN follows what is queued; what the peer sends still comes in (MUST-12 is `release`). Idempotent. */
+/**
+ * Half-closes the connection: sends a FIN after the queued data, but keeps receiving. Idempotent. See `release` for
+ * MUST-12.
+ */
 export function shutdown(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === CLOSED || (tcb.flags & F_FIN_QUEUED) !== 0) return
   tcb.flags |= F_FIN_QUEUED
-  // RFC 9293 §3.10.4: in SYN-SENT and SYN-RECEIVED it waits for ESTABLISHED, see `establish`.
+  // RFC 9293 §3.10.4: in SYN-SENT and SYN-RECEIVED, the FIN waits for ESTABLISHED; see `establish`.
   if (tcb.state === ESTABLISHED) tcb.state = FIN_WAIT_1
   else if (tcb.state === CLOSE_WAIT) tcb.state = LAST_ACK
   else return
@@ -49,10 +52,10 @@ export function shutdown(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * The program is gone: no event follows. Data that it has not read, or that comes later, makes a reset (RFC 2525 §2.17,
- * RFC 9293 §3.6.1), behind what it has written; else what is queued and a FIN are still sent. Call it before the program's own queue is freed, so
- * that `host.unread` counts. On a connection that is closed it frees what was left to be read.
- * @param losesData - the program left data unread that `host.unread` does not know of
+ * Detaches the program from a connection; no more events follow. Queued data is still sent, followed by a FIN, or by a
+ * reset if data is unread or arrives later (RFC 2525 §2.17, RFC 9293 §3.6.1). On a closed connection, frees any unread
+ * data. Call this before freeing the program's own queue, so that `host.unread` still counts it.
+ * @param losesData - the program left unread data that `host.unread` does not count
  */
 export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
   if ((tcb.flags & F_ORPHAN) !== 0) return
@@ -85,7 +88,7 @@ export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcp.schedule(tcb)
 }
 
-/** Whether all that the program wrote is acknowledged, and its FIN if it asked for one. */
+/** Whether all data that the program wrote is acknowledged, including the FIN if one was queued. */
 export function hasSaidAll({ flags, flight, sndUna, sndNxt }: Tcb): boolean {
   if ((flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED || sndUna !== sndNxt) return false
   return flight === null || flight.queue.bytes === 0
@@ -96,14 +99,15 @@ export function resetNow(tcp: Tcp, tcb: Tcb): void {
   finish(tcp, tcb, 'aborted')
 }
 
-/** The peer acknowledged our FIN: an orphan does not wait for its FIN for ever. */
+/** The peer acknowledged our FIN. For an orphan, limit the wait for the peer's FIN. */
 export function finWait2(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_ORPHAN) !== 0) setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + tcp.settings.finWait2Ms) | 0)
 }
 
 /**
- * Ends it at once, with a reset where the state has one (RFC 9293 §3.10.5). `host.closed` says 'aborted'.
- * Ours changes when the FIN is queued, that of RFC 9293 §3.10.4 when it leaves: without a reset the peer would wait for ever for what is queued.
+ * Aborts the connection, with a reset if the state requires one (RFC 9293 §3.10.5). `host.closed` reports 'aborted'.
+ * Our state changes when the FIN is queued, not when it is sent as in RFC 9293 §3.10.4. So an unsent FIN also needs a
+ * reset, or the peer would wait forever for the queued data.
  */
 export function abort(tcp: Tcp, tcb: Tcb): void {
   const { state, flags } = tcb
@@ -129,9 +133,9 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   tcb.timers = 0
   tcb.flags &= ~(F_ACK_NOW | F_ACK_DELAYED)
   tcp.wheel.disarm(tcb)
-  // From here on the free routine of a program's block may call back: it finds the connection over.
+  // From here on, a block's free routine may call back. It will see the connection as closed.
   releaseFlight(tcp, tcb)
-  // In line to be accepted it has a listener, until that closes.
+  // A connection in the accept queue belongs to its listener, until that listener closes.
   const listener = (flags & F_UNACCEPTED) === 0 ? null : (tcb.user as Listener | null)
   const reported = (flags & (F_ORPHAN | F_UNACCEPTED)) === 0
   const keeps = reported || listener !== null
@@ -151,7 +155,10 @@ function count(tcp: Tcp, state: number, reason: CloseReason): void {
   if (reason === 'timed-out') counters['timed-out']++
 }
 
-/** Both FINs are exchanged: leaves a record for 2 MSL (MUST-13), and finishes with 'done'. The last ACK leaves here. */
+/**
+ * Called once both FINs are exchanged. Sends the last ACK, keeps a record for 2 MSL (MUST-13), and finishes with
+ * 'done'.
+ */
 export function enterTimeWait(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ACK_NOW | F_ACK_DELAYED)) !== 0) emitAck(tcp, tcb)
   const { timeWait, counters, settings } = tcp

@@ -10,13 +10,13 @@ import type { Tcp } from '../tcp.ts'
 import { TW_WINDOW_SHIFT } from './close.ts'
 import { TW_FLAGS, TW_MARKS, TW_RCV_NXT, TW_SND_NXT, TW_TIMESTAMPS, TW_TS_RECENT } from './time-wait.ts'
 
-/** The second and the count of answers in it, in the flags of a record: as `Tcb.challenge`, in fewer bits. */
+/** A record's flags hold the current second and the replies sent in it, like `Tcb.challenge` but in fewer bits. */
 const SECOND_SHIFT = 1
 const SECOND_MASK = 0x7f
 const COUNT_SHIFT = 8
 const COUNT_MASK = 0xff
 
-/** @param index - of the record */
+/** @param index - word index of the TIME-WAIT record */
 export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
   const { counters, timeWait } = tcp
   const own = timeWait.words
@@ -31,10 +31,10 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
   const age = timestamps && seg.hasTimestamps ? (seg.tsValue - own[index + TW_TS_RECENT]!) | 0 : 0
   if ((control & (SYN | ACK | FIN)) === SYN) {
     const listener = tcp.listeners.find(seg.words, seg.at, seg.ports >>> 16)
-    // RFC 6191 §2; RFC 9293 §3.6.1: newer than anything the old connection can have sent.
+    // RFC 6191 §2, RFC 9293 §3.6.1: accept a SYN only if it is newer than anything the old connection can have sent.
     const newer = age > 0 || (age === 0 && ((seg.seq - rcvNxt) | 0) > 0)
     if (newer && listener !== null) {
-      // One that cannot be taken now leaves what there is.
+      // Keep the TIME-WAIT record if the new connection cannot be accepted now.
       if (!hasRoom(tcp, listener, false)) return
       const beyond = own[index + TW_SND_NXT]!
       counters['time-wait-recycled']++
@@ -50,7 +50,8 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
     return acknowledge(tcp, index, seg)
   }
   const end = (seg.seq + seg.length + (control & FIN)) | 0
-  // The peer's FIN again: our last ACK was lost. With an ACK of what was never sent it is none of its (RFC 5961 §5).
+  // A retransmitted FIN means that our last ACK was lost. If it acknowledges unsent data, it is not from the peer (RFC
+  // 5961 §5).
   const acks = (control & ACK) !== 0 && ((seg.ack - own[index + TW_SND_NXT]!) | 0) <= 0
   if ((control & FIN) !== 0 && end === rcvNxt && acks) {
     if (timestamps && seg.hasTimestamps) own[index + TW_TS_RECENT] = seg.tsValue
@@ -60,7 +61,7 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
   if (seg.seq !== rcvNxt || end !== rcvNxt) acknowledge(tcp, index, seg)
 }
 
-/** `<SEQ=SND.NXT><ACK=RCV.NXT><CTL=ACK>`, a few each second. */
+/** Sends `<SEQ=SND.NXT><ACK=RCV.NXT><CTL=ACK>`, limited to a few per second. */
 function acknowledge(tcp: Tcp, index: number, seg: Segment): void {
   const own = tcp.timeWait.words
   const second = (Math.floor((tcp.nowMs >>> 0) / 1_000) & 0x3f) + 1

@@ -11,7 +11,7 @@ import { F_ORPHAN, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { finish } from './close.ts'
 
-/** Buckets of the table that are looked at for one orphan; so many on an average hold as many connections. */
+/** Buckets scanned when searching for an orphan. They hold one connection each on average. */
 const LOOKS = 64
 
 /** Whether one more connection may begin. If the table is full, there must be an orphan to give way. */
@@ -42,7 +42,7 @@ export function makeRoomForOne(tcp: Tcp): boolean {
   return true
 }
 
-/** Whether an orphan whose peer does not answer, or takes nothing, is to end now, since others need the memory. */
+/** Whether to abort an orphan with an unresponsive or stalled peer now, because memory is short. */
 export function orphanMustEnd(tcp: Tcp, tcb: Tcb): boolean {
   if ((tcb.flags & F_ORPHAN) === 0 || memoryInUse(tcp) < SHORT) return false
   tcp.counters['orphans-ended']++

@@ -9,7 +9,10 @@ import { ipMarks } from '../../../transport/settings.ts'
 import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleTable } from '../tables/tuple-table.ts'
 import type { Tcb } from '../tcb.ts'
 
-/** Word offsets in a record: `words[index + TW_RCV_NXT]`. Four words each, as in a control block: */
+/**
+ * Word offsets in a record, as in `words[index + TW_RCV_NXT]`. The addresses are four words each, as in a control
+ * block.
+ */
 export const TW_REMOTE = REC_REMOTE
 export const TW_LOCAL = REC_LOCAL
 /** `localPort << 16 | remotePort`. */
@@ -18,15 +21,20 @@ export const TW_PORTS = REC_PORTS
 export const TW_RCV_NXT = REC_OWN
 /** `SND.NXT`, past our FIN. */
 export const TW_SND_NXT = REC_OWN + 1
-/** Valid with {@link TW_TIMESTAMPS}. The offset of what we send is `SequenceKeys.tsOffset` of the addresses, as ever. */
+/**
+ * Valid only with {@link TW_TIMESTAMPS}. Our timestamp offset is recomputed from the addresses by
+ * `SequenceKeys.tsOffset`.
+ */
 export const TW_TS_RECENT = REC_OWN + 2
-/** In `Tcp.nowMs`. */
+/** Expiry time on the `Tcp.nowMs` clock. */
 export const TW_DEADLINE = REC_OWN + 3
-/** {@link TW_TIMESTAMPS} and other bits below 1 << 16; above, the window that was announced last, as it went out. */
+/**
+ * Low 16 bits: {@link TW_TIMESTAMPS} and other flags. High 16 bits: the last advertised window, as sent on the wire.
+ */
 export const TW_FLAGS = REC_OWN + 4
-/** `ipMarks` of the connection's settings, for the answers. */
+/** The connection's `ipMarks`, used for replies. */
 export const TW_MARKS = REC_OWN + 5
-/** The record before and after it in the order of deadlines, plus one; 0 at the ends. */
+/** Links to the previous and next record in deadline order, as index plus one. 0 at the ends of the list. */
 const OLDER = REC_OWN + 6
 const NEWER = REC_OWN + 7
 export const TW_WORDS = 17
@@ -35,7 +43,7 @@ export const TW_WORDS = 17
 export const TW_TIMESTAMPS = 1
 
 export class TimeWaitTable extends TupleTable {
-  /** Records that may be in use. */
+  /** Maximum number of records. */
   limit: number
   private oldest = 0
   private newest = 0
@@ -46,7 +54,7 @@ export class TimeWaitTable extends TupleTable {
     this.limit = limit
   }
 
-  /** The next {@link add} takes the place of the oldest. */
+  /** Whether the next {@link add} evicts the oldest record. */
   get full(): boolean {
     return this.size >= this.limit
   }
@@ -80,7 +88,7 @@ export class TimeWaitTable extends TupleTable {
     return at
   }
 
-  /** The waiting begins anew. @param deadlineMs - no earlier than any other's */
+  /** Restarts a record's wait. @param deadlineMs - must not be earlier than any other record's deadline */
   restart(index: number, deadlineMs: number): void {
     this.takeOut(index)
     this.append(index, deadlineMs)

@@ -2,7 +2,7 @@
 import { CLOSING, FIN_WAIT_1, LAST_ACK } from '../../../transport/states.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** @returns bytes that were not acknowledged, and one for each end that was not; 0 if peers have all of it */
+/** @returns unacknowledged bytes, plus one per unacknowledged FIN; 0 if the peers have everything */
 export function unfinished(tcp: Tcp): number {
   let left = 0
   tcp.connections.each(({ state, flight }) => {
@@ -12,7 +12,7 @@ export function unfinished(tcp: Tcp): number {
   return left
 }
 
-/** @returns bytes that programs have written and peers have not acknowledged, on whatever connections */
+/** @returns bytes that programs have written and peers have not acknowledged, over all connections */
 export function unacknowledged(tcp: Tcp): number {
   let left = 0
   tcp.connections.each(({ flight }) => {

@@ -7,12 +7,14 @@ import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { hystart, slowStartAcked } from './slow-start.ts'
 
-/** Larger windows than any buffer of ours, and small enough to count with. */
+/** Upper limit of the congestion window in bytes. Larger than any of our buffers, yet safe for arithmetic. */
 export const CWND_MAX = 1 << 30
 
 /**
- * Data was delivered in a state in which the window may grow; it does if it was what limited the sender (RFC 7661, RFC 9438 §5.8).
- * @param bytes - newly delivered; @param rttUs - of the latest transmission among them, -1: unknown
+ * Handles delivered data in a state that lets the window grow. It grows only if it was limiting the sender (RFC 7661,
+ * RFC 9438 §5.8).
+ * @param bytes - newly delivered bytes
+ * @param rttUs - RTT of the most recent transmission among them; -1 if unknown
  */
 export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number, rttUs: number): void {
   const slow = tcb.cwnd < tcb.ssthresh
@@ -25,30 +27,33 @@ export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: numbe
   if (tcb.cwnd > CWND_MAX) tcb.cwnd = CWND_MAX
 }
 
-/** In slow start the window may be twice what is used, so that a program which is a little slower than the path does not stop it. */
+/**
+ * Whether the congestion window limits the sender. In slow start it may grow to twice the amount in use, so that a
+ * slightly slow program does not stall its growth.
+ */
 function isLimiting(tcb: Tcb, flight: Flight): boolean {
   return flight.cwndLimited || (tcb.cwnd < tcb.ssthresh && tcb.cwnd < 2 * flight.maxFlight)
 }
 
-/** The window is to be reduced: what it shall come down to. */
+/** Computes the new slow start threshold for a window reduction. */
 export function congestionSsthresh(tcb: Tcb, flight: Flight): number {
   const out = (tcb.sndNxt - tcb.sndUna) | 0
-  // RFC 5681 §3.1: not what the window allowed but what was in flight.
+  // RFC 5681 §3.1: use the bytes in flight, not the congestion window.
   const bytes = flight.cwndLimited ? tcb.cwnd : Math.min(tcb.cwnd, Math.max(out, flight.maxFlight))
   flight.cssRounds = 0
   return CONGESTION_CONTROLS[tcb.settings.congestion].ssthresh(tcb, flight, bytes)
 }
 
 /**
- * Nothing was sent for longer than a timeout: what the path took then it need not take now. Half the window for each
- * timeout that passed, not below the initial one (RFC 2861 §2; RFC 5681 §4.1 would go there at once). RFC 7661, which
- * replaces RFC 2861, keeps the window for minutes; what it says of a window that is not used is {@link isLimiting}'s.
+ * Decays the window after more than one RTO of idleness, since the path may have changed. Halves it per elapsed RTO,
+ * down to the initial window (RFC 2861 §2; RFC 5681 §4.1 would drop there at once). RFC 7661, which replaces RFC 2861,
+ * keeps the window for minutes; {@link isLimiting} implements its rule for unused windows.
  */
 export function congestionIdle(tcp: Tcp, tcb: Tcb): void {
   const idleMs = (tcp.nowMs - tcb.lastOutAt) | 0
   if (idleMs <= tcb.rtoMs) return
   const least = Math.min(initialWindow(tcp, tcb), tcb.cwnd)
-  // RFC 2861 §2: what was reached may be reached again quickly.
+  // RFC 2861 §2: raise ssthresh, so that slow start can quickly regain the previous window.
   tcb.ssthresh = Math.max(tcb.ssthresh, (tcb.cwnd >> 1) + (tcb.cwnd >> 2))
   let { cwnd } = tcb
   for (let left = idleMs - tcb.rtoMs; left >= 0 && cwnd > least; left -= tcb.rtoMs) cwnd >>= 1
@@ -57,7 +62,10 @@ export function congestionIdle(tcp: Tcp, tcb: Tcb): void {
   if (flight !== null) flight.inEpoch = false
 }
 
-/** Bytes that are taken to be in the network (RFC 6675 §4 "pipe"; without SACK each duplicate ACK stands for a segment). */
+/**
+ * Estimated bytes in the network ("pipe" in RFC 6675 §4). Without SACK, each duplicate ACK counts as one delivered
+ * segment.
+ */
 export function pipe(tcb: Tcb, flight: Flight): number {
   const { board } = flight
   const out = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes - board.lostBytes + board.retransmittedBytes

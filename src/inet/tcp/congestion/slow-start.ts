@@ -1,14 +1,14 @@
-/** Slow start (RFC 5681 §3.1), counted in bytes (RFC 3465), left by what the round trip shows: HyStart++ (RFC 9406). */
+/** Slow start (RFC 5681 §3.1) with byte counting (RFC 3465) and an RTT-based exit, HyStart++ (RFC 9406). */
 import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 
 /**
- * "L" of RFC 3465: bytes by which one ACK lets the window grow; two segments there. An ACK of a whole super-segment is
- * what a peer with receive offload sends; one of more says less about what the path takes.
+ * Maximum window growth per ACK, in bytes: "L" in RFC 3465, where it is two segments. A peer with receive offload
+ * acknowledges a whole super-segment at once. Larger ACKs say less about the path's capacity.
  */
 export const ABC_LIMIT_BYTES = 65_536
 
-/** RFC 9406 §4.2 and §4.3. */
+/** HyStart++ constants from RFC 9406 §4.2 and §4.3. */
 const RTT_THRESHOLD_MIN_US = 4_000
 const RTT_THRESHOLD_MAX_US = 16_000
 const RTT_DIVISOR = 8
@@ -33,7 +33,8 @@ export function slowStartAcked(tcb: Tcb, flight: Flight, bytes: number): number 
 }
 
 /**
- * Looks at a sample of the round trip while in slow start, after `sndUna` moved. @param us - -1: none with this ACK
+ * Feeds an RTT sample to HyStart++ during slow start, after `sndUna` advanced. @param us - -1 if this ACK gave no
+ * sample
  */
 export function hystart(tcb: Tcb, flight: Flight, us: number): void {
   if (((tcb.sndUna - flight.roundEnd) | 0) > 0) beginRound(tcb, flight)
@@ -42,7 +43,7 @@ export function hystart(tcb: Tcb, flight: Flight, us: number): void {
   flight.roundSamples++
   if (flight.roundSamples < RTT_SAMPLES) return
   if (flight.cssRounds > 0) {
-    // §4.2: the round trip fell again, so it was no queue.
+    // §4.2: the RTT fell again, so the increase was not caused by queueing.
     if (flight.roundMinUs < flight.cssBaselineUs) flight.cssRounds = 0
     return
   }
@@ -65,7 +66,7 @@ function beginRound(tcb: Tcb, flight: Flight): void {
   flight.roundSamples = 0
   if (flight.cssRounds === 0) return
   if (flight.cssRounds++ < CSS_ROUNDS) return
-  // After so many rounds the queue is real: congestion avoidance from here.
+  // The RTT increase persisted for `CSS_ROUNDS` rounds, so enter congestion avoidance.
   flight.cssRounds = 0
   tcb.ssthresh = tcb.cwnd
 }

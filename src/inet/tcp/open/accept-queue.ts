@@ -1,4 +1,4 @@
-/** How a connection gets into the queue of its listener, and whether that has room. */
+/** Adds connections to a listener's accept queue, and checks for room. */
 import { assert } from '../../../base/assert.ts'
 import { FIN } from '../../../base/wire.ts'
 import { makeRoomForOne, mayHoldOneMore } from '../close/orphans.ts'
@@ -20,13 +20,16 @@ export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean 
     listener.overflowed++
     return false
   }
-  // An orphan that goes gives its program's memory back, and that program may do anything.
+  // Evicting an orphan frees its program's blocks, and their callbacks may close the listener.
   if (proven ? makeRoomForOne(tcp) : mayHoldOneMore(tcp)) return !listener.closed
   tcp.counters['connections-full']++
   return false
 }
 
-/** The connection begins (`rcvNxt`, `rcvAdv` and `sndUna` set) with the segment that completes it, which may carry data and a FIN, and goes into the listener's queue. */
+/**
+ * Establishes a connection with the segment that completes the handshake, and adds it to the accept queue. The segment
+ * may carry data and a FIN. `rcvNxt`, `rcvAdv` and `sndUna` must be set.
+ */
 export function join(tcp: Tcp, tcb: Tcb, listener: Listener, seg: Segment, rttUs: number): void {
   tcb.sndNxt = (tcb.sndUna + 1) | 0
   assert(tcp.connections.add(tcb), 'two connections with one tuple')

@@ -1,4 +1,4 @@
-/** Passive opening without any memory of the SYN: a cookie goes out, and comes back in the ACK (RFC 4987 §3.6). */
+/** Stateless passive open: the SYN-ACK carries a cookie, which returns in the ACK (RFC 4987 §3.6). */
 
 import { ACK, CWR, ECE, FIN, RST, SYN } from '../../../base/wire.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
@@ -12,10 +12,10 @@ import { defaultMss, firstReceiveBytes, makeTcbFor, scaleToOffer } from './estab
 import type { Listener } from './listener.ts'
 import { checkCookie, cookieEcn, cookieSack, cookieScale, cookieTimestamp, makeCookie } from './syn-cookie.ts'
 
-/** No cookie is taken later than this after the last one was made. */
+/** Time in ms after the last cookie was sent during which cookies are accepted. */
 const COOKIE_LIFE_MS = 2 << 16
 
-/** Answers a SYN with a cookie; scale, SACK and ECN only where a timestamp can carry them. */
+/** Answers a SYN with a cookie. Offers window scaling, SACK and ECN only if a timestamp can encode them. */
 export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
   const { words, at } = seg
   const { keys, settings } = tcp
@@ -61,7 +61,8 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
   if (mss > 0) openByCookie(tcp, listener, seg, mss)
   else {
     tcp.counters['syn-cookies-wrong']++
-    // Only the first segment behind the SYN proves a cookie. Data that overtook it is sent again; a reset would end an honest connection.
+    // Only the first segment after the SYN validates a cookie. Drop data that overtook it: the peer will resend it,
+    // whereas a reset would kill a valid connection.
     return seg.length > 0 || (seg.control & FIN) !== 0
   }
   return true
@@ -81,7 +82,7 @@ export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: 
   return true
 }
 
-/** The MSS of the cookie that an ACK brings back; 0 if it brings none, -1 while none is out. */
+/** The MSS encoded in an ACK's cookie. 0 if the ACK has no valid cookie, -1 if no cookies are outstanding. */
 function broughtBack(tcp: Tcp, seg: Segment): number {
   if (!tcp.cookiesSent || tcp.settings.synCookies === 0) return -1
   if (((tcp.nowMs - tcp.cookieAt) | 0) > COOKIE_LIFE_MS) {

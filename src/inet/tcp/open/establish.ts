@@ -1,4 +1,4 @@
-/** From agreed options to a connection: what active and passive opening have in common. */
+/** Connection setup shared by active and passive opens, once the options are negotiated. */
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import { ESTABLISHED, FIN_WAIT_1 } from '../../../transport/states.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
@@ -21,13 +21,13 @@ export function scaleToOffer(stack: TcpSettings, settings: ConnectionSettings): 
   return windowScaleFor(isFixed ? first : Math.max(first, stack.receiveBytesMax))
 }
 
-/** Bytes that may wait for the program, at first. */
+/** Initial receive buffer size in bytes. */
 export function firstReceiveBytes(stack: TcpSettings, settings: ConnectionSettings): number {
   if (settings.receiveBytes !== 0) return settings.receiveBytes
   return Math.max(stack.receiveBytes, Math.min(settings.firstReceiveBytes, stack.receiveBytesMax))
 }
 
-/** A control block in CLOSED with its buffers sized; addresses are the caller's to set. */
+/** Creates a control block in CLOSED with its buffers sized. The caller sets the addresses. */
 export function makeTcb(tcp: Tcp, settings: ConnectionSettings, family: 4 | 6): Tcb {
   const tcb = new Tcb(settings)
   tcb.family = family
@@ -42,7 +42,7 @@ export function makeTcb(tcp: Tcp, settings: ConnectionSettings, family: 4 | 6): 
   return tcb
 }
 
-/** One for the connection that a segment names. */
+/** Creates a control block with the addresses and ports of a segment. */
 export function makeTcbFor(tcp: Tcp, settings: ConnectionSettings, seg: Segment): Tcb {
   const { words, at } = seg
   const tcb = makeTcb(tcp, settings, seg.family === 4 ? 4 : 6)
@@ -60,10 +60,10 @@ export function makeTcbFor(tcp: Tcp, settings: ConnectionSettings, seg: Segment)
 }
 
 /**
- * The state becomes ESTABLISHED by a segment that acknowledges our SYN (and FIN-WAIT-1 if the program shut down meanwhile);
- * options, `rcvNxt` and `rcvAdv` are set.
- * @param scaled - whether the segment's window is: that of a SYN is not (RFC 7323 §2.2)
- * @param rttUs - of our SYN and its answer; 0: unknown
+ * Enters ESTABLISHED on a segment that acknowledges our SYN, or FIN-WAIT-1 if the program has already shut down. The
+ * options, `rcvNxt` and `rcvAdv` must be set.
+ * @param scaled - whether the segment's window is scaled; a SYN's is not (RFC 7323 §2.2)
+ * @param rttUs - RTT of our SYN; 0 if unknown
  */
 export function establish(tcp: Tcp, tcb: Tcb, seg: Segment, scaled: boolean, rttUs: number): void {
   tcb.state = ESTABLISHED

@@ -1,6 +1,7 @@
 /**
- * Passive opening on the wire: from a SYN for a listener to the connection in its queue (RFC 9293 §3.10.7.2, RFC 4987). A SYN
- * makes a small record, or a cookie and nothing at all; a control block is made when the peer has shown where it is.
+ * The passive open handshake, from a SYN to a connection in the accept queue (RFC 9293 §3.10.7.2, RFC 4987). A SYN
+ * creates only a small record, or no state at all with a cookie. The control block is created once the peer has proven
+ * its address.
  */
 
 import { isMulticastV4, isMulticastV6, LIMITED_BROADCAST } from '../../../base/address.ts'
@@ -41,8 +42,9 @@ import type { Listener } from './listener.ts'
 import { announcedMss } from './start.ts'
 
 /**
- * A segment for a listener: RFC 9293 §3.10.7.2.
- * @param recycled - its connection was in TIME-WAIT: the new one's numbers begin behind `beyond`, the old one's `SND.NXT`
+ * Handles a segment for a listener (RFC 9293 §3.10.7.2).
+ * @param recycled - the tuple was in TIME-WAIT, so the new sequence numbers must start after `beyond`, the old
+ * `SND.NXT`
  */
 export function listenIn(tcp: Tcp, listener: Listener, seg: Segment, recycled = false, beyond = 0): void {
   const { control } = seg
@@ -79,7 +81,7 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
   fillRecord(tcp, index, listener, seg)
   if (recycled) {
     const own = tcp.halfOpen.words
-    // RFC 9293 §3.6.1: larger than the largest number that the old connection used.
+    // RFC 9293 §3.6.1: the ISN must exceed every sequence number that the old connection used.
     if (((own[index + HO_ISS]! - beyond) | 0) <= 0)
       own[index + HO_ISS] = (beyond + 65_537 + tcp.random.below(65_536)) | 0
   }
@@ -132,7 +134,7 @@ function fillRecord(tcp: Tcp, index: number, listener: Listener, seg: Segment): 
 function firstWindow(tcp: Tcp, index: number, settings: ConnectionSettings): number {
   let most = WINDOW_FIELD_MAX
   if (memoryInUse(tcp) >= SPENT) {
-    // While memory is spent, as much as is taken then: a burst would be lost but for its first segment.
+    // Memory is exhausted, so advertise only one segment: the rest of a burst would be dropped.
     const own = tcp.halfOpen.words
     const mss = announcedMss(tcp, own[index + HO_FAMILY]!, settings.maxSegment, own, index + HO_REMOTE)
     most = Math.max(mss, SEGMENT_BYTES)
@@ -168,7 +170,7 @@ export function halfOpenIn(tcp: Tcp, index: number, seg: Segment): void {
     return
   }
   if ((control & SYN) !== 0) {
-    // Fourth: in the window, so the peer began anew: back to LISTEN.
+    // Step 4: a SYN in the window means that the peer restarted, so return to LISTEN.
     counters['opens-failed']++
     tcp.halfOpen.remove(index)
     return
@@ -191,12 +193,12 @@ function listenerOf(tcp: Tcp, index: number, seg: Segment): Listener | null {
   return listener !== null && listener.id === tcp.halfOpen.words[index + HO_LISTENER] ? listener : null
 }
 
-/** Our SYN-ACK was lost, or is on its way still. */
+/** Handles a retransmitted SYN: our SYN-ACK was lost or is still in flight. */
 function repeatedSyn(tcp: Tcp, index: number, listener: Listener, seg: Segment): void {
   const own = tcp.halfOpen.words
   const word = countChallenge(tcp, own[index + HO_CHALLENGE]!)
   if (word === 0) return
-  // Not that of an older one, which was overtaken on the way.
+  // Ignore the timestamp of an older, reordered SYN.
   const timestamps = (own[index + HO_FLAGS]! & F_TIMESTAMPS) !== 0 && seg.hasTimestamps
   if (timestamps && ((seg.tsValue - own[index + HO_TS_RECENT]!) | 0) > 0)
     own[index + HO_TS_RECENT] = seg.tsValue
@@ -205,7 +207,7 @@ function repeatedSyn(tcp: Tcp, index: number, listener: Listener, seg: Segment):
   emitSynAck(tcp, index, listener)
 }
 
-/** First: sequence number and timestamp. */
+/** Step 1: checks the sequence number and timestamp. */
 function halfOpenAcceptable(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
   const { counters } = tcp
   const own = tcp.halfOpen.words
@@ -234,7 +236,7 @@ function halfOpenAcceptable(tcp: Tcp, index: number, listener: Listener, seg: Se
   return false
 }
 
-/** `<SEQ=SND.NXT><ACK=RCV.NXT><CTL=ACK>` of a half-open connection, a few each second. */
+/** Sends `<SEQ=SND.NXT><ACK=RCV.NXT><CTL=ACK>` for a half-open connection, limited to a few per second. */
 function challengeHalfOpen(tcp: Tcp, index: number, listener: Listener, seg: Segment): void {
   const own = tcp.halfOpen.words
   const word = countChallenge(tcp, own[index + HO_CHALLENGE]!)
@@ -255,7 +257,7 @@ function challengeHalfOpen(tcp: Tcp, index: number, listener: Listener, seg: Seg
   )
 }
 
-/** Fifth: the handshake is complete. */
+/** Step 5: completes the handshake. */
 function complete(tcp: Tcp, index: number, listener: Listener, seg: Segment): void {
   const own = tcp.halfOpen.words
   const tcb = makeTcbFor(tcp, listener.settings, seg)
@@ -274,7 +276,7 @@ function complete(tcp: Tcp, index: number, listener: Listener, seg: Segment): vo
   join(tcp, tcb, listener, seg, rttUs)
 }
 
-/** A half-open connection's time is up: `timers.ts` calls it from `HalfOpenTable.expire`. Sends the SYN-ACK again, or gives up. */
+/** Retransmits a half-open connection's SYN-ACK, or gives up. `timers.ts` calls it from `HalfOpenTable.expire`. */
 export function halfOpenTimer(tcp: Tcp, index: number): void {
   const { counters, halfOpen, settings } = tcp
   const own = halfOpen.words
@@ -289,13 +291,13 @@ export function halfOpenTimer(tcp: Tcp, index: number): void {
   own[index + HO_RETRIES] = retries
   own[index + HO_FLAGS]! |= F_SYN_RETRANSMITTED
   counters['retransmitted-segments']++
-  // RFC 6298 §5.5: twice as long each time, up to the ceiling.
+  // RFC 6298 §5.5: exponential backoff, up to the maximum.
   const wait = Math.min(settings.rtoMaxMs, settings.rtoInitialMs * 2 ** retries)
   halfOpen.schedule(index, (tcp.nowMs + wait + tcp.begunMs) | 0, tcp.nowMs)
   emitSynAck(tcp, index, listener)
 }
 
-/** Drops the half-open connections of a listener that is no more. */
+/** Drops the half-open connections of a closed listener. */
 export function forgetHalfOpen(tcp: Tcp, listener: Listener): void {
   const { halfOpen } = tcp
   halfOpen.each(index => {

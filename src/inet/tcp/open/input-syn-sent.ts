@@ -18,13 +18,13 @@ export function synSentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { counters } = tcp
   const { control } = seg
   const acks = (control & ACK) !== 0
-  // First, the ACK: only our SYN is there to be acknowledged.
+  // Step 1, the ACK: it must acknowledge exactly our SYN.
   if (acks && seg.ack !== tcb.sndNxt) {
     counters['ack-unacceptable']++
     if ((control & RST) === 0) emitReset(tcp, seg, tcb.settings)
     return
   }
-  // Second, the RST: it is the peer's only if it acknowledges the SYN (RFC 5961 §3.2).
+  // Step 2, the RST: it is valid only if it acknowledges our SYN (RFC 5961 §3.2).
   if ((control & RST) !== 0) {
     if (!acks) {
       counters['reset-out-of-window']++
@@ -34,7 +34,7 @@ export function synSentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
     finish(tcp, tcb, 'refused')
     return
   }
-  // Fourth and fifth: the SYN, or nothing.
+  // Steps 4 and 5: drop the segment unless it has a SYN.
   if ((control & SYN) === 0) {
     counters['flags-invalid']++
     return
@@ -54,7 +54,7 @@ export function synSentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (seg.length > 0 || (control & FIN) !== 0) textIn(tcp, tcb, seg)
 }
 
-/** MUST-10: the SYNs crossed. Data on it is left for the peer to send again. */
+/** Handles a simultaneous open (MUST-10). Data on the SYN is dropped, and the peer will resend it. */
 function simultaneousOpen(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   tcb.state = SYN_RECEIVED
   tcb.sndWnd = seg.window
@@ -80,7 +80,7 @@ function agreeOnOptions(tcp: Tcp, tcb: Tcb, seg: Segment): void {
     tcb.flags &= ~F_WINDOW_SCALE
     tcb.scales = 0
   }
-  // RFC 3168 §6.1.1: ECE and CWR on a SYN ask for it, ECE alone on the answer agrees.
+  // RFC 3168 §6.1.1: a SYN requests ECN with ECE and CWR, and a SYN-ACK accepts with ECE alone.
   const agreed = (seg.control & ACK) !== 0 ? ECE : ECE | CWR
   if ((seg.control & (ECE | CWR)) !== agreed) tcb.flags &= ~F_ECN
 }

@@ -9,7 +9,7 @@ import { SipHash } from '../../../base/siphash.ts'
 const FOR_ISN = 1
 const FOR_TIMESTAMPS = 2
 
-/** Words of a hashed tuple: purpose, eight of addresses, ports, two of the caller's. */
+/** Words of hash input: one for the purpose, eight for addresses, one for ports and two from the caller. */
 const MESSAGE_WORDS = 12
 
 export class SequenceKeys {
@@ -24,8 +24,8 @@ export class SequenceKeys {
   }
 
   /**
-   * An initial sequence number: remote words, local words, `localPort << 16 | remotePort`.
-   * @param clock - `Tcp.isnClock`: steps of 4 microseconds, which go round in 4.77 hours
+   * Computes an initial sequence number from the remote words, local words and `localPort << 16 | remotePort`.
+   * @param clock - `Tcp.isnClock`, which ticks every 4 microseconds and wraps after 4.77 hours
    */
   isn(
     clock: number,
@@ -62,9 +62,10 @@ export class SequenceKeys {
   }
 
   /**
-   * A hash of a tuple for another use.
-   * @param purpose - a small number that no other use has, from 16 on
-   * @param extra0 - @param extra1 - anything that the hash shall depend on
+   * Hashes a tuple for other purposes.
+   * @param purpose - a small number, 16 or more, unique to each use
+   * @param extra0 - additional hash input
+   * @param extra1 - additional hash input
    */
   hash3(
     purpose: number,

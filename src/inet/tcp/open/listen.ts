@@ -1,4 +1,4 @@
-/** Passive opening (RFC 9293 §3.10.1): a program listens, takes what waits, and listens no more. */
+/** Passive open (RFC 9293 §3.10.1): listening, accepting connections and closing a listener. */
 import {
   formatAddress,
   type IpAddress,
@@ -15,7 +15,7 @@ import { forgetHalfOpen } from './handshake.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, Listener, type ListenRequest } from './listener.ts'
 
 /**
- * Listens (RFC 9293 §3.10.1, passive OPEN). Every other connection, established or not, stays as it is (MUST-41).
+ * Starts listening (RFC 9293 §3.10.1, passive OPEN). Does not affect any existing connection (MUST-41).
  * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ADDR_IN_USE`
  */
 export function listen(tcp: Tcp, request: ListenRequest): Listener {
@@ -70,7 +70,7 @@ function checkRequest(tcp: Tcp, request: ListenRequest, family: 4 | 6): void {
 
 function setLocal(listener: Listener, address: IpAddress | null): void {
   if (address === null || isUnspecified(address)) {
-    // RFC 3493 §3.7: "any" of IPv6 is any of IPv4 as well; "any" of IPv4 is its own only.
+    // RFC 3493 §3.7: the IPv6 wildcard also accepts IPv4, but the IPv4 wildcard accepts only IPv4.
     const only4 = listener.family === 4 || address?.family === 4
     listener.accept4 = listener.ipv6Only ? ACCEPT_NONE : ACCEPT_ANY
     listener.accept6 = only4 ? ACCEPT_NONE : ACCEPT_ANY
@@ -85,7 +85,7 @@ function setLocal(listener: Listener, address: IpAddress | null): void {
   listener.local3 = w3
 }
 
-/** A free one, from a random place on; 0 if there is none. */
+/** Finds a free port, starting at a random one. Returns 0 if none is free. */
 function chooseListenPort(tcp: Tcp, listener: Listener): number {
   const { portFirst, portLast } = tcp.settings
   const count = portLast - portFirst + 1
@@ -98,8 +98,8 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
 }
 
 /**
- * Takes the next connection in line; it is the caller's from now on: set its `user`, then look for data (`takeData`), which
- * may have come before. It may be CLOSED by now, reset by its peer: {@link Listener.endOf} says why.
+ * Dequeues the next connection, which the caller then owns. Set its `user`, then call `takeData`, since data may
+ * already have arrived. The peer may have reset it, leaving it CLOSED; {@link Listener.endOf} gives the reason.
  */
 export function acceptNext(tcp: Tcp, listener: Listener): Tcb | null {
   const tcb = listener.shift()

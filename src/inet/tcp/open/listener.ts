@@ -1,4 +1,4 @@
-/** Passive opening (RFC 9293 §3.10.1): where programs listen, and the queue of what they have not accepted yet. */
+/** Listeners and their accept queues (RFC 9293 §3.10.1). */
 
 import type { IpAddress } from '../../../base/address.ts'
 import { assert } from '../../../base/assert.ts'
@@ -6,7 +6,7 @@ import type { CloseReason } from '../../../transport/close-reason.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
 import type { ConnectionUser, Tcb } from '../tcb.ts'
 
-/** How a listener takes connections of one family: not at all, to any address, to its own address only. */
+/** Which local addresses of a family a listener accepts: none, any, or only its own. */
 export const ACCEPT_NONE = 0
 export const ACCEPT_ANY = 1
 export const ACCEPT_EXACT = 2
@@ -17,27 +17,27 @@ export const BACKLOG_DEFAULT = 511
 const RING_MIN = 16
 
 export interface ListenRequest {
-  /** Null for any. */
+  /** Local address. Null for any. */
   readonly address?: IpAddress | null
-  /** 6 takes IPv4 too, unless `ipv6Only`. Without it: the address's, or 6. */
+  /** Address family. 6 also accepts IPv4 unless `ipv6Only` is set. Default: the family of `address`, or 6. */
   readonly family?: 4 | 6
-  /** 0 for one that is free. */
+  /** Local port. 0 picks a free one. */
   readonly port: number
-  /** Connections that may wait to be accepted, 1 to {@link BACKLOG_MAX}. */
+  /** Size of the accept queue, 1 to {@link BACKLOG_MAX}. */
   readonly backlog?: number
   readonly ipv6Only?: boolean
-  /** Two listeners may have the same address and port if both say so; the later one gets the connections. */
+  /** Lets two listeners share an address and port if both set it. The newer one gets the connections. */
   readonly reuseAddress?: boolean
   /** Settings of the connections that come from this listener. */
   readonly settings?: ConnectionSettings
-  /** The module's own; only its identity matters. */
+  /** Opaque object owned by the module. Only its identity matters. */
   readonly user?: object | null
 }
 
 /** Serves as {@link Tcb.user} of the connections in its queue, so that it is notified when they end. */
 export class Listener implements ConnectionUser {
   readonly tcb = null
-  /** Half-open connections name their listener by this number. */
+  /** Id by which half-open connections refer to this listener. */
   readonly id: number
   readonly family: 4 | 6
   readonly ipv6Only: boolean
@@ -49,7 +49,7 @@ export class Listener implements ConnectionUser {
   accept4 = ACCEPT_NONE
   accept6 = ACCEPT_NONE
   port = 0
-  /** Four int32 words; v4-mapped for IPv4. */
+  /** Local address as four int32 words, v4-mapped for IPv4. */
   local0 = 0
   local1 = 0
   local2 = 0
@@ -65,10 +65,10 @@ export class Listener implements ConnectionUser {
   accepted = 0
   /** Connection attempts that found the queue full. */
   overflowed = 0
-  /** `waiting` connections from `first`, in a power of two of places. */
+  /** The accept queue: a ring buffer with `waiting` connections starting at `first`. Its size is a power of two. */
   private ring: (Tcb | null)[] = []
   private first = 0
-  /** Why those that ended in line did. */
+  /** Close reasons of connections that ended while in the accept queue. */
   private readonly ends = new WeakMap<Tcb, CloseReason>()
 
   constructor(id: number, family: 4 | 6, request: ListenRequest, settings: ConnectionSettings) {
@@ -85,7 +85,7 @@ export class Listener implements ConnectionUser {
     return this.waiting < this.backlog
   }
 
-  /** Puts an established connection in line. @param tcb - its `user` becomes this listener until it is accepted */
+  /** Queues an established connection. @param tcb - its `user` becomes this listener until it is accepted */
   push(tcb: Tcb): void {
     assert(this.hasRoom && !this.closed, 'a connection for a full or closed listener')
     if (this.waiting === this.ring.length) this.makeRoom()
@@ -94,7 +94,7 @@ export class Listener implements ConnectionUser {
     tcb.user = this
   }
 
-  /** The next in line. */
+  /** Dequeues the next connection. */
   shift(): Tcb | null {
     if (this.waiting === 0) return null
     const tcb = this.ring[this.first]!
@@ -104,18 +104,18 @@ export class Listener implements ConnectionUser {
     return tcb
   }
 
-  /** A connection in line came to its end. It keeps its place, and the data that came before. */
+  /** Records that a queued connection has ended. It stays in the queue with the data it received. */
   died(tcb: Tcb, reason: CloseReason): void {
     assert(tcb.user === this, 'a connection of another listener')
     this.ends.set(tcb, reason)
   }
 
-  /** Why a connection that {@link acceptNext} gave was over already; null if it lives, or was not. */
+  /** The close reason of a connection that had already ended when {@link acceptNext} returned it. Otherwise null. */
   endOf(tcb: Tcb): CloseReason | null {
     return this.ends.get(tcb) ?? null
   }
 
-  /** Twice the places: at most twice the backlog are ever needed. */
+  /** Doubles the ring. It never exceeds twice the backlog. */
   private makeRoom(): void {
     const old = this.ring
     this.ring = new Array<Tcb | null>(Math.max(RING_MIN, 2 * old.length)).fill(null)

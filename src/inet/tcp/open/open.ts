@@ -1,4 +1,4 @@
-/** Active opening (RFC 9293 §3.10.1). */
+/** Active open (RFC 9293 §3.10.1). */
 
 import {
   formatAddress,
@@ -32,9 +32,9 @@ import { choosePort } from './ports.ts'
 export interface ConnectRequest {
   readonly remote: IpAddress
   readonly remotePort: number
-  /** MUST-43: the program may choose its own address. Without it IP does (MUST-44). */
+  /** Local address (MUST-43). If omitted, IP chooses one (MUST-44). */
   readonly local?: IpAddress | undefined
-  /** Without it, or 0: a free one (RFC 6056). */
+  /** Local port. If omitted or 0, a free one is chosen (RFC 6056). */
   readonly localPort?: number | undefined
   /** The port may also have a listener. */
   readonly reuseAddress?: boolean | undefined
@@ -60,7 +60,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   const { remote0, remote1, remote2, remote3, local0, local1, local2, local3, ports } = tcb
   const { keys } = tcp
   tcb.tsOffset = keys.tsOffset(remote0, remote1, remote2, remote3, local0, local1, local2, local3)
-  // MUST-8, MUST-9 (RFC 6528).
+  // The ISN is clock-driven and unpredictable (MUST-8, MUST-9, RFC 6528).
   tcb.sndUna = keys.isn(
     tcp.isnClock,
     remote0,
@@ -75,7 +75,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   )
   tcb.sndNxt = (tcb.sndUna + 1) | 0
   offer(tcp, tcb)
-  // Until the peer's window is known, the time at which the SYN left is kept here, for the first sample of the round trip.
+  // Until the peer's window is known, `sndWl2` holds the SYN's send time, for the first RTT sample.
   tcb.sndWl2 = tcp.nowUs
   if (!tcp.connections.add(tcb)) inUse(request, tcb.localPort)
   tcb.state = SYN_SENT
@@ -86,7 +86,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   return tcb
 }
 
-/** Until the peer's SYN says what holds, the flags say what ours offers. */
+/** Sets the flags to the options that our SYN offers. The peer's SYN then decides which remain. */
 function offer({ settings }: Tcp, tcb: Tcb): void {
   if (settings.timestamps !== 0) tcb.flags |= F_TIMESTAMPS
   if (settings.sack !== 0) tcb.flags |= F_SACK
@@ -96,7 +96,7 @@ function offer({ settings }: Tcp, tcb: Tcb): void {
   tcb.scales = scaleToOffer(settings, tcb.settings) << 8
 }
 
-/** MUST-46: no opening to what is no address of one host; a group cannot be reached so, as Linux puts it. */
+/** MUST-46: refuses a remote address that is not unicast. As on Linux, a multicast group counts as unreachable. */
 function checkRemote({ remote, remotePort, localPort }: ConnectRequest): void {
   for (const port of [remotePort, localPort ?? 0]) {
     if (!Number.isInteger(port) || port < 0 || port > 0xffff)
@@ -113,7 +113,7 @@ function checkRemote({ remote, remotePort, localPort }: ConnectRequest): void {
     throw new StackError('ERR_BAD_ADDRESS', `connect: ${formatAddress(remote)} cannot be connected to`)
 }
 
-/** MUST-43 to 45: the program's, or IP's choice, and the same for every segment. */
+/** Picks the local address for the whole connection: the program's choice, or else IP's (MUST-43 to 45). */
 function chooseLocal(tcp: Tcp, { remote, local }: ConnectRequest): IpAddress {
   if (local === undefined || isUnspecified(local)) {
     const chosen = tcp.host.paths.sourceFor(remote)
@@ -152,7 +152,7 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
   const port = given !== 0 ? given : choosePort(tcp, r0, r1, r2, r3, l0, l1, l2, l3, remotePort)
   if (port === 0) throw new StackError('ERR_ADDR_NOT_AVAILABLE', 'connect: every ephemeral port is in use')
   tcb.ports = (port << 16) | remotePort
-  // Its segments would be taken for the attack of that name.
+  // Refuse to connect a socket to itself: its segments would be dropped as a LAND attack.
   if (port === remotePort && sameAddress(request.remote, local)) inUse(request, port)
   if (given === 0) return
   if (request.reuseAddress !== true && isListenedOn(tcp, local, given))

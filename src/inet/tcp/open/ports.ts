@@ -4,7 +4,7 @@
  */
 import type { Tcp } from '../tcp.ts'
 
-/** A counter moves on by 1 to this at random, so that a peer cannot count our connections to others that share it. */
+/** Maximum random increment of a port counter, so that a peer cannot count our connections to others that share it. */
 const STEP_MAX = 8
 
 const FOR_PORT_OFFSET = 18

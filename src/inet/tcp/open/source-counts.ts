@@ -1,6 +1,6 @@
 /**
- * Counts by address in a fixed table: two cells each, of which the smaller counts, so that a stranger in one cell does no
- * harm.
+ * Approximate counts per address in a fixed table. Each address maps to two cells and its count is the smaller, so a
+ * collision in one cell does no harm.
  */
 const CELL_BITS = 12
 const CELL_MASK = (1 << CELL_BITS) - 1
@@ -8,13 +8,13 @@ const CELL_MASK = (1 << CELL_BITS) - 1
 export class SourceCounts {
   readonly cells = new Uint32Array(2 << CELL_BITS)
 
-  /** @param hash - of the address, with a secret key; @param by - 1 or -1 */
+  /** @param hash - keyed hash of the address @param by - 1 or -1 */
   add(hash: number, by: number): void {
     this.cells[cellA(hash)]! += by
     this.cells[cellB(hash)]! += by
   }
 
-  /** How many of an address there are, or a few more. */
+  /** The count for an address. May overestimate slightly. */
   of(hash: number): number {
     return Math.min(this.cells[cellA(hash)]!, this.cells[cellB(hash)]!)
   }

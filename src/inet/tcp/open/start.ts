@@ -1,4 +1,4 @@
-/** The sending side at the moment when a connection is established, and the sizes of its segments. */
+/** Initializes the sending side of a newly established connection, and computes its segment sizes. */
 
 import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE, PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { sampleMinRtt, sampleRtt } from '../recover/rtt.ts'
@@ -8,7 +8,7 @@ import { F_SYN_RETRANSMITTED, F_TIMESTAMPS, T_KEEP, T_RETRANSMIT, type Tcb } fro
 import type { Tcp } from '../tcp.ts'
 
 const TIMESTAMPS_BYTES = 12
-/** RFC 6928: ten segments, but no more than this unless two segments are more. */
+/** RFC 6928: cap in bytes on the initial window of ten segments. At least two segments are always allowed. */
 const INITIAL_WINDOW_BYTES = 14_600
 /** Payload of a packet of 68 bytes, the smallest MTU (RFC 791), with timestamps. */
 const SEND_MSS_MIN = 16
@@ -16,9 +16,10 @@ const SEND_MSS_MIN = 16
 export const ipHeaderBytes = (family: number): number => (family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE)
 
 /**
- * Call once when the state becomes ESTABLISHED, options agreed on and `peerMss`, `sndWnd`, `sndUna`, `sndNxt` set: effective MSS,
- * initial window, send buffer, first RTT sample, keep-alive; stops the SYN's timer; schedules what was queued.
- * @param rttUs - of SYN and its answer; 0: none (it was sent again, Karn; or a cookie)
+ * Initializes the effective MSS, initial window, send buffer, first RTT sample and keep-alive. Stops the SYN timer and
+ * schedules queued data. Call it once on entering ESTABLISHED, with the options, `peerMss`, `sndWnd`, `sndUna` and
+ * `sndNxt` set.
+ * @param rttUs - RTT of the handshake; 0 if unknown, after a retransmission (Karn) or with a cookie
  */
 export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
   const synRetransmits = tcb.backoff
@@ -31,10 +32,10 @@ export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
     sampleRtt(tcp, tcb, rttUs)
     sampleMinRtt(tcp, tcb, rttUs)
   }
-  // RFC 6298 §5.7: a SYN that had to be sent again leaves a timeout of 3 s until there is a sample.
+  // RFC 6298 §5.7: after a SYN retransmission, use an RTO of 3 s until there is a sample.
   else if ((tcb.flags & F_SYN_RETRANSMITTED) !== 0) tcb.rtoMs = Math.max(tcb.rtoMs, 3_000)
   else tcb.rtoMs = tcp.settings.rtoInitialMs
-  // RFC 5681 §3.1: where SYNs are lost the initial window is one segment; like Linux not for a single one.
+  // RFC 5681 §3.1: after SYN loss the initial window is one segment. Like Linux, tolerate a single loss.
   tcb.cwnd = synRetransmits > 1 ? tcb.sndMss : initialWindow(tcp, tcb)
   if (tcb.sndBuf === 0) tcb.sndBuf = tcb.settings.sendBytes || tcp.settings.sendBytes
   tcb.lastOutAt = tcp.nowMs
@@ -43,21 +44,21 @@ export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
   if (flight !== null) tcp.schedule(tcb)
 }
 
-/** RFC 6928 (5681 §3.1), in bytes. */
+/** The initial congestion window in bytes (RFC 6928, RFC 5681 §3.1). */
 export function initialWindow(tcp: Tcp, tcb: Tcb): number {
   const mss = tcb.sndMss
   const segments = tcp.settings.initialWindowSegments
   return Math.min(segments * mss, Math.max(2 * mss, Math.floor((INITIAL_WINDOW_BYTES * segments) / 10)))
 }
 
-/** RFC 9293 §3.8.4: the next look, if the connection asks for it (MUST-24: not otherwise). For changed settings too. */
+/** Arms the keep-alive timer, only if enabled (RFC 9293 §3.8.4, MUST-24). Also called when the settings change. */
 export function armKeepAlive(tcp: Tcp, tcb: Tcb): void {
   const { settings } = tcb
   if (!settings.keepAlive) return
   setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + (settings.keepIdleMs || tcp.settings.keepIdleMs)) | 0)
 }
 
-/** Payload bytes of the largest segment for this path and peer, timestamps taken off (RFC 9293 §3.7.1); sets `sndMss`. */
+/** Sets `sndMss` to the largest payload for this path and peer, less the timestamp option (RFC 9293 §3.7.1). */
 export function updateSendMss(tcp: Tcp, tcb: Tcb): void {
   const path = pathMtuOf(tcp, tcb)
   if (tcb.pathMtu === 0 || tcb.pathMtu > path) tcb.pathMtu = path
@@ -73,13 +74,13 @@ export function mssFor(tcb: Tcb, packetBytes: number): number {
   return Math.max(mss, SEND_MSS_MIN)
 }
 
-/** Bytes of the packets that full segments make. */
+/** Size in bytes of an IP packet that carries a full segment. */
 export function packetBytes(tcb: Tcb): number {
   const options = (tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0
   return tcb.sndMss + options + TCP_HEADER_SIZE + ipHeaderBytes(tcb.family)
 }
 
-/** As IP knows it now. */
+/** IP's current path MTU to the peer. */
 export function pathMtuOf(tcp: Tcp, tcb: Tcb): number {
   return tcp.host.paths.pathMtu(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3)
 }

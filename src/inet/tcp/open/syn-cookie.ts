@@ -8,7 +8,7 @@ import type { SequenceKeys } from './isn.ts'
 const FOR_MASK = 16
 const FOR_PROOF = 17
 
-/** A cookie's clock ticks every 2^16 ms; it is taken during its tick and the next: up to 131 s. */
+/** The cookie clock ticks every 2^16 ms. A cookie is valid during its tick and the next, so for up to 131 s. */
 const TICK_SHIFT = 16
 const TICK_BITS = 2
 const AGE_MAX = 1
@@ -19,7 +19,7 @@ const PROOF_MASK = (1 << (32 - TICK_BITS - MSS_BITS)) - 1
 export const COOKIE_MSS = [48, 536, 1_220, 1_360, 1_420, 1_440, 1_460, 8_940] as const
 
 /**
- * @param mss - that the peer announced
+ * @param mss - the MSS that the peer announced
  * @param irs - the peer's initial sequence number
  * @returns the initial sequence number to answer with
  */
@@ -47,8 +47,9 @@ export function makeCookie(
 }
 
 /**
- * @param cookie - what an ACK acknowledges, less one; @param irs - its sequence number, less one
- * @returns the MSS, 0 if it is not a cookie of ours for this tuple, or too old
+ * @param cookie - the ACK's acknowledgment number minus one
+ * @param irs - the ACK's sequence number minus one
+ * @returns the MSS, or 0 if the cookie is invalid for this tuple or has expired
  */
 export function checkCookie(
   keys: SequenceKeys,
@@ -74,7 +75,7 @@ export function checkCookie(
   return ((proof ^ said) & PROOF_MASK) === 0 ? COOKIE_MSS[which]! : 0
 }
 
-/** In the low bits of a SYN-ACK's timestamp. */
+/** Number of low bits in a SYN-ACK's timestamp that encode the options. */
 const TS_BITS = 6
 const TS_MASK = (1 << TS_BITS) - 1
 const TS_SCALE_NONE = 15
@@ -82,8 +83,10 @@ const TS_SACK = 16
 const TS_ECN = 32
 
 /**
- * The timestamp of a SYN-ACK that is a cookie: our clock, up to 128 ms back, with what was agreed on in its low bits.
- * @param tsValue - what our clock says, offset added; @param windowScale - the peer's shift, -1 without scaling
+ * Builds the timestamp for a cookie SYN-ACK: our clock, moved back by up to 128 ms, with the negotiated options in its
+ * low bits.
+ * @param tsValue - our timestamp clock, including the offset
+ * @param windowScale - the peer's shift, or -1 without scaling
  */
 export function cookieTimestamp(tsValue: number, windowScale: number, sack: boolean, ecn: boolean): number {
   const bits = (windowScale < 0 ? TS_SCALE_NONE : windowScale) | (sack ? TS_SACK : 0) | (ecn ? TS_ECN : 0)

@@ -7,27 +7,30 @@ import { F_ACK_DELAYED, F_ACK_NOW, type Intake, T_DELAYED_ACK, type Tcb } from '
 import type { Tcp } from '../tcp.ts'
 import { QUICK_ACKS } from './intake-pool.ts'
 
-/** MUST-40: less than half a second, whatever the setting says. */
+/** Upper limit of the ACK delay in ms, regardless of the setting. MUST-40 requires less than half a second. */
 export const DELAYED_ACK_MAX_MS = 499
-/** A smaller segment says nothing of the peer's MSS (RFC 9293 §3.7.1: the default), unless the one before had the same size. */
+/**
+ * The default MSS (RFC 9293 §3.7.1). A smaller segment updates the estimate of the peer's MSS only if the previous one
+ * had the same size.
+ */
 const FULL_SEGMENT_MIN = 536
-/** No peer's MSS is smaller, as `mssMin` has it. */
+/** Lower bound on a peer's MSS, matching `mssMin`. */
 const SMALL_SEGMENT_MIN = 48
 
-/** An acknowledgment has to leave at the next flush (MUST-58, 59: once for all that came). */
+/** Schedules an ACK for the next flush. One ACK covers all segments received until then (MUST-58, 59). */
 export function ackNow(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_ACK_NOW
   tcp.schedule(tcb)
 }
 
 /**
- * Data in order was taken over: at least every second full-sized segment is acknowledged at once (SHLD-18, 19), super-segments
- * counted for what they stand for.
- * @param length - bytes by which `rcvNxt` moved on
+ * Decides when to acknowledge in-order data. At least every second full-sized segment is acknowledged at once (SHLD-18,
+ * 19). A super-segment counts as all its segments.
+ * @param length - bytes by which `rcvNxt` advanced
  */
 export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
   measurePeer(tcb, intake, seg, length)
-  // RFC 5681 §4.1: a sender that was silent for a timeout is in slow start again, and needs every ACK (as Linux).
+  // RFC 5681 §4.1: a sender that was idle for an RTO is in slow start again and needs every ACK (as in Linux).
   if (((tcp.nowMs - intake.lastDataAt) | 0) > tcb.rtoMs && !intake.answers) intake.quickAcks = QUICK_ACKS
   intake.lastDataAt = tcp.nowMs
   if (intake.quickAcks > 0 || tcb.settings.quickAck) {
@@ -58,9 +61,9 @@ function measurePeer(tcb: Tcb, intake: Intake, seg: Segment, length: number): vo
 }
 
 /**
- * A segment with an ACK has left: called by `emit.ts` for every one of the connection's.
- * @param window - bytes that it announced, unscaled
- * @param data - it carried data: the program answers, so acknowledgments may wait for its answers
+ * Updates the ACK state. `emit.ts` calls it for every segment sent with an ACK.
+ * @param window - the advertised window in bytes, unscaled
+ * @param data - the segment carried data, so the program is replying and later ACKs may wait for its replies
  */
 export function ackSent(_tcp: Tcp, tcb: Tcb, window: number, data: boolean): void {
   if ((tcb.timers & T_DELAYED_ACK) !== 0) clearTimer(tcb, T_DELAYED_ACK)
@@ -76,7 +79,7 @@ export function ackSent(_tcp: Tcp, tcb: Tcb, window: number, data: boolean): voi
   intake.answers = true
 }
 
-/** The delayed acknowledgment's time is over: no answer of the program's carried it. */
+/** Sends the delayed ACK, because no reply from the program carried it in time. */
 export function delayedAckFired(tcp: Tcp, tcb: Tcb): void {
   if (tcb.intake !== null) tcb.intake.answers = false
   ackNow(tcp, tcb)

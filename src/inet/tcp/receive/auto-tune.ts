@@ -1,15 +1,15 @@
 /**
- * Window auto-tuning: the buffer grows with what the program really takes in a round trip, so that the window never is
- * what holds a fast path back, and memory is not promised to a slow one (in the manner of dynamic right-sizing).
+ * Receive window auto-tuning, like dynamic right-sizing. The buffer grows with the bytes that the program reads per
+ * round trip, so the window never limits a fast path and no memory is promised to a slow one.
  */
 import { memoryInUse, SHORT } from '../memory.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { unreadBytes, WINDOW_FIELD_MAX } from './receive-window.ts'
 
-/** Measuring takes at least so long, however short the round trip. */
+/** Minimum measuring interval in µs, even for a shorter RTT. */
 const INTERVAL_MIN_US = 1_000
-/** Taken for the round trip when nothing measured it. */
+/** RTT assumed when there is no measurement, in µs. */
 const RTT_UNKNOWN_US = 20_000
 const RTT_MIN_US = 10
 
@@ -30,8 +30,8 @@ export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
   const bytes = (taken - intake.tuneSeq) | 0
   intake.tuneAtUs = tcp.nowUs
   intake.tuneSeq = taken
-  // Over a distance the sender doubles its rate in a round trip and repairs losses in another; nearby a window
-  // beyond need only pushes data out of the processor's caches.
+  // On a long path, allow for the sender doubling its rate in one round trip and repairing losses in another. On a
+  // short path, an oversized window only pushes data out of the CPU caches.
   const factor = rtt < INTERVAL_MIN_US ? 2 : 4
   const wanted = (factor * bytes * rtt) / elapsed
   if (wanted <= tcb.rcvBuf || memoryInUse(tcp) >= SHORT) return

@@ -1,4 +1,4 @@
-/** Challenge ACKs (RFC 5961): the true peer answers a spurious one, a blind attacker learns nothing from it. */
+/** Challenge ACKs (RFC 5961). The real peer responds to one, while a blind attacker learns nothing. */
 
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -9,10 +9,10 @@ const COUNT_MASK = (1 << COUNT_BITS) - 1
 const SECOND_MS = 1_000
 
 /**
- * Counts an answer against a connection's share of this second. The share is each connection's own, and not always
- * the same: a count that others can see would be a side channel (CVE-2016-5696).
- * @param word - `Tcb.challenge` or its like
- * @returns the new word, 0 if the share is used up: the old word stays then
+ * Charges one reply to a connection's quota for this second. The quota is per connection and varies, because a count
+ * visible to others would be a side channel (CVE-2016-5696).
+ * @param word - `Tcb.challenge` or an equivalent
+ * @returns the new word, or 0 if the quota is used up and the old word must be kept
  */
 export function countChallenge(tcp: Tcp, word: number): number {
   const limit = Math.min(COUNT_MASK, tcp.settings.challengeAcksPerSecond)
@@ -28,7 +28,7 @@ export function countChallenge(tcp: Tcp, word: number): number {
   return word + 1
 }
 
-/** Sends an ACK at the next flush, unless this connection had its share in this second (RFC 5961 §7). */
+/** Sends an ACK at the next flush, unless the connection's quota for this second is used up (RFC 5961 §7). */
 export function challengeAck(tcp: Tcp, tcb: Tcb): void {
   const word = countChallenge(tcp, tcb.challenge)
   if (word === 0) return

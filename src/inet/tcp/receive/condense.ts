@@ -1,7 +1,7 @@
 /**
- * The memory under received data. It counts for the blocks that it lies in. As long as most memory is free, data stays there,
- * and its program gets it without a copy. Once half is in use, a segment that fills less than a quarter of its blocks is copied
- * into smaller ones as soon as it comes. So little data never holds more than that half.
+ * Limits the memory held by received data, which is charged by the size of its blocks. While most memory is free, data
+ * stays in place and reaches the program without a copy. Once half is in use, a segment that fills less than a quarter
+ * of its blocks is copied into smaller ones on arrival. So sparsely filled blocks never hold more than that half.
  */
 
 import { allocb, copyHead, freemsg } from '../../../streams/mblk/alloc.ts'
@@ -18,7 +18,11 @@ export function wastesMemory(tcp: Tcp, mp: Mblk, size: number): boolean {
   return 4 * size < held && held > HEADER_BLOCK_BYTES && memoryInUse(tcp) >= HALF
 }
 
-/** A message in blocks that it fills to a quarter at least, if it {@link wastesMemory}. @param mp - consumed; @param size - its bytes */
+/**
+ * If the message {@link wastesMemory}, copies it into blocks that it fills to at least a quarter.
+ * @param mp - consumed
+ * @param size - message size in bytes
+ */
 export function condensed(tcp: Tcp, mp: Mblk, size: number): Mblk {
   if (!wastesMemory(tcp, mp, size)) return mp
   return inBlocksOf(tcp, mp, size, 4 * size < FRAME_BLOCK_BYTES ? HEADER_BLOCK_BYTES : FRAME_BLOCK_BYTES)
@@ -48,7 +52,7 @@ export function inBlocksOf(tcp: Tcp, mp: Mblk, size: number, each: number): Mblk
   return small!
 }
 
-/** Copies a message behind another, if its last block has the room. @param mp - freed if so */
+/** Appends a message's bytes to the last block of `last`, if they fit. @param mp - freed if they fit */
 export function joined(tcp: Tcp, last: Mblk, mp: Mblk, size: number): boolean {
   let tail = last
   while (tail.cont !== null) tail = tail.cont

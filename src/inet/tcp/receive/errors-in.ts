@@ -1,6 +1,6 @@
 /**
- * ICMP errors, and what IP itself says of our segments (RFC 9293 §3.9.2.2, RFC 5461). An error counts only if it quotes a segment
- * that is in flight (RFC 5927 §4.1), and no error ends a connection that is established (RFC 5927 §5.2, MUST-56).
+ * Handles ICMP errors and IP's local errors for our segments (RFC 9293 §3.9.2.2, RFC 5461). An error is accepted only
+ * if it quotes a segment in flight (RFC 5927 §4.1). No error aborts an established connection (RFC 5927 §5.2, MUST-56).
  */
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -23,7 +23,7 @@ import { pathMtuChanged } from '../send/path-mtu.ts'
 import { F_SYN_RETRANSMITTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** The first code of those that only this stack itself gives (`transport/path-errors.ts`). */
+/** Error codes from this one up are generated locally, not by ICMP (`transport/path-errors.ts`). */
 const FIRST_OWN_ERROR = 32
 
 /** @param mp - consumed: an ERROR_IND */
@@ -61,16 +61,17 @@ function peerError(tcp: Tcp, tcb: Tcb, code: number, mtu: number, quoted: number
     return
   }
   if (code === ERROR_TOO_BIG) {
-    // RFC 5927 §7.2: only now may IP believe it, for other connections, too.
+    // RFC 5927 §7.2: the error is now validated, so IP may apply it to other connections too.
     tcp.host.paths.lowerPathMtu(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3, mtu)
     return pathMtuChanged(tcp, tcb, mtu)
   }
-  // Any error ends an opening (RFC 5461 §4.1, docs/divergence.md), and none what is established (RFC 5927 §5.2).
+  // Any error aborts a connection attempt (RFC 5461 §4.1, docs/divergence.md), but none an established connection (RFC
+  // 5927 §5.2).
   if (tcb.state < ESTABLISHED) {
     tcb.softError = code
     return finish(tcp, tcb, code === ERROR_PORT_UNREACHABLE ? 'refused' : 'unreachable')
   }
-  // MUST-56, SHLD-25.
+  // Treat it as a soft error (MUST-56, SHLD-25).
   softErrorCame(tcp, tcb, code)
 }
 

@@ -7,8 +7,8 @@ import { emitReset } from '../send/emit-bare.ts'
 import type { Tcp } from '../tcp.ts'
 
 /**
- * RFC 9293 §3.10.7.1: everything for a connection that does not exist is answered by a reset, save resets.
- * @param settings - of the listener that the segment was for, or the stack's own
+ * Answers a segment for a nonexistent connection with a reset, unless it is itself a reset (RFC 9293 §3.10.7.1).
+ * @param settings - those of the segment's listener, or the stack's defaults
  */
 export function closedIn(tcp: Tcp, seg: Segment, settings: ConnectionSettings): void {
   tcp.counters[(seg.control & ACK) !== 0 ? 'no-connection' : 'no-listener']++

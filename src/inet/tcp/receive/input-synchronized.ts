@@ -36,12 +36,12 @@ import { noteDuplicate } from './intake.ts'
 import { takeIntake } from './intake-turns.ts'
 import { urgentIn } from './urgent.ts'
 
-/** RFC 7323 §5.5: after so long an idle time the peer's timestamp clock may have gone half round. */
+/** RFC 7323 §5.5: after this idle time (24 days), the peer's timestamp clock may have advanced by half its range. */
 export const TS_RECENT_MAX_AGE_MS = 24 * 24 * 3_600 * 1_000
 
 export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { control } = seg
-  // The one segment of a thousand that is not of this kind takes the way below; both do the same.
+  // Fast path for nearly all segments. The slow path below has the same effect.
   const expected =
     tcb.state === ESTABLISHED &&
     (control & ~PSH) === ACK &&
@@ -52,11 +52,11 @@ export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (tcb.state === SYN_RECEIVED) {
     if (!completeOpening(tcp, tcb, seg)) return
   } else if (!ackIn(tcp, tcb, seg)) {
-    // Fifth, RFC 5961 §5: discarded, and an ACK sent back.
+    // Step 5, RFC 5961 §5: drop the segment and send an ACK.
     challengeAck(tcp, tcb)
     return
   }
-  // Only now is it the peer's: what is discarded leaves no trace (docs/divergence.md).
+  // Update state only now that the segment is validated, so that dropped ones leave no trace (docs/divergence.md).
   tcb.lastInAt = tcp.nowMs
   if (tcb.probes !== 0) tcb.probes = 0
   noteTimestamp(tcp, tcb, seg)
@@ -70,7 +70,7 @@ export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   else if (control === ACK) tcp.counters['pure-acks-in']++
 }
 
-/** First to fourth, and the ACK bit. */
+/** Steps 1 to 4, plus the check for the ACK bit. */
 function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   const { counters } = tcp
   const { control } = seg
@@ -84,8 +84,8 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   }
   if ((tcb.flags & F_TIMESTAMPS) !== 0 && !passesTimestamps(tcp, tcb, seg)) return false
   const end = (seg.seq + seg.length + (control & FIN)) | 0
-  // RFC 9293 §3.4, made wider at both ends, as Linux has it: an acknowledgment that data overtook is no old duplicate, and one
-  // that stands just at the right edge comes from a peer that filled the window.
+  // RFC 9293 §3.4, widened at both ends as in Linux. An ACK that was overtaken by data is not an old duplicate, and one
+  // exactly at the right edge comes from a peer that filled the window.
   if (((end - tcb.lastAckSent) | 0) < 0 || ((seg.seq - tcb.rcvAdv) | 0) > 0) {
     counters['out-of-window']++
     if (seg.length > 0 && (tcb.flags & F_SACK) !== 0 && ((end - tcb.rcvNxt) | 0) <= 0)
@@ -101,7 +101,7 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return false
 }
 
-/** RFC 7323 §5.3 R1, and §3.2: a segment without the option is none of this connection's. */
+/** The PAWS check (RFC 7323 §5.3 R1). Also refuses a segment without the timestamp option (§3.2). */
 function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (!seg.hasTimestamps) {
     tcp.counters['timestamp-missing']++
@@ -120,15 +120,16 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return false
 }
 
-/** RFC 7323 §5.5: what the peer said so long ago proves nothing against a segment. */
+/** RFC 7323 §5.5: whether the saved timestamp is too old to be used for refusing a segment. */
 function isTimestampStale(tcp: Tcp, tcb: Tcb): boolean {
   const age = (tcp.nowMs - tcb.tsRecentAt) | 0
   return age < 0 || age > TS_RECENT_MAX_AGE_MS
 }
 
 /**
- * A pure acknowledgment that a later one overtook on the way brings nothing that could be taken for new data; on a path that
- * reorders, an answer to each would only be noise (as Linux; docs/divergence.md). Older ones are the ghosts that PAWS is for.
+ * Whether a segment is a pure ACK overtaken by a later one. It cannot be mistaken for new data, and answering each
+ * would only add noise on a reordering path (as in Linux; docs/divergence.md). Older ones are the stale duplicates that
+ * PAWS rejects.
  */
 function isOvertakenAck(tcb: Tcb, seg: Segment): boolean {
   return (
@@ -139,7 +140,7 @@ function isOvertakenAck(tcb: Tcb, seg: Segment): boolean {
   )
 }
 
-/** RFC 7323 §4.3: the timestamp of the segment that stands where the last acknowledgment did. */
+/** RFC 7323 §4.3: saves a segment's timestamp if it starts at or before the last ACK sent. */
 function noteTimestamp(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((tcb.flags & F_TIMESTAMPS) === 0 || ((seg.seq - tcb.lastAckSent) | 0) > 0) return
   if (((seg.tsValue - tcb.tsRecent) | 0) < 0 && !isTimestampStale(tcp, tcb)) return
@@ -147,7 +148,7 @@ function noteTimestamp(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   tcb.tsRecentAt = tcp.nowMs
 }
 
-/** Second: RFC 5961 §3. PAWS does not apply (RFC 7323 §5.2), a closed window neither (MUST-66). */
+/** Step 2: handles a reset (RFC 5961 §3). Neither PAWS (RFC 7323 §5.2) nor a zero window (MUST-66) blocks it. */
 function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { counters } = tcp
   if (seg.seq === tcb.rcvNxt) {
@@ -160,13 +161,14 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   } else counters['reset-out-of-window']++
 }
 
-/** Both sides have said all that they had to say. */
+/** Whether both sides have sent their FIN and at most ours is unacknowledged. */
 const onlyFinIsOut = ({ state, sndNxt, sndUna, flags }: Tcb): boolean =>
   state >= CLOSING && (flags & F_FIN_SENT) !== 0 && ((sndNxt - sndUna) | 0) <= 1
 
-/** Fourth: RFC 5961 §4, whatever its sequence number. */
+/** Step 4: handles a SYN, regardless of its sequence number (RFC 5961 §4). */
 function synIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
-  // The peer's SYN-ACK completes a simultaneous opening: its SYN has been seen, its ACK counts (RFC 9293 §3.5, figure 8).
+  // The peer's SYN-ACK completes a simultaneous open: its SYN is a duplicate, but its ACK is new (RFC 9293 §3.5, figure
+  // 8).
   const crossed =
     tcb.state === SYN_RECEIVED &&
     (seg.control & ACK) !== 0 &&
@@ -177,7 +179,7 @@ function synIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
     challengeAck(tcp, tcb)
     return
   }
-  // RFC 7323 §4.3: it stands at the last acknowledgment, as far as that has been sent.
+  // RFC 7323 §4.3: this segment is not beyond the last ACK sent, so save its timestamp.
   if (seg.hasTimestamps) noteTimestamp(tcp, tcb, seg)
   seg.seq = tcb.rcvNxt
   establish(tcp, tcb, seg, false, 0)
@@ -185,7 +187,7 @@ function synIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((tcb.flags & F_ORPHAN) === 0) tcp.host.connected(tcb)
 }
 
-/** Fifth, in SYN-RECEIVED. @returns whether to go on */
+/** Step 5 in SYN-RECEIVED. @returns whether to continue processing the segment */
 function completeOpening(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (seg.ack !== tcb.sndNxt) {
     tcp.counters['ack-unacceptable']++
@@ -197,7 +199,7 @@ function completeOpening(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return true
 }
 
-/** Fifth, the states in which our FIN is on its way, or a reset waits. @returns whether the connection goes on */
+/** Step 5 while our FIN is in flight or a reset is pending. @returns whether the connection still exists */
 function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   if ((tcb.flags & F_RESET_LAST) !== 0) {
     if (!hasSaidAll(tcb)) return true

@@ -1,4 +1,4 @@
-/** Seventh and eighth of RFC 9293 §3.10.7.4: the data of a segment, and its FIN. */
+/** Steps 7 and 8 of RFC 9293 §3.10.7.4: a segment's data and FIN. */
 
 import { FIN } from '../../../base/wire.ts'
 import { adjmsg, dropEmptyHead } from '../../../streams/mblk/message.ts'
@@ -14,7 +14,7 @@ import { clearForInOrder, drainReassembly, dropReassembly, enqueue, noteDuplicat
 import { takeIntake } from './intake-turns.ts'
 import { unreadBytes } from './receive-window.ts'
 
-/** @param seg - acceptable; what is kept of its data is taken out of it */
+/** @param seg - an acceptable segment; any data that is kept is removed from it */
 export function textIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (!mayReceive(tcb.state)) {
     // Nothing can follow the peer's FIN, and a FIN that comes again shows that our ACK was lost.
@@ -34,7 +34,7 @@ export function textIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   notifyReadable(tcp, tcb)
 }
 
-/** Makes it the idealized segment: not before `rcvNxt`, not beyond the window. @returns false if nothing remains */
+/** Trims a segment to the range from `rcvNxt` to the window's edge. @returns false if nothing remains */
 function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   const old = (tcb.rcvNxt - seg.seq) | 0
   if (old > 0) {
@@ -54,7 +54,7 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   }
   const room = (tcb.rcvAdv - seg.seq) | 0
   if (seg.length <= room || seg.length === 0) return true
-  // A sender that keeps to the window does not come here, save with the byte that probes it (RFC 9293 §3.8.6.1).
+  // A sender that respects the window gets here only with a one-byte window probe (RFC 9293 §3.8.6.1).
   if (seg.length > 1) tcp.counters['window-violated']++
   ackNow(tcp, tcb)
   seg.control &= ~FIN
@@ -64,7 +64,7 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return true
 }
 
-/** @returns false if it was not taken for want of memory */
+/** @returns false if the segment was dropped for lack of memory */
 function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
   if (memoryInUse(tcp) >= SPENT && !takesOne(tcp, tcb, seg)) {
     tcp.counters['memory-pressure']++
@@ -111,7 +111,9 @@ function takesOne(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return true
 }
 
-/** SHLD-31: held until the gap closes, in bounded memory; acknowledged at once (RFC 5681 §4.2). */
+/**
+ * Queues out-of-order data in bounded memory until the gap closes (SHLD-31), and acknowledges at once (RFC 5681 §4.2).
+ */
 function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   ackNow(tcp, tcb)
   const { counters } = tcp
@@ -146,7 +148,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   if ((tcb.flags & F_SACK) !== 0) noteDuplicate(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
 }
 
-/** Eighth: the FIN is in order. */
+/** Step 8: handles an in-order FIN. */
 function finIn(tcp: Tcp, tcb: Tcb): void {
   tcb.rcvNxt = (tcb.rcvNxt + 1) | 0
   tcb.flags |= F_FIN_RECEIVED

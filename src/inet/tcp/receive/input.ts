@@ -46,7 +46,7 @@ import type { Tcp } from '../tcp.ts'
 import { closedIn } from './input-closed.ts'
 import { synchronizedIn } from './input-synchronized.ts'
 
-/** @param mp - consumed: an UNITDATA_IND from IP, header and data behind it */
+/** @param mp - consumed: an UNITDATA_IND from IP, followed by the TCP header and data */
 export function segmentIn(tcp: Tcp, mp: Mblk): void {
   tcp.counters['segments-in']++
   if (!isUnitdata(mp)) return drop(tcp, mp, 'indication-malformed')
@@ -59,11 +59,12 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   if ((data.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_CSUM_VALID)) === 0) {
-    // MUST-3. With one of the bits the device vouches for it, or the data never left this host (docs/architecture.md).
+    // MUST-3. Either bit means that the device verified the checksum or the data never left this host
+    // (docs/architecture.md).
     if (sumMessage(data, 0, total, tcpPseudoHeaderSum(words, at, total)) !== 0xffff)
       return drop(tcp, mp, 'checksum-wrong')
   }
-  // MUST-57: silently, whatever it is.
+  // MUST-57: silently drop any segment sent to a broadcast or multicast address.
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return drop(tcp, mp, 'not-unicast')
   const seg = tcp.segment
   readHeader(tcp, seg, words, at, data, headerBytes)
@@ -77,7 +78,10 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   freeb(mp)
 }
 
-/** Has the whole header, options too, lie in the first block; modules between may have split it anywhere. @returns false if no block was left */
+/**
+ * Pulls the whole header, with options, into the first block; modules may have split it. @returns false if no block is
+ * free
+ */
 function headerInFront(mp: Mblk, total: number): boolean {
   const data = mp.cont!
   const have = data.wptr - data.rptr
@@ -138,7 +142,7 @@ function stripHeader(tcp: Tcp, seg: Segment, mp: Mblk, headerBytes: number, tota
   seg.data = data
 }
 
-/** From us to us by the very same port: the attack of that name, or a device that echoes. */
+/** Whether source and destination are identical, including the port: a LAND attack, or a device that echoes. */
 function isLand({ words, at, ports }: Segment): boolean {
   return (
     ports >>> 16 === (ports & 0xffff) &&

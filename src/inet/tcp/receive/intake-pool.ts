@@ -1,14 +1,14 @@
-/** Intake records: those in use, in the order in which they are looked at, and those to be used again. */
+/** The pool of intake records, and the scan order of those in use. */
 import { assert } from '../../../base/assert.ts'
 import { Intake, type Tcb } from '../tcb.ts'
 import { TcpReassembly } from './reassembly.ts'
 
-/** Records in the pool; more are left to the garbage collector. */
+/** Maximum pooled records. Extra ones are left to the garbage collector. */
 const POOL_MAX = 1_024
-/** Segments at the beginning that are acknowledged at once, so that the peer's slow start is not held up (as Linux). */
+/** Number of initial segments acknowledged at once, so as not to delay the peer's slow start (as in Linux). */
 export const QUICK_ACKS = 16
 
-/** Records in use, the one that was looked at longest ago first, and records to be used again. */
+/** Tracks records in use, least recently scanned first, and free records. */
 export class IntakePool {
   private free: Intake | null = null
   private freeReassembly: TcpReassembly | null = null
@@ -17,7 +17,7 @@ export class IntakePool {
   private oldest: Intake | null = null
   private newest: Intake | null = null
   inUse = 0
-  /** When `intake-turns.ts` looks again, while a record is in use. */
+  /** Time of the next scan by `intake-turns.ts`. Valid while any record is in use. */
   lookAt = 0
 
   take(tcb: Tcb): Intake {
@@ -60,7 +60,7 @@ export class IntakePool {
     return reassembly
   }
 
-  /** @param reassembly - empty */
+  /** @param reassembly - must be empty */
   giveReassembly(reassembly: TcpReassembly): void {
     if (this.freeReassemblyCount >= POOL_MAX / 16) return
     this.freeReassemblyCount++
@@ -68,7 +68,7 @@ export class IntakePool {
     this.freeReassembly = reassembly
   }
 
-  /** The record that was looked at longest ago; it is the last in line from now on. */
+  /** Returns the least recently scanned record and moves it to the end of the list. */
   next(): Intake | null {
     const intake = this.oldest
     if (intake === null) return null

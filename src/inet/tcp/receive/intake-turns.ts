@@ -1,6 +1,6 @@
 /**
- * Connections that receive are looked at in turns: records of those that fell idle go back to the pool, and when memory is no
- * longer short, windows that it kept small open again.
+ * Scans receiving connections round-robin. Returns the records of idle ones to the pool, and reopens windows once
+ * memory pressure ends.
  */
 import { CLOSED } from '../../../transport/states.ts'
 import { memoryInUse, SHORT, SPENT } from '../memory.ts'
@@ -8,17 +8,17 @@ import { F_URGENT_IN, type Intake, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { dropReassembly, settleAbove } from './intake.ts'
 
-/** A record of a connection that received nothing for so long, and holds nothing, goes back to the pool. */
+/** Idle time in ms after which a connection's empty record returns to the pool. */
 const IDLE_MS = 1_000
-/** How often they are looked at while memory is short: no peer waits for its persist timer. */
+/** Scan interval in ms while memory is short, so that no peer has to wait for its persist timer. */
 const RELIEF_MS = 50
-/** Records that are looked at in one go: many take their turns within {@link IDLE_MS}. */
+/** Records scanned per pass. Passes repeat often enough to cover all records within {@link IDLE_MS}. */
 const LOOKS = 256
 
 /** The connection's record, taken from the pool if it has none. */
 export function takeIntake(tcp: Tcp, tcb: Tcb): Intake {
   if (tcb.intake !== null) return tcb.intake
-  // So that records come back as fast as new ones are needed.
+  // Reclaim idle records at least as fast as new ones are taken.
   lookAtSome(tcp, 2, null)
   tcb.intake = tcp.intakes.take(tcb)
   if (tcp.intakes.inUse === 1) {
@@ -36,7 +36,7 @@ function lookAtSome(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => vo
     const intake = intakes.next()!
     const tcb = intake.tcb!
     settleAbove(tcp, tcb)
-    // RFC 2018 §8: what is out of order may be thrown away; the peer sends it again.
+    // RFC 2018 §8: out-of-order data may be discarded. The peer will resend it.
     if (inUse >= SPENT && intake.reassembly !== null) {
       tcp.counters['reassembly-pruned']++
       dropReassembly(tcp, intake)
@@ -66,7 +66,7 @@ export function nextLook({ intakes }: Tcp): number | null {
   return intakes.inUse === 0 ? null : intakes.lookAt
 }
 
-/** Has idle connections give their records back, also when nothing comes any more. @param opened - as of {@link lookAtSome} */
+/** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link lookAtSome} */
 export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): void {
   const { intakes } = tcp
   if (intakes.inUse === 0 || ((tcp.nowMs - intakes.lookAt) | 0) < 0) return
@@ -74,7 +74,7 @@ export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): v
   setNextLook(tcp)
 }
 
-/** So that every record is looked at once in {@link IDLE_MS}. */
+/** Schedules the next pass so that every record is scanned once per {@link IDLE_MS}. */
 function setNextLook(tcp: Tcp): void {
   const { intakes, nowMs } = tcp
   const wait = Math.max(1, Math.floor(IDLE_MS / Math.max(1, Math.ceil(intakes.inUse / LOOKS))))

@@ -1,4 +1,4 @@
-/** The data that a connection received and its program has not taken: in order, and out of order for a gap to close. */
+/** Received data that the program has not taken yet, both in order and out of order. */
 
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -10,8 +10,8 @@ import { heldBytes } from './held-bytes.ts'
 import type { TcpReassembly } from './reassembly.ts'
 
 /**
- * Gives the record back, unless there is something that its program has still to read.
- * @param keepData - what is in order and not taken stays
+ * Returns the record to the pool, unless the program still has data to read.
+ * @param keepData - keep in-order data that has not been taken
  */
 export function releaseIntake(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
   const { intake } = tcb
@@ -25,7 +25,7 @@ export function releaseIntake(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
   tcp.intakes.give(intake)
 }
 
-/** Throws away what waits for a gap to close. */
+/** Discards all out-of-order data. */
 export function dropReassembly(tcp: Tcp, intake: Intake): void {
   intake.hasFin = false
   const { reassembly } = intake
@@ -37,9 +37,10 @@ export function dropReassembly(tcp: Tcp, intake: Intake): void {
 }
 
 /**
- * Puts a message at the end of what is in order. Small ones share blocks, so that a window full of single bytes holds no
- * more than one of full segments.
- * @param mp - consumed; @param length - its bytes
+ * Appends a message to the in-order queue. Small messages share blocks, so that a window of one-byte segments holds no
+ * more memory than one of full segments.
+ * @param mp - consumed
+ * @param length - message size in bytes
  */
 export function enqueue(tcp: Tcp, intake: Intake, mp: Mblk, length: number): void {
   intake.bytes += length
@@ -79,8 +80,8 @@ export function settleAbove(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * After `rcvNxt` moved: what now follows without a gap goes behind what is in order.
- * @returns bytes by which the data in order grew: `rcvNxt` has to move on by them
+ * Moves data that has become contiguous to the in-order queue, after `rcvNxt` advanced.
+ * @returns the bytes moved, by which the caller must advance `rcvNxt`
  */
 export function drainReassembly(tcp: Tcp, intake: Intake, rcvNxt: number): number {
   const reassembly = intake.reassembly!
@@ -100,7 +101,7 @@ export function drainReassembly(tcp: Tcp, intake: Intake, rcvNxt: number): numbe
   return taken
 }
 
-/** Takes away stored data that new data in order covers. @returns bytes of the new data that remain */
+/** Discards out-of-order data that new in-order data covers. @returns how many bytes of the new data to keep */
 export function clearForInOrder(tcp: Tcp, intake: Intake, seq: number, length: number): number {
   const reassembly = intake.reassembly!
   const { held } = reassembly
@@ -117,7 +118,7 @@ export function clearForInOrder(tcp: Tcp, intake: Intake, seq: number, length: n
   return kept
 }
 
-/** RFC 2883 §4: the first duplicate since the last acknowledgment is what the next one reports. */
+/** RFC 2883 §4: records the first duplicate since the last ACK, for the next ACK to report. */
 export function noteDuplicate(intake: Intake, left: number, right: number): void {
   if (intake.hasDuplicate) return
   intake.hasDuplicate = true
@@ -126,9 +127,9 @@ export function noteDuplicate(intake: Intake, left: number, right: number): void
 }
 
 /**
- * The blocks to put on the next acknowledgment (RFC 2018 §4, RFC 2883): a duplicate to report first, then the newest.
- * @param out - left and right edges in turn, at least 8
- * @returns blocks, 0 to 4; a duplicate stays reported until `ackSent`
+ * Builds the SACK blocks for the next ACK (RFC 2018 §4, RFC 2883): a pending D-SACK first, then the newest ranges.
+ * @param out - receives pairs of left and right edges; at least 8 words
+ * @returns the number of blocks, 0 to 4; a D-SACK stays pending until `ackSent`
  */
 export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
   const { intake } = tcb

@@ -1,7 +1,7 @@
 /**
- * Received data beyond a gap, in order and without overlaps: ranges sorted by sequence number, each a list of messages. Finding a
- * place takes logarithmic time and moves only small numbers, so that a sender of a thousand gaps costs no more than
- * one of a thousand segments. Everything here may be thrown away: SACK allows it (RFC 2018 §8).
+ * Out-of-order data, as non-overlapping ranges sorted by sequence number, each a list of messages. Lookups take
+ * logarithmic time and inserts move only small integers, so a thousand gaps cost no more than a thousand segments. All
+ * of it may be discarded, as SACK allows (RFC 2018 §8).
  */
 
 import { freemsg } from '../../../streams/mblk/alloc.ts'
@@ -10,23 +10,23 @@ import { adjmsg, dropEmptyHead, messageBytes } from '../../../streams/mblk/messa
 import { heldBytes } from './held-bytes.ts'
 
 const RANGES_MIN = 16
-/** Ranges kept in the order in which they last grew: what fits a SACK option. */
+/** Number of most recently extended ranges that are tracked: as many as fit in a SACK option. */
 const RECENT_MAX = 4
 
 export class TcpReassembly {
-  /** Ranges. */
+  /** Number of ranges. */
   count = 0
   /** Messages in all ranges. */
   messages = 0
   /** {@link heldBytes} of all messages. */
   held = 0
-  /** Slots of the ranges, by sequence number. */
+  /** Slot of each range, sorted by sequence number. */
   private order = new Int32Array(RANGES_MIN)
   private starts = new Int32Array(RANGES_MIN)
   private ends = new Int32Array(RANGES_MIN)
   private readonly firsts: (Mblk | null)[] = new Array<Mblk | null>(RANGES_MIN).fill(null)
   private readonly lasts: (Mblk | null)[] = new Array<Mblk | null>(RANGES_MIN).fill(null)
-  /** Slots that are free, a stack. */
+  /** Stack of free slots. */
   private free = new Int32Array(RANGES_MIN)
   private freeCount = 0
   private readonly recent = new Int32Array(RECENT_MAX)
@@ -41,7 +41,7 @@ export class TcpReassembly {
     for (let i = RANGES_MIN - 1; i >= 0; i--) this.free[this.freeCount++] = i
   }
 
-  /** Left edge of the range at a place, 0 being the lowest. */
+  /** Left edge of the range at position `place`, where 0 is the lowest range. */
   startAt(place: number): number {
     return this.starts[this.order[place]!]!
   }
@@ -103,9 +103,9 @@ export class TcpReassembly {
   }
 
   /**
-   * Takes away what lies within `seq` to `seq + length`.
-   * @param place - of the first range that ends behind `seq`; it begins behind it as well
-   * @returns how much of `length` remains: less if the last range reached overlaps its end
+   * Discards stored data between `seq` and `seq + length`.
+   * @param place - position of the first range that ends after `seq`; it must also start after `seq`
+   * @returns how much of `length` to keep, which is less if a stored range overlaps its end
    */
   makeRoom(place: number, seq: number, length: number): number {
     while (place < this.count) {
@@ -123,8 +123,8 @@ export class TcpReassembly {
   }
 
   /**
-   * Takes the lowest range out, if it begins at `seq`.
-   * @returns its messages, linked by `next`, the caller's from now on; {@link takenEnd} says how far they reach
+   * Removes the lowest range if it starts at `seq`.
+   * @returns its messages, owned by the caller and linked by `next`; {@link takenEnd} gives their end
    */
   takeAt(seq: number): Mblk | null {
     if (this.count === 0 || this.startAt(0) !== seq) return null
@@ -163,7 +163,10 @@ export class TcpReassembly {
     while (this.count > 0) this.dropRange(this.count - 1)
   }
 
-  /** The ranges that grew last, newest first. @returns how many edges pairs were written from `at` on, at most `room` */
+  /**
+   * Writes the edges of the most recently extended ranges at `at`, newest first. @returns the number of ranges, at most
+   * `room`
+   */
   newest(out: Int32Array, at: number, room: number): number {
     const count = Math.min(room, this.recentCount)
     for (let i = 0; i < count; i++) {
@@ -174,7 +177,7 @@ export class TcpReassembly {
     return count
   }
 
-  /** The range that holds `seq` within it, or -1. */
+  /** Position of the range that contains `seq`, or -1. */
   rangeAround(seq: number): number {
     const place = this.placeOf(seq)
     return place < this.count && ((this.startAt(place) - seq) | 0) <= 0 && this.endAt(place) !== seq
@@ -182,12 +185,12 @@ export class TcpReassembly {
       : -1
   }
 
-  /** The first place whose range ends at `seq` or behind it. */
+  /** Position of the first range that ends at or after `seq`. */
   private placeOf(seq: number): number {
     const { order, ends } = this
     let low = 0
     let high = this.count
-    // Most often the data goes on where the highest range ends.
+    // Fast path: new data usually continues the highest range.
     if (high > 0 && ((ends[order[high - 1]!]! - seq) | 0) <= 0)
       return ends[order[high - 1]!] === seq ? high - 1 : high
     while (low < high) {
@@ -198,7 +201,7 @@ export class TcpReassembly {
     return low
   }
 
-  /** Data that goes on where a range ends; it may reach the next one or cover it. */
+  /** Appends data to the end of a range. The data may reach or cover the next range. */
   private append(place: number, mp: Mblk, seq: number, length: number): void {
     const kept = this.makeRoom(place + 1, seq, length)
     if (kept < length) adjmsg(mp, kept - length)
@@ -214,7 +217,7 @@ export class TcpReassembly {
     if (place + 1 < this.count && this.startAt(place + 1) === this.ends[slot]) this.join(place)
   }
 
-  /** Two ranges without a gap become one. */
+  /** Merges the range at `place` with the adjacent next range. */
   private join(place: number): void {
     const slot = this.order[place]!
     const after = this.order[place + 1]!
@@ -278,7 +281,7 @@ export class TcpReassembly {
     this.recentCount = kept
   }
 
-  /** Brings a range to the front of those that grew last. */
+  /** Marks a range as the most recently extended. */
   private touch(slot: number): void {
     const { recent } = this
     let i = 0
@@ -288,7 +291,7 @@ export class TcpReassembly {
     recent[0] = slot
   }
 
-  /** Twice the slots. Their number is bounded by the messages that a connection may hold here. */
+  /** Doubles the slots. Their number is bounded by the connection's limit on out-of-order messages. */
   private grow(): void {
     const old = this.starts.length
     this.order = enlarged(this.order)

@@ -10,8 +10,8 @@ import { dequeue, releaseIntake, settleAbove } from './intake.ts'
 import { receiveWindow } from './receive-window.ts'
 
 /**
- * The next in-order message (one segment's payload, a super-segment whole), the caller's from now on; null when there is
- * none: look at {@link atEof} then.
+ * Takes the next in-order message, which is one segment's or super-segment's payload. The caller owns it. If the result
+ * is null, check {@link atEof}.
  */
 export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
   const { intake } = tcb
@@ -35,7 +35,7 @@ export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
   return mp
 }
 
-/** The program read something of what was taken with {@link takeUp}. */
+/** Called when the program has read some data that was taken with {@link takeUp}. */
 export function programRead(tcp: Tcp, tcb: Tcb): void {
   settleAbove(tcp, tcb)
   const { intake } = tcb
@@ -48,13 +48,16 @@ export function atEof(tcb: Tcb): boolean {
   return (tcb.flags & F_FIN_RECEIVED) !== 0 && (tcb.intake === null || tcb.intake.first === null)
 }
 
-/** The program took something: announces the larger window if that is worth a segment (RFC 9293 §3.8.6.2.2), and tunes the buffer. */
+/**
+ * Called after the program read data. Tunes the buffer, and sends a window update if it is worthwhile (RFC 9293
+ * §3.8.6.2.2).
+ */
 export function windowOpened(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state < ESTABLISHED || (tcb.flags & F_FIN_RECEIVED) !== 0) return
   tuneBuffer(tcp, tcb)
   const announced = (tcb.rcvAdv - tcb.rcvNxt) | 0
   const window = receiveWindow(tcp, tcb)
-  // Every segment that comes is answered with the window of the moment, so that only a sender that may be waiting for it needs more.
+  // Every ACK carries the current window, so send a separate update only if the sender may be blocked.
   const least = memoryInUse(tcp) >= SPENT ? tcb.rcvMss : 2 * tcb.rcvMss
   if (window < 2 * announced || window - announced < Math.min(tcb.rcvBuf >> 1, least)) return
   ackNow(tcp, tcb)

@@ -1,4 +1,4 @@
-/** Urgent data as RFC 6093 has it: a mark in the stream, never data beside it. */
+/** Urgent data according to RFC 6093: a mark in the stream, never out-of-band data. */
 
 import { putU16 } from '../../../base/bytes.ts'
 import { TCP_FLAGS, URG } from '../../../base/wire.ts'
@@ -12,8 +12,8 @@ import { takeIntake } from './intake-turns.ts'
 import { unreadBytes } from './receive-window.ts'
 
 /**
- * Sixth of RFC 9293 §3.10.7.4. The pointer shows the byte after the urgent data (MUST-62); it may lie beyond the segment, and beyond the
- * window (MUST-31, MUST-66): it is a number that the stream passes some time, and nothing is ever indexed by it.
+ * Step 6 of RFC 9293 §3.10.7.4. The urgent pointer refers to the byte after the urgent data (MUST-62). It may lie
+ * beyond the segment and the window (MUST-31, MUST-66), so it is only compared, never used as an index.
  */
 export function urgentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((seg.control & URG) === 0 || !mayReceive(tcb.state)) return
@@ -28,7 +28,7 @@ export function urgentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((tcb.flags & (F_ORPHAN | F_UNACCEPTED)) === 0) tcp.host.urgent(tcb)
 }
 
-/** MUST-33: bytes that the program has yet to read until the end of the peer's urgent data; 0: it has read them, or there are none. */
+/** MUST-33: bytes left to read up to the end of the peer's urgent data. 0 if there is no unread urgent data. */
 export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
   const { intake } = tcb
   if ((tcb.flags & F_URGENT_IN) === 0 || intake === null) return 0
@@ -42,7 +42,7 @@ export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
 /** Largest value of the urgent pointer (MUST-31: a more distant end is announced again as it comes nearer). */
 const URGENT_MAX = 0xffff
 
-/** MUST-30: all that is queued to be sent is urgent, and said to be so from the next segment on. */
+/** MUST-30: marks all queued data as urgent, starting with the next segment sent. */
 export function urgentOut(tcp: Tcp, tcb: Tcb): void {
   const { flight } = tcb
   if (flight === null || (tcb.flags & F_FIN_QUEUED) !== 0 || flight.queue.endSeq === tcb.sndUna) return
@@ -52,8 +52,10 @@ export function urgentOut(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * Marks a segment that is in front of the end of our urgent data (MUST-62: the pointer shows the byte behind it).
- * @param at - of the header; @param seq - of the segment
+ * Sets URG on a segment that starts before the end of our urgent data. The pointer refers to the byte after that data
+ * (MUST-62).
+ * @param at - offset of the TCP header
+ * @param seq - the segment's sequence number
  */
 export function markUrgent(flight: Flight, bytes: Uint8Array, at: number, seq: number): void {
   const ahead = (flight.sndUp - seq) | 0
@@ -62,7 +64,7 @@ export function markUrgent(flight: Flight, bytes: Uint8Array, at: number, seq: n
   putU16(bytes, at + URGENT, Math.min(ahead, URGENT_MAX))
 }
 
-/** The peer has acknowledged so far: urgent mode ends with the urgent data. */
+/** Leaves urgent mode once all urgent data is acknowledged. */
 export function urgentAcknowledged(tcb: Tcb, flight: Flight): void {
   if (((tcb.sndUna - flight.sndUp) | 0) >= 0) tcb.flags &= ~F_URGENT_OUT
 }

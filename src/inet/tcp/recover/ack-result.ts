@@ -7,29 +7,29 @@ import type { Segment } from '../segment.ts'
 export class AckResult {
   /** Bytes by which `sndUna` moved. */
   advanced = 0
-  /** Bytes of which this ACK is the first to say that they arrived (RFC 9937 "DeliveredData"). */
+  /** Bytes newly reported as delivered by this ACK ("DeliveredData" in RFC 9937). */
   delivered = 0
   /** The part of `delivered` that was SACKed. */
   sacked = 0
-  /** Bytes newly taken for lost. */
+  /** Bytes newly marked as lost. */
   lost = 0
-  /** Microseconds since the first and the last transmission of what was delivered and never sent twice; -1: none. */
+  /** Age in µs of the oldest and newest delivered data that was never retransmitted. -1 if there is none. */
   oldestUs = -1
   newestUs = -1
-  /** Something that was sent twice was acknowledged. */
+  /** Retransmitted data was acknowledged. */
   retransmittedAcked = false
   /**
    * For that data, the echoed timestamp is older than the last transmission: which one it answers, or how long it took,
    * is unknown.
    */
   ambiguous = false
-  /** Something sent once, before the timeout, arrived (RFC 5682 §3.1). */
+  /** Data sent before the timeout and never retransmitted was delivered (RFC 5682 §3.1). */
   originalDelivered = false
-  /** A duplicate was reported (RFC 2883). */
+  /** The ACK carried a D-SACK (RFC 2883). */
   dsack = false
   /** Highest sequence number that had been delivered before. */
   fackBefore = 0
-  /** A duplicate ACK by RFC 5681 §2, of a peer without SACK. */
+  /** The ACK is a duplicate as defined in RFC 5681 §2. Used only for peers without SACK. */
   duplicate = false
   hasTimestamps = false
   tsEcho = 0

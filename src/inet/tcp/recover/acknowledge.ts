@@ -38,18 +38,18 @@ import { probeAnswered } from './tail-loss.ts'
 import { troubleOver } from './trouble.ts'
 
 const result = new AckResult()
-/** A peer that took a SACK back is given so long to send what it has, before all is sent again. */
+/** Time in ms to wait, after a peer reneged on a SACK, before everything is retransmitted. */
 const RENEGE_WAIT_MS = 10
 
 /**
- * Takes the ACK field, the window, SACK blocks and the echoed timestamp of a segment in a synchronized state (and in
- * SYN-RECEIVED, where it moves `sndUna` past the SYN). The caller looks at `sndUna === sndNxt` to see its FIN acknowledged.
- * @returns false if the ACK is not acceptable (RFC 5961 §5): the caller drops the segment and acknowledges
+ * Processes a segment's ACK field, window, SACK blocks and echoed timestamp in a synchronized state. In SYN-RECEIVED it
+ * moves `sndUna` past the SYN. The caller checks `sndUna === sndNxt` to see whether its FIN is acknowledged.
+ * @returns false if the ACK is not acceptable (RFC 5961 §5); the caller then drops the segment and sends an ACK
  */
 export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   const advanced = (seg.ack - tcb.sndUna) | 0
   if (((seg.ack - tcb.sndNxt) | 0) > 0) {
-    // An optimistic ACK moves nothing.
+    // Ignore an optimistic ACK for data that was never sent.
     tcp.counters['ack-beyond-sent']++
     return false
   }
@@ -66,7 +66,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   }
   if (advanced < 0) {
     tcp.counters['ack-old']++
-    // Overtaken by a later ACK: its SACK blocks still say what arrived.
+    // This ACK was overtaken by a later one, but its SACK blocks are still valid.
     if (seg.sackCount === 0 || flight.board.count === 0) return true
   }
   const inFlight = flight.board.count > 0
@@ -76,7 +76,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (advanced > 0 || inFlight || opened > 0) tcp.schedule(tcb)
   if (freed !== null) {
     tcp.memoryUsed -= weightFreed
-    // Last, with all in order: a free routine may call back.
+    // Free last, once the state is consistent, because a free routine may call back.
     freemsg(freed)
   }
   if (advanced > 0) notifyRoom(tcp, tcb)
@@ -129,7 +129,7 @@ function takeAck(
     tcb.troubleAt = tcp.nowMs
     flight.timeouts = 0
     troubleOver(tcb)
-    // Not left standing: sequence numbers wrap.
+    // Clear the mark once it is acknowledged, because sequence numbers wrap.
     if (flight.hasSmall && ((seg.ack - flight.smallEnd) | 0) >= 0) flight.hasSmall = false
     if ((tcb.flags & F_URGENT_OUT) !== 0) urgentAcknowledged(tcb, flight)
     const data = ((seg.ack - queue.endSeq) | 0) > 0 ? queue.endSeq : seg.ack
@@ -141,7 +141,7 @@ function takeAck(
     if (flight.mtuProbeSize > 0) probeAcked(tcp, tcb, flight)
   } else if (board.count === 0) return null
   else if (opened === 0 && seg.length === 0 && (seg.control & (SYN | FIN)) === 0) {
-    // RFC 5681 §2.
+    // A duplicate ACK as defined in RFC 5681 §2.
     tcp.counters['duplicate-acks-in']++
     result.duplicate = true
   }
@@ -161,7 +161,7 @@ function takeAck(
   return freed
 }
 
-/** Takes what is acknowledged off the scoreboard. */
+/** Removes cumulatively acknowledged data from the scoreboard. */
 function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
   const { board } = flight
   while (board.count > 0) {
@@ -183,7 +183,9 @@ function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
   }
 }
 
-/** RFC 6298 with Karn's rule: from what was sent once, or by the timestamp that the ACK echoes (RFC 7323 §4). */
+/**
+ * Takes RTT samples (RFC 6298, Karn's rule) from data sent only once, or else from the echoed timestamp (RFC 7323 §4).
+ */
 function takeSamples(tcp: Tcp, tcb: Tcb): void {
   // Data sent once may have waited at the peer for a retransmission, so an ACK that covers both gives no sample.
   if (result.oldestUs >= 0 && !result.retransmittedAcked) {
@@ -192,7 +194,7 @@ function takeSamples(tcp: Tcp, tcb: Tcb): void {
     tcb.backoff = 0
     return
   }
-  // Karn's rule again: an ACK that was lost and called for by a retransmission echoes the transmission before.
+  // Karn's rule again: if the first ACK was lost, the ACK for the retransmission echoes the original's timestamp.
   if (result.advanced <= 0 || result.ambiguous) return
   if (result.hasTimestamps && (tcb.flags & F_TIMESTAMPS) !== 0 && result.tsEcho !== 0) {
     const ms = (tcp.nowMs + tcb.tsOffset - result.tsEcho) | 0
@@ -211,7 +213,7 @@ function growBuffer(tcp: Tcp, tcb: Tcb): void {
   tcb.sndBuf = wanted
 }
 
-/** A third of the buffer is free again: worth waking the program for. */
+/** Wakes a blocked writer once a third of the send buffer is free. */
 function notifyRoom(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_WANTS_ROOM) === 0 || tcb.state === CLOSED) return
   if (3 * sendRoom(tcp, tcb) < sendLimit(tcp, tcb)) return

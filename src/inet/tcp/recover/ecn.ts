@@ -5,8 +5,8 @@ import { beginReduction } from './recovery.ts'
 import { endUndo } from './undo.ts'
 
 /**
- * An ACK says ECE: the window is reduced as for a loss, once in a window of data, and the next new data says CWR.
- * @param delivered - bytes that this ACK is the first to acknowledge
+ * Handles ECE: reduces the window as for a loss, at most once per window of data, and sets CWR on the next new data.
+ * @param delivered - bytes newly acknowledged by this ACK
  */
 export function ecnEcho(tcb: Tcb, flight: Flight, delivered: number): void {
   if (flight.caState >= CA_CWR) return

@@ -1,4 +1,4 @@
-/** Which of the timers that share `retransmitAt` runs: retransmission, tail loss probe, RACK's reordering window. */
+/** Chooses which timer uses `retransmitAt`: retransmission, tail loss probe, or RACK's reordering timer. */
 
 import { CA_CWR, CA_OPEN, type Flight } from '../send/flight.ts'
 import { setTimer } from '../tables/deadlines.ts'
@@ -7,17 +7,17 @@ import type { Tcp } from '../tcp.ts'
 import { backedOff } from './rtt.ts'
 import { withinPatience } from './user-timeout.ts'
 
-/** RFC 8985 §7.2: less than this is the timer's own grain. */
+/** Minimum probe timeout in ms, set by the timer's granularity (RFC 8985 §7.2). */
 const PROBE_MIN_MS = 2
 /** How long a flight record is kept when nothing is in flight. */
 export const IDLE_MS = 500
 
-/** RFC 6298 §5.1, §5.3: a whole timeout from now, with its doublings. */
+/** Arms the retransmission timer for a full RTO from now, including backoff (RFC 6298 §5.1, §5.3). */
 export function armRetransmit(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, backedOff(tcp, tcb))) | 0)
 }
 
-/** Instead of a probe that is no longer to be sent: a whole timeout from when the first record left. */
+/** Replaces a cancelled probe with the retransmission timer, counted from when the first record was sent. */
 function armRetransmitFromFirst(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   const ageMs = Math.floor(((tcp.nowUs - board.xmitUs(board.slot(0))) | 0) / 1_000)
@@ -32,7 +32,7 @@ function armProbe(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (flight.caState !== CA_OPEN && flight.caState !== CA_CWR) return false
   if (board.sackedBytes > 0 || board.lostBytes > 0 || flight.probeOut) return false
   const rto = backedOff(tcp, tcb)
-  // One segment alone may be held back by the peer's delayed acknowledgment.
+  // Allow for the peer delaying its ACK of a lone segment.
   const extra = board.segments === 1 ? tcp.settings.rtoMinMs : PROBE_MIN_MS
   const timeout = Math.min(rto, Math.ceil((2 * tcb.srtt) / 1_000) + extra)
   setTimer(tcp, tcb, T_LOSS, (tcp.nowMs + withinPatience(tcp, tcb, timeout)) | 0)
@@ -40,7 +40,7 @@ function armProbe(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return true
 }
 
-/** After new data was sent. */
+/** Updates the timer after new data was sent. */
 export function timerAfterSending(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (flight.probing || ((tcb.timers & T_LOSS) !== 0 && flight.reorderTimer)) return
   if (armProbe(tcp, tcb, flight)) return
@@ -48,9 +48,9 @@ export function timerAfterSending(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /**
- * After an ACK (RFC 6298 §5.2, §5.3).
- * @param advanced - `sndUna` moved on
- * @param reorderUs - RACK wants to look again after so long; 0: not
+ * Updates the timer after an ACK (RFC 6298 §5.2, §5.3).
+ * @param advanced - whether `sndUna` advanced
+ * @param reorderUs - delay until RACK's next check; 0 for none
  */
 export function timerAfterAck(
   tcp: Tcp,
@@ -83,10 +83,12 @@ export function timerAfterAck(
   armRetransmitFromFirst(tcp, tcb, flight)
 }
 
-/** Nothing is in flight: a window that is closed is probed, else the flight record goes when it stays so. */
+/**
+ * Updates the timer when nothing is in flight: probes a closed window, or else releases the flight record once idle.
+ */
 function timerAtRest(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (flight.queue.endSeq !== tcb.sndNxt) {
-    // Output comes next and sends, or begins to probe.
+    // Output runs next, and either sends or starts probing.
     tcb.timers &= ~(T_RETRANSMIT | T_LOSS | T_IDLE)
     return
   }

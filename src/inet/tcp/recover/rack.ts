@@ -1,4 +1,7 @@
-/** Loss by time (RFC 8985): what was sent before something that arrived, and long enough ago, is lost. */
+/**
+ * RACK, time-based loss detection (RFC 8985). A segment is lost if one sent later was delivered and enough time has
+ * passed.
+ */
 
 import { CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { F_REORDERING, type Tcb } from '../tcb.ts'
@@ -6,11 +9,13 @@ import type { Tcp } from '../tcp.ts'
 import type { AckResult } from './ack-result.ts'
 import { EVER_RETRANSMITTED } from './scoreboard.ts'
 
-/** RFC 8985 §6.2 step 5: with so many segments SACKed a path that never reordered has lost something (RFC 5681 DupThresh). */
+/**
+ * SACKed segments that indicate loss on a path that has never reordered (DupThresh in RFC 5681; RFC 8985 §6.2 step 5).
+ */
 export const DUP_THRESHOLD = 3
-/** Recoveries for which a reordering window that a D-SACK widened stays so. */
+/** Number of recoveries for which a reordering window stays widened after a D-SACK. */
 const REORDER_PERSIST = 16
-/** It need not be wider than a round trip: {@link reorderWindow}. */
+/** Maximum multiplier of the reordering window, which need not exceed one RTT; see {@link reorderWindow}. */
 const REORDER_MULTIPLIER_MAX = 64
 
 /**
@@ -31,7 +36,7 @@ export function rackDelivered(
     if (rtt > result.oldestUs) result.oldestUs = rtt
     if (result.newestUs < 0 || rtt < result.newestUs) result.newestUs = rtt
     if (((end - flight.recoveryPoint) | 0) <= 0) result.originalDelivered = true
-    // Step 4: it came after what was sent later.
+    // Step 4: it was delivered after data sent later, so the path reorders.
     if (((end - result.fackBefore) | 0) < 0) tcb.flags |= F_REORDERING
   } else {
     result.retransmittedAcked = true
@@ -50,7 +55,7 @@ export function rackDelivered(
   flight.rackRttUs = rtt
 }
 
-/** Whether the first was sent after the second (§6.1: of one burst the higher is the later). */
+/** Whether segment A was sent after segment B. With equal times, the higher sequence number is later (§6.1). */
 function sentAfter(aUs: number, aEnd: number, bUs: number, bEnd: number): boolean {
   const later = (aUs - bUs) | 0
   return later > 0 || (later === 0 && ((aEnd - bEnd) | 0) > 0)
@@ -70,7 +75,7 @@ export function rackRecovered(flight: Flight): void {
   if (flight.reorderPersist > 0 && --flight.reorderPersist === 0) flight.reorderMultiplier = 1
 }
 
-/** How much later than its turn a segment may come, in microseconds (§6.2 step 4). */
+/** The reordering window in microseconds: how late a segment may be before it counts as lost (§6.2 step 4). */
 export function reorderWindow(tcb: Tcb, flight: Flight): number {
   if ((tcb.flags & F_REORDERING) === 0) {
     if (flight.caState >= CA_RECOVERY || flight.board.sackedSegments >= DUP_THRESHOLD) return 0
@@ -79,9 +84,9 @@ export function reorderWindow(tcb: Tcb, flight: Flight): number {
 }
 
 /**
- * Marks what is lost (§6.2 step 5). Looks in order of transmission and stops at the first that is not: each
- * record is passed once.
- * @returns microseconds until the next may be lost; 0: nothing waits for that
+ * Marks lost records (§6.2 step 5). Scans in transmission order and stops at the first that is not lost, so each record
+ * is visited once.
+ * @returns microseconds until the next record may count as lost; 0 if there is none
  */
 export function rackDetect(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): number {
   if (!flight.rackKnown) return 0

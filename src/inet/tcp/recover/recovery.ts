@@ -13,12 +13,12 @@ import { DUP_THRESHOLD, rackDetect, rackRecovered } from './rack.ts'
 import { LOST, SACKED } from './scoreboard.ts'
 import { beginUndo, isSpurious, undo } from './undo.ts'
 
-/** RFC 5682 §3.1 step 3a: the congestion window when the timeout was a true one. */
+/** Congestion window in segments after F-RTO finds that a timeout was real (RFC 5682 §3.1 step 3a). */
 const FRTO_WINDOW_SEGMENTS = 3
 
 /**
- * Reacts to an ACK in which something happened: called with the scoreboard up to date.
- * @returns microseconds after which RACK looks again; 0: it need not
+ * Reacts to an ACK that carried new information. The scoreboard must be up to date.
+ * @returns microseconds until RACK's next check; 0 for none
  */
 export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): number {
   const { board } = flight
@@ -47,21 +47,21 @@ export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): 
   return wait
 }
 
-/** Open or disorder, by what the scoreboard shows. */
+/** Sets the state to open or disorder, according to the scoreboard. */
 function settle(flight: Flight): void {
   if (flight.caState > CA_DISORDER) return
   flight.caState = flight.board.sackedBytes > 0 || flight.duplicateAcks > 0 ? CA_DISORDER : CA_OPEN
 }
 
 /**
- * Without SACK each duplicate ACK says that some segment left the network (RFC 5681 §3.2, RFC 9937 §6), and a partial one says
- * which did not.
+ * Counts duplicate ACKs without SACK. Each means that a segment left the network (RFC 5681 §3.2, RFC 9937 §6), and a
+ * partial ACK identifies a missing one.
  */
 function countDuplicates(tcb: Tcb, flight: Flight, result: AckResult): void {
   const mss = tcb.sndMss
   if (result.advanced === 0) {
     if (!result.duplicate) return
-    // After a timeout all that was in flight is taken for lost and no longer counted: only a duplicate for newer data says more.
+    // After a timeout, all earlier data is already marked lost, so only duplicates for newer data count.
     if (flight.caState === CA_LOSS && ((tcb.sndNxt - flight.recoveryPoint) | 0) <= 0) return
     const most = Math.max(0, flight.board.segments - 1)
     if (flight.duplicateAcks >= most) return
@@ -76,17 +76,17 @@ function countDuplicates(tcb: Tcb, flight: Flight, result: AckResult): void {
   result.delivered = Math.max(mss, result.delivered - counted * mss)
 }
 
-/** Marks what is lost. */
+/** Detects and marks lost segments. */
 function detect(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
   if (withSack) return rackDetect(tcp, tcb, flight, result)
   const partial =
     flight.caState === CA_RECOVERY && result.advanced > 0 && ((tcb.sndUna - flight.recoveryPoint) | 0) < 0
-  // RFC 6582 §3.2 steps 2 and 3: three duplicates, or a partial ACK, name the first segment.
+  // RFC 6582 §3.2 steps 2 and 3: three duplicates or a partial ACK mean that the first segment is lost.
   if (partial || flight.duplicateAcks >= DUP_THRESHOLD) markFirstLost(tcb, flight, result)
   return 0
 }
 
-/** The first segment in flight is lost. */
+/** Marks the first segment in flight as lost. */
 export function markFirstLost(tcb: Tcb, flight: Flight, result: AckResult): void {
   const { board } = flight
   if (board.count === 0) return
@@ -97,7 +97,7 @@ export function markFirstLost(tcb: Tcb, flight: Flight, result: AckResult): void
   board.markLost(slot)
 }
 
-/** RFC 5681 §3.2, 6675 §5 (4), 8985: something is lost. */
+/** Enters fast recovery after a loss (RFC 5681 §3.2, RFC 6675 §5 (4), RFC 8985). */
 export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): void {
   tcp.counters['fast-retransmits']++
   if (flight.caState < CA_CWR) {
@@ -108,7 +108,7 @@ export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
   flight.recoveryPoint = tcb.sndNxt
 }
 
-/** RFC 9937 §6: from here the window comes down to the threshold in proportion to what is delivered. */
+/** Starts PRR, which reduces the window to the threshold in proportion to delivered data (RFC 9937 §6). */
 export function beginReduction(tcb: Tcb, flight: Flight, delivered: number): void {
   const { board } = flight
   flight.recoverBytes = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes + delivered
@@ -118,12 +118,12 @@ export function beginReduction(tcb: Tcb, flight: Flight, delivered: number): voi
   tcb.ssthresh = congestionSsthresh(tcb, flight)
 }
 
-/** Recovery that a timer began: the first retransmission leaves, the rest with the next ACK. */
+/** For recovery started by a timer: allows one retransmission now. The rest wait for the next ACK. */
 export function reduceToFirst(tcb: Tcb, flight: Flight): void {
   tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
 }
 
-/** RFC 9937 §6, on an ACK that delivered something. */
+/** Applies PRR to an ACK that delivered data (RFC 9937 §6). */
 function reduce(tcb: Tcb, flight: Flight, result: AckResult): void {
   const { delivered } = result
   if (delivered <= 0) return
@@ -135,16 +135,16 @@ function reduce(tcb: Tcb, flight: Flight, result: AckResult): void {
     out = Math.ceil((flight.prrDelivered * tcb.ssthresh) / Math.max(1, flight.recoverBytes)) - flight.prrOut
   } else {
     out = Math.max(flight.prrDelivered - flight.prrOut, delivered)
-    // "SafeACK": it goes forward and nothing more was lost.
+    // "SafeACK": the ACK advanced and indicated no further loss.
     if (result.advanced > 0 && result.lost === 0) out += mss
     out = Math.min(tcb.ssthresh - inFlight, out)
   }
-  // The first retransmission leaves at once.
+  // Always allow the first retransmission immediately.
   if (flight.prrOut === 0 && out < mss) out = mss
   tcb.cwnd = inFlight + Math.max(0, out)
 }
 
-/** The window that was in flight when the trouble began is acknowledged. */
+/** Leaves recovery once all data that was in flight at its start is acknowledged. */
 function leave(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): void {
   const inTime = flight.caState === CA_LOSS && flight.frto && withSack && result.originalDelivered
   if (inTime || isSpurious(tcb, flight, result)) {
@@ -155,7 +155,7 @@ function leave(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: 
     tcb.sndUna === flight.recoveryPoint &&
     flight.board.count > 0
   ) {
-    // RFC 6582 §4: duplicates of retransmissions may still come; only what is above the point ends it.
+    // RFC 6582 §4: retransmissions may still cause duplicate ACKs, so leave recovery only beyond the recovery point.
     flight.duplicateAcks = 0
     return
   } else if (flight.caState === CA_RECOVERY || flight.caState === CA_CWR) {
@@ -169,10 +169,10 @@ function leave(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: 
   settle(flight)
 }
 
-/** Takes the reduction back if all that was sent again was sent for nothing, and nothing of it is still on its way. */
+/** Undoes the window reduction if all retransmissions were spurious and none is still in flight. */
 function undoRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): void {
   if (!isSpurious(tcb, flight, result)) return
-  // A path that reorders so far that it looks like loss (RFC 8985 §6.2 step 4).
+  // The path reorders enough to look like loss (RFC 8985 §6.2 step 4).
   tcb.flags |= F_REORDERING
   if (flight.undoRetransmits !== 0 && flight.board.retransmittedBytes > 0) return
   undo(tcp, tcb, flight, true)
@@ -184,10 +184,10 @@ function undoRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): vo
 function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
   if (isSpurious(tcb, flight, result)) return endLoss(tcp, tcb, flight)
   if (flight.frto && withSack) {
-    // Step 3b: what was sent before the timeout, and only then, arrives: it was not lost.
+    // Step 3b: data sent only before the timeout was delivered, so the timeout was spurious.
     if (result.originalDelivered) return endLoss(tcp, tcb, flight)
     if (((tcb.sndNxt - flight.recoveryPoint) | 0) > 0) {
-      // Step 3a: after new data a duplicate.
+      // Step 3a: a duplicate ACK after new data was sent means that the timeout was real.
       if (result.sacked > 0 || result.advanced === 0) {
         flight.frto = false
         // Enough for one retransmission in addition to the two new segments, whatever became of them.
@@ -220,10 +220,10 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (flight.caState < CA_CWR || over || (flight.caState === CA_LOSS && tcb.backoff === 0)) {
     beginUndo(tcb, flight)
     tcb.ssthresh = congestionSsthresh(tcb, flight)
-    // RFC 9438 §4.8: what the window was before a timeout says nothing any more.
+    // RFC 9438 §4.8: forget W_max after a timeout.
     tcb.wMax = 0
   }
-  // RFC 2018 §8: a peer that had SACKed what it now should acknowledge has thrown it away.
+  // RFC 2018 §8: if the first unacknowledged record was SACKed, the peer has discarded it (reneged).
   if (board.count > 0 && (board.flags(board.slot(0)) & SACKED) !== 0) {
     tcp.counters['sack-reneged']++
     board.clearMarks(SACKED)
@@ -242,7 +242,7 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.frto = (fresh || flight.timeouts > 0) && (tcb.flags & F_SACK) !== 0 && flight.mtuProbeSize === 0
 }
 
-/** RFC 8985 §6.3: the first, and whatever RACK would take for lost by now. */
+/** RFC 8985 §6.3: marks the first record as lost, plus any that RACK considers lost by now. */
 function markAllLost(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   const byTime = flight.rackKnown && (tcb.flags & F_SACK) !== 0
@@ -256,14 +256,14 @@ function markAllLost(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   }
 }
 
-/** PRR while the window comes down, growth otherwise. */
+/** Applies PRR during a reduction, and grows the window otherwise. */
 function adjustWindow(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): void {
   const { caState } = flight
   if (caState === CA_RECOVERY || caState === CA_CWR) {
     reduce(tcb, flight, result)
     return
   }
-  // In disorder only what moves forward lets it grow (RFC 3042 sends a segment for each duplicate, no more).
+  // In disorder, only cumulative progress grows the window. RFC 3042 allows just one segment per duplicate ACK.
   const bytes =
     caState === CA_DISORDER && (tcb.flags & F_REORDERING) === 0
       ? Math.min(result.advanced, result.delivered)

@@ -1,4 +1,4 @@
-/** The retransmission timer and RACK's (RFC 6298 §5, RFC 9293 §3.8.1 to §3.8.3, RFC 8985 §6.3). */
+/** Handles expiry of the retransmission and RACK timers (RFC 6298 §5, RFC 9293 §3.8.1 to §3.8.3, RFC 8985 §6.3). */
 import { ESTABLISHED, SYN_RECEIVED, SYN_SENT } from '../../../transport/states.ts'
 import { finish } from '../close/close.ts'
 import { orphanMustEnd } from '../close/orphans.ts'
@@ -17,15 +17,15 @@ import { enterLoss, enterRecovery, reduceToFirst } from './recovery.ts'
 import { sentInVain } from './trouble.ts'
 import { withinPatience } from './user-timeout.ts'
 
-/** MUST-23: a SYN is not given up within three minutes. */
+/** MUST-23: a SYN is retransmitted for at least three minutes. */
 const SYN_GIVE_UP_MS = 180_000
 
-/** Expiries since the last progress before the time they took counts (RFC 9293 §3.8.3 (d): the same segment, sent again). */
+/** Minimum timeouts without progress before the connection may be given up (RFC 9293 §3.8.3 (d)). */
 const TIMEOUTS_MIN = 2
 
 const nothing = new AckResult()
 
-/** RFC 6298 §5.4 to §5.7. */
+/** Handles a retransmission timeout (RFC 6298 §5.4 to §5.7). */
 export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === SYN_SENT || tcb.state === SYN_RECEIVED) return synTimerFired(tcp, tcb)
   const { flight } = tcb
@@ -34,34 +34,34 @@ export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
     emitTcbReset(tcp, tcb)
     return finish(tcp, tcb, 'timed-out')
   }
-  // A window of zero over data that is never taken holds as much as one that is probed.
+  // Apply the zero-window limits here too: unaccepted data in flight holds as much memory as data behind a probe.
   if (tcb.sndWnd === 0 && tcb.backoff > 0 && !windowMayStay(tcp, tcb, flight)) return
   tcp.counters['retransmission-timeouts']++
   timeoutExpired(tcp, tcb, flight)
   enterLoss(tcp, tcb, flight)
   tcb.backoff++
   flight.timeouts++
-  // A peer that answers what it has no room for is no trouble of the path (MUST-37).
+  // If the peer answers but has no room, the path is not at fault (MUST-37).
   if (tcb.sndWnd > 0 || ((tcb.lastInAt - tcb.lastOutAt) | 0) < 0) sentInVain(tcp, tcb, flight.timeouts)
   armRetransmit(tcp, tcb)
   output(tcp, tcb)
 }
 
 /**
- * R2 (MUST-20), as a time; where the program has set one, that counts alone (`user-timeout.ts`). A peer that shut its window but answers is
- * not given up (MUST-37).
+ * Whether the time limit R2 is exceeded (MUST-20). A user timeout replaces it (`user-timeout.ts`). A peer that closed
+ * its window but still answers is never given up (MUST-37).
  */
 function hasGivenUp(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const isOrphan = (tcb.flags & F_ORPHAN) !== 0
   if (tcb.backoff === 0 || (tcb.settings.userTimeoutMs > 0 && !isOrphan)) return false
-  // A timeout that was doubled before the last progress may be longer than the limit: that nothing came back says little then.
+  // An RTO that was backed off earlier may by itself exceed the limit, so one timeout proves little.
   if (flight.timeouts < TIMEOUTS_MIN) return false
   const limit = isOrphan ? Math.min(ORPHAN_GIVE_UP_MS, tcp.settings.r2Ms) : tcp.settings.r2Ms
   if (tcb.sndWnd === 0 && ((tcp.nowMs - tcb.lastInAt) | 0) < limit) return false
   return ((tcp.nowMs - tcb.troubleAt) | 0) >= limit
 }
 
-/** RFC 9293 §3.8.3 for SYNs, of our own opening and of a simultaneous one. */
+/** Handles a SYN timeout, for an active or simultaneous open (RFC 9293 §3.8.3). */
 function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   const { synRetries, rtoMaxMs } = tcp.settings
   const isOver = tcb.backoff >= synRetries && ((tcp.nowMs - tcb.troubleAt) | 0) >= SYN_GIVE_UP_MS
@@ -71,7 +71,7 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
   tcb.flags &= ~F_ECN
   tcp.counters['retransmitted-segments']++
-  // MUST-22: a SYN as any other segment.
+  // MUST-22: report SYN retransmissions like those of any other segment.
   sentInVain(tcp, tcb, tcb.backoff)
   emitSyn(tcp, tcb)
   let wait = tcb.rtoMs
@@ -79,7 +79,7 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, Math.min(wait, rtoMaxMs))) | 0)
 }
 
-/** RFC 8985 §6.3: what was waited for did not come. */
+/** Handles expiry of RACK's reordering timer (RFC 8985 §6.3). */
 export function reorderTimerFired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.reorderTimer = false
   const { board } = flight

@@ -1,4 +1,7 @@
-/** Sending again, from the same bytes (RFC 6675 §5, RFC 8985; one super-segment where several segments in a row are lost). */
+/**
+ * Retransmission from the original bytes (RFC 6675 §5, RFC 8985). Consecutive lost segments go out as one
+ * super-segment.
+ */
 
 import { ACK, FIN, PSH } from '../../../base/wire.ts'
 import { pipe } from '../congestion/control.ts'
@@ -20,7 +23,7 @@ export const WINDOW_FULL = 1
 export const LINK_FULL = 2
 export const NO_BUFFERS = 3
 
-/** Sends what is lost, as far as the congestion window goes. */
+/** Retransmits lost data, as far as the congestion window allows. */
 export function retransmitLost(tcp: Tcp, tcb: Tcb, flight: Flight): number {
   const { board } = flight
   while (board.waitingBytes > 0) {
@@ -29,7 +32,7 @@ export function retransmitLost(tcp: Tcp, tcb: Tcb, flight: Flight): number {
     const room = tcb.cwnd - pipe(tcb, flight)
     const first = Math.min(board.payloadBytes(slot), tcb.sndMss)
     if (room < first || room <= 0) return WINDOW_FULL
-    // MUST-34: a window that shrank is kept, save for the first segment, which asks how wide it is.
+    // MUST-34: respect a shrunken window, except for the first segment, which probes it.
     const window = (tcb.sndUna + tcb.sndWnd - board.seq(slot)) | 0
     if (window < first && index > 0) return WINDOW_FULL
     if (!tcp.host.hasRoom()) return LINK_FULL
@@ -42,8 +45,8 @@ export function retransmitLost(tcp: Tcp, tcb: Tcb, flight: Flight): number {
 }
 
 /**
- * Sends one segment or super-segment from the beginning of a record on, with lost records that follow it directly.
- * @param most - bytes, at least one segment or what the record holds
+ * Retransmits one segment or super-segment from the start of a record, including lost records that directly follow it.
+ * @param most - byte limit; at least one segment or the record's size
  * @returns false if no block was left
  */
 export function retransmitAt(tcp: Tcp, tcb: Tcb, flight: Flight, index: number, most: number): boolean {
@@ -90,7 +93,7 @@ export function retransmitAt(tcp: Tcp, tcb: Tcb, flight: Flight, index: number, 
     return false
   }
   if (flight.mtuProbeSize > 0) probeResent(flight, seq, (seq + length) | 0)
-  // All is noted before it leaves: what comes back at once finds the connection as after sending.
+  // Update the state first: a link within the process may answer during this call.
   const { nowUs } = tcp
   let segments = 0
   for (let i = index; i < index + records; i++) {
@@ -115,5 +118,5 @@ function count(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, segments: num
   pace(tcp, tcb, flight, length)
 }
 
-/** The largest number of whole segments within so many bytes. */
+/** Rounds `bytes` down to a whole number of segments. */
 const segmentsWithin = (bytes: number, mss: number): number => bytes - (bytes % mss)

@@ -1,16 +1,16 @@
-/** The round trip and the retransmission timeout (RFC 6298), in microseconds and milliseconds. */
+/** RTT estimation in microseconds, and the retransmission timeout in milliseconds (RFC 6298). */
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** A sample above this is a clock that wrapped or a peer that lies. */
+/** Largest plausible RTT sample in µs. A larger one comes from a wrapped clock or a misbehaving peer. */
 const SAMPLE_MAX_US = 600_000_000
 
-/** The least round trip is forgotten after so long: the path may have become another. */
+/** Lifetime of the minimum RTT in ms, after which the path may have changed. */
 const MIN_RTT_LIFETIME_MS = 300_000
 
 /**
- * Takes a sample (RFC 6298 §2); the caller keeps Karn's rule (§3).
- * @param us - from the first transmission that an ACK covers to that ACK
+ * Adds an RTT sample (RFC 6298 §2). The caller must apply Karn's rule (§3).
+ * @param us - time from the first transmission that an ACK covers to that ACK
  */
 export function sampleRtt(tcp: Tcp, tcb: Tcb, us: number): void {
   if (us < 0 || us > SAMPLE_MAX_US) return
@@ -29,7 +29,7 @@ export function sampleRtt(tcp: Tcp, tcb: Tcb, us: number): void {
   tcb.rtoMs = timeoutFor(tcp, tcb)
 }
 
-/** @param us - from the last transmission that an ACK covers to that ACK: no delayed ACK is in it */
+/** @param us - time from the last transmission that an ACK covers to that ACK, which excludes any ACK delay */
 export function sampleMinRtt(tcp: Tcp, tcb: Tcb, us: number): void {
   if (us < 0 || us > SAMPLE_MAX_US) return
   const sample = us > 0 ? us : 1
@@ -41,9 +41,9 @@ export function sampleMinRtt(tcp: Tcp, tcb: Tcb, us: number): void {
 }
 
 /**
- * The timeout without doubling. The least lies above SRTT instead of being the least of the sum: a peer may hold an ACK
- * back for nearly as long (MUST-40), and a timeout that fires then is spurious. So it is never less than RFC 6298's with
- * the same least.
+ * The RTO without backoff. The minimum RTO is added to SRTT instead of bounding the sum, because a peer may delay an
+ * ACK for nearly that long (MUST-40) and cause a spurious timeout. The result is never below RFC 6298's with the same
+ * minimum.
  */
 export function timeoutFor(tcp: Tcp, tcb: Tcb): number {
   const { rtoMinMs, rtoMaxMs, rtoInitialMs } = tcp.settings
@@ -52,7 +52,7 @@ export function timeoutFor(tcp: Tcp, tcb: Tcb): number {
   return Math.min(ms, rtoMaxMs)
 }
 
-/** §5.5: the timeout after so many expiries in a row, up to the ceiling (§2.5: at least 60 s). */
+/** The RTO with exponential backoff (§5.5), up to the maximum (at least 60 s, §2.5). */
 export function backedOff(tcp: Tcp, tcb: Tcb): number {
   const { rtoMaxMs } = tcp.settings
   let ms = tcb.rtoMs

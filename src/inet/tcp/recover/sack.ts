@@ -1,4 +1,4 @@
-/** Selective acknowledgments (RFC 2018, 2883, 6675): which bytes arrived behind a gap. */
+/** Processes selective acknowledgments (RFC 2018, 2883, 6675). */
 
 import type { Segment } from '../segment.ts'
 import type { Flight } from '../send/flight.ts'
@@ -9,7 +9,10 @@ import { rackDelivered, rackDsack } from './rack.ts'
 import { SACKED } from './scoreboard.ts'
 import { undoDsack } from './undo.ts'
 
-/** Records of one connection: beyond that a SACK that would cut one is taken for as much as it covers whole (CVE-2019-11478). */
+/**
+ * Maximum records per connection. Beyond it, a SACK no longer splits records and marks only whole ones
+ * (CVE-2019-11478).
+ */
 const RECORDS_MAX = 8_192
 
 /**
@@ -23,7 +26,7 @@ export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, resul
   if (isDsack(seg)) {
     first = 1
     const length = (sack[1]! - sack[0]!) | 0
-    // A forged one, of bytes that were never sent, moves nothing.
+    // Ignore a forged D-SACK for bytes that were never sent.
     if (length <= 0 || ((sack[1]! - tcb.sndNxt) | 0) > 0 || ((tcb.sndUna - sack[0]!) | 0) > tcb.sndWndMax) {
       counters['sack-blocks-invalid']++
     } else {
@@ -76,8 +79,8 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
 }
 
 /**
- * A block that begins inside a record: cut where the next whole segment begins.
- * @returns index of the first record that lies in the block whole
+ * Handles a SACK block that starts inside a record, by splitting at the next segment boundary.
+ * @returns index of the first record that lies entirely within the block
  */
 function cutLeft(flight: Flight, index: number, left: number): number {
   const { board } = flight
@@ -92,7 +95,10 @@ function cutLeft(flight: Flight, index: number, left: number): number {
   return index + 1
 }
 
-/** A block that ends inside a record: cut after the last whole segment, or in front of the FIN. @returns false if there is none */
+/**
+ * Handles a SACK block that ends inside a record, by splitting after the last whole segment or before the FIN.
+ * @returns false if the block covers no whole segment
+ */
 function cutRight(flight: Flight, index: number, inside: number): boolean {
   const { board } = flight
   const slot = board.slot(index)

@@ -22,19 +22,19 @@ const SEGMENTS = 7
 const MSS = 8
 const STRIDE = 9
 
-/** The receiver has it. */
+/** The receiver has SACKed the record. */
 export const SACKED = 0x01
-/** Taken for lost. Together with {@link RETRANSMITTED}: and sent again since. */
+/** The record is considered lost. With {@link RETRANSMITTED}, it has been resent since. */
 export const LOST = 0x02
 export const RETRANSMITTED = 0x04
-/** Was ever sent twice: no RTT sample (Karn). */
+/** The record was retransmitted at some point, so it gives no RTT sample (Karn). */
 export const EVER_RETRANSMITTED = 0x08
-/** Its last sequence number is the FIN's. */
+/** The record ends with the FIN. */
 export const HAS_FIN = 0x10
 const TIMED = 0x20
 
 const CAPACITY_FIRST = 16
-/** A pooled board does not stay larger than this. */
+/** Largest capacity that a scoreboard keeps when it returns to the pool. */
 const CAPACITY_KEPT = 256
 
 export class Scoreboard {
@@ -44,23 +44,23 @@ export class Scoreboard {
   private start = 0
   private capacity = CAPACITY_FIRST
   private free = -1
-  /** Slots below were handed out since the board was cleared. */
+  /** First slot not used since the scoreboard was cleared. */
   private fresh = 0
-  /** Records. */
+  /** Number of records. */
   count = 0
-  /** Ends of the list by time; -1: empty. */
+  /** Ends of the list ordered by transmission time. -1 if it is empty. */
   oldest = -1
   newest = -1
   sackedBytes = 0
   lostBytes = 0
   retransmittedBytes = 0
-  /** Lost and not sent again yet. */
+  /** Bytes that are lost and not yet retransmitted. */
   waitingBytes = 0
   segments = 0
   sackedSegments = 0
   lostSegments = 0
   retransmittedSegments = 0
-  /** No record that waits to be sent again begins before this one. Valid while there are any. */
+  /** Lower bound on the sequence number of records awaiting retransmission. Valid only while there are any. */
   private waitingFrom = 0
 
   /** The slot of the `index`th record in sequence. */
@@ -80,7 +80,7 @@ export class Scoreboard {
     return this.words[slot * STRIDE + FLAGS]!
   }
 
-  /** Microseconds of the last transmission. */
+  /** Time of the record's last transmission, in microseconds. */
   xmitUs(slot: number): number {
     return this.words[slot * STRIDE + XMIT]!
   }
@@ -111,12 +111,12 @@ export class Scoreboard {
     return (this.words[at + END]! - this.words[at + SEQ]!) | 0
   }
 
-  /** Payload: without the FIN. */
+  /** The record's payload size in bytes, excluding the FIN. */
   payloadBytes(slot: number): number {
     return this.bytes(slot) - ((this.flags(slot) & HAS_FIN) !== 0 ? 1 : 0)
   }
 
-  /** Adds what was just sent, at the end of both orders. @returns its slot */
+  /** Appends newly sent data to both the sequence order and the time order. @returns its slot */
   append(
     seq: number,
     end: number,
@@ -146,7 +146,7 @@ export class Scoreboard {
     return slot
   }
 
-  /** The last record did not leave after all. */
+  /** Removes the last record, which could not be sent after all. */
   dropLast(): void {
     const slot = this.order[this.start + this.count - 1]!
     this.segments -= this.words[slot * STRIDE + SEGMENTS]!
@@ -155,7 +155,7 @@ export class Scoreboard {
     this.count--
   }
 
-  /** The first record is acknowledged. */
+  /** Removes the first record, which is fully acknowledged. */
   shift(): void {
     const slot = this.order[this.start]!
     this.uncount(slot)
@@ -167,7 +167,7 @@ export class Scoreboard {
     else this.start++
   }
 
-  /** The first record is acknowledged up to `seq`, inside it. */
+  /** Trims the first record, which is partially acknowledged up to `seq`. */
   trimFirst(seq: number): void {
     const slot = this.order[this.start]!
     const at = slot * STRIDE
@@ -197,8 +197,9 @@ export class Scoreboard {
   }
 
   /**
-   * Cuts a record in two, both as it was.
-   * @param seq - inside it; where a segment began, or the cut makes shorter segments than were sent
+   * Splits a record in two. Both parts keep its state.
+   * @param seq - a point inside the record; unless it is a segment boundary, the split yields shorter segments than
+   * were sent
    */
   split(index: number, seq: number): void {
     const first = this.slot(index)
@@ -227,7 +228,7 @@ export class Scoreboard {
     this.insert(index + 1, second)
   }
 
-  /** SACKs the record; losses and retransmissions are forgotten with it. Join the range afterwards. */
+  /** Marks a record as SACKed and clears its lost and retransmitted marks. Join the range afterwards. */
   markSacked(slot: number): void {
     this.uncount(slot)
     this.unlinkTimed(slot)
@@ -247,7 +248,7 @@ export class Scoreboard {
     this.recount(slot)
   }
 
-  /** The record was sent again now. */
+  /** Marks a record as retransmitted now. */
   markRetransmitted(slot: number, nowUs: number): void {
     this.uncount(slot)
     this.unlinkTimed(slot)
@@ -258,7 +259,7 @@ export class Scoreboard {
     this.recount(slot)
   }
 
-  /** Nothing is lost after all (undo), or SACKs do not count any more (reneging): all that had these marks is in flight again. */
+  /** Clears `marks` from all records, so that they count as in flight again. Used for undo and for SACK reneging. */
   clearMarks(marks: number): void {
     let hint = -1
     for (let i = 0; i < this.count; i++) {
@@ -276,7 +277,7 @@ export class Scoreboard {
     }
   }
 
-  /** Notes that it was sent once more outside of loss recovery (a probe): no RTT sample, and its time is now. */
+  /** Records a resend outside loss recovery (a probe): updates the transmission time and rules out RTT samples. */
   touch(slot: number, nowUs: number): void {
     const at = slot * STRIDE
     this.words[at + FLAGS]! |= EVER_RETRANSMITTED
@@ -377,7 +378,7 @@ export class Scoreboard {
     return payload <= mss ? 1 : Math.ceil(payload / mss)
   }
 
-  /** Moves the place of the first byte on. */
+  /** Advances a record's data position by `length` bytes. */
   private advance(slot: number, length: number): void {
     const at = slot * STRIDE + OFFSET
     let block = this.blocks[slot]!
@@ -420,7 +421,7 @@ export class Scoreboard {
     this.start = 0
   }
 
-  /** The order's end met the array's: there are never more records than half of it, so this is paid for by as many steps. */
+  /** Moves the order back to the start of its array. It never fills more than half, so the cost is amortized. */
   private compact(): void {
     this.order.copyWithin(0, this.start, this.start + this.count)
     this.start = 0
@@ -438,7 +439,7 @@ export class Scoreboard {
     this.linkAfter(this.newest, slot)
   }
 
-  /** Puts a record behind another one in the order of time; -1: as the oldest. */
+  /** Inserts a record after `place` in the time order, or as the oldest if `place` is -1. */
   private linkAfter(place: number, slot: number): void {
     const { words } = this
     const at = slot * STRIDE
@@ -452,7 +453,7 @@ export class Scoreboard {
     else words[newer * STRIDE + OLDER] = slot
   }
 
-  /** Puts a record that had been taken out back where its time belongs. @param hint - one that is likely older, -1: none */
+  /** Reinserts a record into the time order. @param hint - a record that is probably older, or -1 */
   private linkByTime(slot: number, hint: number): void {
     const { words } = this
     const xmit = this.xmitUs(slot)

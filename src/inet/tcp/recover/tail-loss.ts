@@ -1,4 +1,6 @@
-/** Tail loss probes (RFC 8985 §7): the end of a flight, whose loss no later segment would show, is sent once more in time. */
+/**
+ * Tail loss probes (RFC 8985 §7). They resend the end of a flight early, since no later segment would reveal its loss.
+ */
 
 import { congestionSsthresh } from '../congestion/control.ts'
 import type { Flight } from '../send/flight.ts'
@@ -10,7 +12,7 @@ import { armRetransmit } from './loss-timer.ts'
 import { retransmitAt } from './retransmit.ts'
 import { SACKED } from './scoreboard.ts'
 
-/** §7.3: the timer ran out: a segment of new data, whatever the congestion window says, or else the last one again. */
+/** §7.3: sends one segment of new data regardless of the congestion window, or else resends the last segment. */
 export function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   if (board.count === 0) return
@@ -48,7 +50,7 @@ function probeWithLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return retransmitAt(tcp, tcb, flight, index, Math.max(1, Math.min(last, tcb.sndMss)))
 }
 
-/** §7.4: what became of the probe. Where it repaired a loss, the window is reduced as for one. */
+/** §7.4: evaluates a probe's outcome. If it repaired a loss, reduces the window as for any loss. */
 export function probeAnswered(tcb: Tcb, flight: Flight, result: AckResult, ack: number): void {
   const past = (ack - flight.probeEnd) | 0
   if (past < 0) return
@@ -59,7 +61,7 @@ export function probeAnswered(tcb: Tcb, flight: Flight, result: AckResult, ack: 
     tcb.ssthresh = congestionSsthresh(tcb, flight)
     tcb.cwnd = Math.min(tcb.cwnd, tcb.ssthresh)
   } else if (result.advanced === 0 && result.sacked === 0) {
-    // A duplicate: original and probe both arrived.
+    // A duplicate ACK: both the original and the probe arrived.
     flight.probeOut = false
   }
 }

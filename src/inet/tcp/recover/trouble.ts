@@ -7,17 +7,17 @@ import { F_ERROR_REPORTED, F_TROUBLE_REPORTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
 /**
- * A SYN, data or a window probe is about to be sent again.
- * @param expiries - timeouts since anything of it was acknowledged (of a probe: answered)
+ * Called before a SYN, data or a window probe is resent.
+ * @param expiries - timeouts since the last progress, or since the last answer to a probe
  */
 export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
   if (expiries < Math.max(1, tcp.settings.r1Retries)) return
-  // RFC 9293 §3.8.3 (b), MUST-20: at R1 and at every later expiry, as the way may come and go.
+  // RFC 9293 §3.8.3 (b), MUST-20: advise IP at R1 and at every later timeout, since routes may change.
   tcp.host.paths.doubtPath(tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3)
   if ((tcb.flags & F_TROUBLE_REPORTED) !== 0) return
   tcb.flags |= F_TROUBLE_REPORTED
   tcp.counters['delivery-doubted']++
-  // §3.8.3 (e), SHLD-9.
+  // Notify the program (§3.8.3 (e), SHLD-9).
   tcp.host.trouble(tcb, 0)
 }
 
@@ -34,7 +34,7 @@ export function softErrorCame(tcp: Tcp, tcb: Tcb, code: number): void {
   tcp.host.trouble(tcb, code)
 }
 
-/** The peer acknowledged something, or answered a probe: the next trouble is another. */
+/** The peer acknowledged data or answered a probe, so any later trouble is reported again. */
 export function troubleOver(tcb: Tcb): void {
   tcb.flags &= ~(F_TROUBLE_REPORTED | F_ERROR_REPORTED)
 }

@@ -1,6 +1,6 @@
 /**
- * Taking a reduction of the window back when it turns out that nothing was lost: by D-SACKs (RFC 3708), by the
- * timestamps of ACKs that answer the original (Eifel, RFC 3522 and 4015), or by F-RTO (RFC 5682).
+ * Undoes a window reduction when nothing was actually lost. Detects that by D-SACKs (RFC 3708), by timestamps that echo
+ * the original transmission (Eifel, RFC 3522 and 4015), or by F-RTO (RFC 5682).
  */
 
 import { CA_LOSS, type Flight } from '../send/flight.ts'
@@ -25,7 +25,7 @@ export function endUndo(flight: Flight): void {
   flight.undoRetransmits = -1
 }
 
-/** Something was sent again. @param segments - how many */
+/** Records a retransmission. @param segments - number of segments resent */
 export function undoRetransmitted(tcp: Tcp, tcb: Tcb, flight: Flight, segments: number): void {
   if (!flight.hasRetransmitStamp) {
     flight.hasRetransmitStamp = true
@@ -34,7 +34,7 @@ export function undoRetransmitted(tcp: Tcp, tcb: Tcb, flight: Flight, segments: 
   flight.undoRetransmits = segments + Math.max(flight.undoRetransmits, 0)
 }
 
-/** A duplicate arrived at the peer: one retransmission, of those since the marker, was needless. */
+/** Handles a D-SACK, which shows that a retransmission since the marker was unnecessary. */
 export function undoDsack(tcb: Tcb, flight: Flight, left: number, length: number): void {
   if (!flight.mayUndo || flight.undoRetransmits <= 0 || ((left - flight.undoMarker) | 0) < 0) return
   const segments = Math.max(1, Math.ceil(length / tcb.sndMss))
@@ -48,7 +48,7 @@ export function isSpurious(tcb: Tcb, flight: Flight, result: AckResult): boolean
   // The data that was considered lost arrived before it was resent (ACKs of one burst, or a busy link): it was only
   // late.
   if (flight.undoRetransmits < 0 && !flight.hasRetransmitStamp) return result.advanced > 0
-  // RFC 3522 §3.2: the ACK of the first retransmission echoes an older timestamp than the retransmission bore.
+  // RFC 3522 §3.2: it was spurious if the ACK echoes a timestamp older than the first retransmission.
   return (
     result.advanced > 0 &&
     (tcb.flags & F_TIMESTAMPS) !== 0 &&
@@ -60,8 +60,8 @@ export function isSpurious(tcb: Tcb, flight: Flight, result: AckResult): boolean
 }
 
 /**
- * Restores the windows (RFC 4015 §3.2), and in the state of loss takes back all marks: the data is on its way.
- * @param unmark - nothing is lost
+ * Restores the windows (RFC 4015 §3.2).
+ * @param unmark - also clear all lost marks, as in the loss state, because the data is still in flight
  */
 export function undo(tcp: Tcp, tcb: Tcb, flight: Flight, unmark: boolean): void {
   if (unmark) flight.board.clearMarks(LOST)

@@ -1,19 +1,20 @@
 /**
- * How long a program lets what it sent stay unacknowledged (RFC 9293 §3.8.3, MUST-21; RFC 5482; tcp(7), TCP_USER_TIMEOUT), in place of
- * R2. `Tcb.troubleAt` says since when: since something was acknowledged, or since it was sent if nothing was out.
+ * The user timeout: how long sent data may stay unacknowledged. It replaces R2 (RFC 9293 §3.8.3, MUST-21; RFC 5482;
+ * tcp(7), TCP_USER_TIMEOUT). It counts from `Tcb.troubleAt`: the last acknowledgment, or the send time if nothing was
+ * in flight.
  */
 import { ESTABLISHED } from '../../../transport/states.ts'
 import { T_PERSIST, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** How long the next timer may wait that would wait so long by itself. */
+/** Caps a timer delay of `ms` at the remaining user timeout. */
 export function withinPatience(tcp: Tcp, tcb: Tcb, ms: number): number {
   const { userTimeoutMs } = tcb.settings
   if (userTimeoutMs === 0) return ms
   return Math.max(1, Math.min(ms, userTimeoutMs - ((tcp.nowMs - tcb.troubleAt) | 0)))
 }
 
-/** Whether the time is over. @param bit - of the timer that fired */
+/** Whether the user timeout has expired. @param bit - the `T_*` bit of the timer that fired */
 export function isPatienceOver(tcp: Tcp, tcb: Tcb, bit: number): boolean {
   const { userTimeoutMs } = tcb.settings
   if (userTimeoutMs === 0 || ((tcp.nowMs - tcb.troubleAt) | 0) < userTimeoutMs) return false

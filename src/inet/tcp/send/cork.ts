@@ -1,14 +1,16 @@
-/** Short segments that a program holds back while it writes a message in pieces (Linux's TCP_CORK, tcp(7)). */
+/** Corking: holds back short segments while a program writes a message in pieces (Linux's TCP_CORK, tcp(7)). */
 import { ESTABLISHED } from '../../../transport/states.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { T_CORK, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { Flight } from './flight.ts'
 
-/** They leave after so long all the same: a program that forgets them does not stand still (RFC 9293 §3.9.1.2, MUST-60). */
+/**
+ * Longest corking delay in ms, so that a program that forgets to uncork does not stall (RFC 9293 §3.9.1.2, MUST-60).
+ */
 export const CORK_MAX_MS = 200
 
-/** Whether a short last segment has to wait; its time begins with the first refusal, and the timer is set then. */
+/** Whether a short last segment must be held back. Starts the cork timer the first time. */
 export function isCorked(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (!tcb.settings.cork) return false
   if (flight.corkWaits) return ((flight.corkAtMs - tcp.nowMs) | 0) > 0
@@ -26,7 +28,7 @@ export function uncorkOnce(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state >= ESTABLISHED) tcp.schedule(tcb)
 }
 
-/** Something left: what is still held back began to wait later. */
+/** Resets the cork timer after a send, because any data still held back was queued later. */
 export function corkMoved(tcb: Tcb, flight: Flight): void {
   if (!flight.corkWaits) return
   flight.corkWaits = false

@@ -1,4 +1,4 @@
-/** Segments without a control block: answers to strays, and for half-open and TIME-WAIT records. */
+/** Sends segments that have no control block: replies to stray segments, and for half-open and TIME-WAIT records. */
 
 import { ACK, ECE, FIN, IPPROTO_TCP, RST, SYN, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { allocHeader, freeb } from '../../../streams/mblk/alloc.ts'
@@ -43,7 +43,9 @@ import { markOffload } from './emit.ts'
 const NO_BLOCKS = new Int32Array(0)
 const WINDOW_MAX = 65_535
 
-/** Where a segment goes to and its options' bytes; then {@link finish} writes the fixed header and sends. */
+/**
+ * A segment under construction, with its destination and options. {@link finish} writes the fixed header and sends it.
+ */
 class Draft {
   request: Mblk | null = null
   header: Mblk | null = null
@@ -52,9 +54,10 @@ class Draft {
 const draft = new Draft()
 
 /**
- * Blocks for a segment between the addresses of a control block or record.
- * @param remote - index of the four words of the peer's address; @param local - of ours
- * @param marks - {@link ipMarks} of the program's settings (MUST-48, MUST-49: for every segment)
+ * Allocates the blocks for a segment between the addresses in a control block or record.
+ * @param remote - word index of the peer's address
+ * @param local - word index of our address
+ * @param marks - {@link ipMarks} of the program's settings, which apply to every segment (MUST-48, MUST-49)
  * @returns the header's bytes, to be written from `draft.header.rptr`; null if no block is left
  */
 function begin(
@@ -116,9 +119,9 @@ function finish(
 }
 
 /**
- * The reset that answers a segment which belongs to no connection (RFC 9293 §3.10.7.1); none for a reset, and not more a
- * second than the settings allow.
- * @param settings - of the program's socket that the segment was for, or the stack's own
+ * Sends a reset for a segment that belongs to no connection (RFC 9293 §3.10.7.1). Rate-limited, and never in reply to a
+ * reset.
+ * @param settings - those of the socket that the segment was for, or the stack's defaults
  */
 export function emitReset(tcp: Tcp, seg: Segment, settings: ConnectionSettings): void {
   if ((seg.control & RST) !== 0) return
@@ -133,7 +136,7 @@ export function emitReset(tcp: Tcp, seg: Segment, settings: ConnectionSettings):
   emitBare(tcp, seg, marks, 0, (seg.seq + length) | 0, RST | ACK, 0, false, 0, 0)
 }
 
-/** A scan, or a flood from forged addresses, does not make us a source of as many packets. */
+/** Rate-limits resets, so that a scan or a flood from forged addresses is not reflected. */
 function mayReset(tcp: Tcp): boolean {
   if (((tcp.nowMs - tcp.resetsAt) | 0) >= 1_000 || ((tcp.nowMs - tcp.resetsAt) | 0) < 0) {
     tcp.resetsAt = tcp.nowMs
@@ -145,9 +148,10 @@ function mayReset(tcp: Tcp): boolean {
 }
 
 /**
- * A segment without payload back to where `seg` came from.
- * @param marks - {@link ipMarks}; @param window - as it goes into the field, scaled
- * @param timestamps - whether with the option, of `tsValue` and `tsEcho`
+ * Sends a segment without payload to the sender of `seg`.
+ * @param marks - {@link ipMarks}
+ * @param window - value of the window field, already scaled
+ * @param timestamps - whether to include the timestamp option with `tsValue` and `tsEcho`
  */
 export function emitBare(
   tcp: Tcp,
@@ -168,7 +172,7 @@ export function emitBare(
   finish(tcp, seg.family, seq, ack, control, window, TCP_HEADER_SIZE + options)
 }
 
-/** SYN-ACK of a half-open record (`HO_*` of half-open.ts), by what its listener's settings and the link say now. */
+/** Sends the SYN-ACK for a half-open record (`HO_*` in half-open.ts), using the current listener settings and link. */
 export function emitSynAck(tcp: Tcp, index: number, { settings }: Listener): void {
   const { words } = tcp.halfOpen
   const family = words[index + HO_FAMILY]!
@@ -188,7 +192,7 @@ export function emitSynAck(tcp: Tcp, index: number, { settings }: Listener): voi
     (tcp.nowMs + words[index + HO_TS_OFFSET]!) | 0,
     words[index + HO_TS_RECENT]!,
   )
-  // RFC 3168 §6.1.1: ECE alone agrees.
+  // RFC 3168 §6.1.1: a SYN-ACK accepts ECN with ECE alone.
   const control = SYN | ACK | ((flags & F_ECN) !== 0 ? ECE : 0)
   const ack = (words[index + HO_IRS]! + 1) | 0
   finish(
@@ -203,8 +207,10 @@ export function emitSynAck(tcp: Tcp, index: number, { settings }: Listener): voi
 }
 
 /**
- * SYN-ACK without a record, answering `seg`: a SYN cookie.
- * @param settings - the listener's; @param window - unscaled, at most 65,535; @param windowScale - ours, -1 for none
+ * Answers `seg` with a SYN cookie, a SYN-ACK that has no record.
+ * @param settings - the listener's settings
+ * @param window - unscaled, at most 65,535
+ * @param windowScale - our shift, or -1 for none
  */
 export function emitSynAckTo(
   tcp: Tcp,

@@ -1,4 +1,4 @@
-/** Segments of a connection on their way out: control block, header, options, payload (RFC 9293 §3.1, §3.10). */
+/** Builds and sends a connection's segments: control block, header, options and payload (RFC 9293 §3.1, §3.10). */
 
 import { ACK, CWR, ECE, IPPROTO_TCP, RST, SYN, TCP_CSUM_OFFSET, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { allocHeader, freeb, freemsg } from '../../../streams/mblk/alloc.ts'
@@ -43,7 +43,9 @@ import {
 } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** In `control` of {@link emitSegment}: new data of a connection that agreed on ECN (RFC 3168 §6.1.2); not a header bit. */
+/**
+ * Pseudo-flag in `control` of {@link emitSegment}, not a header bit. Marks new data as ECN-capable (RFC 3168 §6.1.2).
+ */
 export const ECT = 0x100
 const ECN_ECT0 = 2
 const ECN_BITS = 3
@@ -67,7 +69,7 @@ export function emitSegment(
 ): boolean {
   let sacks = tcb.intake !== null && (tcb.flags & F_SACK) !== 0 ? sackBlocks(tcp, tcb, blocks) : 0
   if (sacks > 0 && length > 0 && length + 4 + 8 * sacks > tcb.sndMss) {
-    // A full segment has no room for them: they leave on an acknowledgment of their own (RFC 2018 §4).
+    // A full segment has no room for SACK blocks, so send them in a separate ACK (RFC 2018 §4).
     if ((tcb.flags & F_ACK_NOW) !== 0) emitSegment(tcp, tcb, bareSeq(tcb), ACK, null, 0)
     sacks = 0
   }
@@ -96,7 +98,7 @@ export function emitSegment(
   request.cont = header
   markOffload(header, tcb.family, length, tcb.sndMss)
   count(tcp, tcb, length, header.gsoSize, control)
-  // Before the link sees it: whatever comes of the segment finds the connection as after sending.
+  // Update the state first: a link within the process may answer during `transmit`.
   if ((control & ACK) !== 0) ackSent(tcp, tcb, window, length > 0)
   tcp.host.transmit(request)
   return true
@@ -123,7 +125,7 @@ function noBuffers(tcp: Tcp, payload: Mblk | null): false {
   return false
 }
 
-/** The checksum is left to IP; what is longer than a segment is marked to be cut. */
+/** Leaves the checksum to IP, and marks data longer than one MSS for segmentation. */
 export function markOffload(header: Mblk, family: number, length: number, mss: number): void {
   header.offload = OFFLOAD_CSUM_NEEDED
   header.csumStart = 0
@@ -172,20 +174,23 @@ function bareSeq(tcb: Tcb): number {
 }
 
 /**
- * A pure acknowledgment, now. Ordinarily set `F_ACK_NOW` and schedule instead.
+ * Sends a pure ACK immediately. Usually, set `F_ACK_NOW` and schedule the connection instead.
  * @returns false if no block was left
  */
 export function emitAck(tcp: Tcp, tcb: Tcb): boolean {
   return emitSegment(tcp, tcb, bareSeq(tcb), ACK, null, 0)
 }
 
-/** RST of a connection that is aborted, with ACK (RFC 9293 §3.10.5; MUST-66 lets it pass at any window, but only with the very next number). */
+/**
+ * Sends RST with ACK for an aborted connection (RFC 9293 §3.10.5). The peer accepts it with any window (MUST-66), but
+ * only at exactly the next sequence number.
+ */
 export function emitTcbReset(tcp: Tcp, tcb: Tcb): void {
   tcp.counters['resets-out']++
   emitSegment(tcp, tcb, bareSeq(tcb), RST | ACK, null, 0)
 }
 
-/** SYN in SYN-SENT, SYN and ACK in SYN-RECEIVED (simultaneous open), with its options, at `sndUna`. */
+/** Sends a SYN in SYN-SENT, or a SYN-ACK in SYN-RECEIVED (simultaneous open), with options, at `sndUna`. */
 export function emitSyn(tcp: Tcp, tcb: Tcb): void {
   const request = connectionRequest(tcp, tcb, 0)
   const header = request === null ? null : allocHeader(tcp.arena)
@@ -211,7 +216,7 @@ export function emitSyn(tcp: Tcp, tcb: Tcb): void {
       (tcp.nowMs + tcb.tsOffset) | 0,
       answers ? tcb.tsRecent : 0,
     )
-  // RFC 3168 §6.1.1: ECE and CWR ask for it, ECE alone agrees.
+  // RFC 3168 §6.1.1: a SYN requests ECN with ECE and CWR, and a SYN-ACK accepts with ECE alone.
   const ecn = (flags & F_ECN) === 0 ? 0 : answers ? ECE : ECE | CWR
   const control = answers ? SYN | ACK | ecn : SYN | ecn
   emitTcp(

@@ -4,7 +4,7 @@ import { T_CORK, T_IDLE, T_LOSS, T_PACE, T_PERSIST, T_RETRANSMIT, type Tcb } fro
 import type { Tcp } from '../tcp.ts'
 import { Flight } from './flight.ts'
 
-/** Records in the pool; more are left to the garbage collector. */
+/** Maximum pooled records. Extra ones are left to the garbage collector. */
 const POOL_MAX = 1_024
 
 /** The connection's flight record, taken from the pool if it has none. */
@@ -26,7 +26,10 @@ export function takeFlight(tcp: Tcp, tcb: Tcb): Flight {
   return flight
 }
 
-/** Frees what is queued and gives the record back; timers of sending are cleared. For `finish`, and for connections that fell idle. */
+/**
+ * Frees queued data, clears the send timers and returns the record to the pool. Used by `finish` and for idle
+ * connections.
+ */
 export function releaseFlight(tcp: Tcp, tcb: Tcb): void {
   tcb.timers &= ~(T_RETRANSMIT | T_LOSS | T_PERSIST | T_PACE | T_IDLE | T_CORK)
   const flight = tcb.flight

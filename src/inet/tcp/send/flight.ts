@@ -7,7 +7,7 @@ import { SendQueue } from './send-queue.ts'
 
 /** The sender's congestion states; the names are Linux's. */
 export const CA_OPEN = 0
-/** Something is SACKed or acknowledged twice, nothing taken for lost. */
+/** SACKs or duplicate ACKs have arrived, but nothing is marked lost. */
 export const CA_DISORDER = 1
 /** The window shrinks after an ECN echo or a loss that a probe repaired. */
 export const CA_CWR = 2
@@ -15,7 +15,7 @@ export const CA_RECOVERY = 3
 /** After a retransmission timeout. */
 export const CA_LOSS = 4
 
-/** Numbers of `Flight.cc` that need not be whole: the congestion control's. */
+/** Length of `Flight.cc`, the congestion control's floating-point state. */
 export const CC_WORDS = 8
 
 export class Flight {
@@ -25,9 +25,9 @@ export class Flight {
   readonly board = new Scoreboard()
 
   caState = CA_OPEN
-  /** End of the window in which the trouble was noticed: recovery ends when it is acknowledged (RFC 6582 "recover"). */
+  /** `sndNxt` when the loss was detected. Recovery ends when it is acknowledged ("recover" in RFC 6582). */
   recoveryPoint = 0
-  /** Duplicate ACKs without SACK, each standing for a segment that left (RFC 5681 §3.2, RFC 6582). */
+  /** Duplicate ACKs without SACK. Each stands for a segment that left the network (RFC 5681 §3.2, RFC 6582). */
   duplicateAcks = 0
   /** Expiries of the retransmission timer since the last progress. */
   timeouts = 0
@@ -43,7 +43,7 @@ export class Flight {
   /** `sndUna` when the window was reduced. */
   undoMarker = 0
   mayUndo = false
-  /** Segments sent again since the marker, less those that a D-SACK proved needless. -1: none was sent. */
+  /** Segments retransmitted since `undoMarker`, minus those that a D-SACK proved spurious. -1 if there were none. */
   undoRetransmits = -1
   undoCwnd = 0
   undoSsthresh = 0
@@ -53,7 +53,7 @@ export class Flight {
   hasRetransmitStamp = false
   /** RFC 5682: the timeout may have been spurious. */
   frto = false
-  /** RFC 5682 §3.1 step 2b: the next output sends new data before what is lost. */
+  /** RFC 5682 §3.1 step 2b: the next output sends new data before any retransmission. */
   newDataFirst = false
 
   // ---- RACK (RFC 8985)
@@ -65,14 +65,14 @@ export class Flight {
   /** Highest sequence number delivered so far (§6.2 step 4). */
   fack = 0
   reorderMultiplier = 1
-  /** Recoveries until the multiplier falls back. */
+  /** Recoveries left until the reordering multiplier is reset. */
   reorderPersist = 0
-  /** A D-SACK widened the window in this round trip, which ends here. */
+  /** End of the round trip in which a D-SACK widened the reordering window. */
   dsackRoundEnd = 0
   dsackRound = false
 
   // ---- tail loss probe (RFC 8985 §7)
-  /** The timer T_LOSS is for RACK's reordering window; otherwise for a probe. */
+  /** True if T_LOSS is RACK's reordering timer, false if it is the probe timer. */
   reorderTimer = false
   probeOut = false
   probeEnd = 0
@@ -80,7 +80,7 @@ export class Flight {
 
   // ---- what limits the sender (RFC 7661)
   cwndLimited = false
-  /** Most bytes in flight, in the window that ends at `usageEnd`. */
+  /** Peak bytes in flight during the window that ends at `usageEnd`. */
   maxFlight = 0
   usageEnd = 0
   /** End of the last segment shorter than the MSS (Minshall's rule). */
@@ -91,18 +91,18 @@ export class Flight {
   sndUp = 0
   /** When `Tcb.minRtt` was last seen. */
   minRttAtMs = 0
-  /** The byte in flight lies beyond a window of zero (RFC 9293 §3.8.6.1). */
+  /** The byte in flight is a zero-window probe (RFC 9293 §3.8.6.1). */
   probing = false
-  /** When it began to wait for a window that is zero or tiny; valid with `F_ZERO_WINDOW`. */
+  /** When the wait on a zero or tiny window began. Valid only with `F_ZERO_WINDOW`. */
   heldSinceMs = 0
-  /** The window opened: output sends that byte again first. */
+  /** The window has opened, so output must resend the probe byte first. */
   sendFirst = false
 
   // ---- congestion control
   readonly cc = new Float64Array(CC_WORDS)
   epochUs = 0
   inEpoch = false
-  /** HyStart++ (RFC 9406): the round ends here. */
+  /** Sequence number that ends the current HyStart++ round (RFC 9406). */
   roundEnd = 0
   roundMinUs = 0
   lastRoundMinUs = 0
@@ -112,17 +112,17 @@ export class Flight {
   cssBaselineUs = 0
 
   // ---- pacing, path MTU
-  /** When the next segment may leave, microseconds. */
+  /** Earliest send time of the next segment, in microseconds. */
   paceAtUs = 0
   paceAtMs = 0
-  /** A short segment is held back by its program, until then. */
+  /** A short segment is corked until `corkAtMs`. */
   corkWaits = false
   corkAtMs = 0
-  /** A probe of the path's MTU is in flight: its sequence numbers and the packet size tried. */
+  /** Sequence range and packet size of the path MTU probe in flight. */
   mtuProbeSeq = 0
   mtuProbeEnd = 0
   mtuProbeSize = 0
-  /** Packet sizes: known not to pass; 0: none. */
+  /** Packet size known to be too large for the path. 0 if there is none. */
   mtuCeiling = 0
   mtuProbeAtMs = 0
 

@@ -1,4 +1,4 @@
-/** When data leaves, and how much at once (RFC 9293 §3.7.4, §3.8.6; RFC 1122 §4.2.3.4). */
+/** Decides when to send data, and how much at once (RFC 9293 §3.7.4, §3.8.6; RFC 1122 §4.2.3.4). */
 
 import { ESTABLISHED, SYN_RECEIVED } from '../../../transport/states.ts'
 import { congestionIdle, pipe } from '../congestion/control.ts'
@@ -29,16 +29,19 @@ import { sendFirstAgain, windowClosed, windowMayStay } from './persist.ts'
 import { sendPiece } from './send-piece.ts'
 import { superBytes, worthSending } from './super-size.ts'
 
-/** The part of the window that is worth waiting for before a piece is sent (as Linux's tso_win_divisor). */
+/** A piece of at least the window divided by this is sent without deferring (as Linux's tso_win_divisor). */
 const DEFER_DIVISOR = 3
-/** Why {@link pieceLength} lets nothing leave: the peer's window, the congestion window, or small pieces that wait for company. */
+/**
+ * Reasons why {@link pieceLength} allows no data: the peer's window, the congestion window, or a small piece that waits
+ * for more data.
+ */
 const BY_WINDOW = 0
 const BY_CONGESTION = -1
 const BY_SIZE = -2
-/** When blocks ran out, output looks again after so long. */
+/** Retry delay in ms after running out of blocks. */
 const BUFFER_RETRY_MS = 10
 
-/** Looks once at each scheduled connection: sends what may be sent, then acknowledges what nothing else acknowledged. */
+/** Visits each scheduled connection once: sends what it can, then a pure ACK if one is still due. */
 export function flush(tcp: Tcp): void {
   let tcb = tcp.dirtyFirst
   tcp.dirtyFirst = null
@@ -48,7 +51,7 @@ export function flush(tcp: Tcp): void {
     tcb.dirtyNext = null
     tcb.flags &= ~F_DIRTY
     tcp.flushing = next !== null
-    // In SYN-RECEIVED there is nothing to send but answers.
+    // In SYN-RECEIVED, only ACKs can be due.
     if (tcb.state >= SYN_RECEIVED) {
       output(tcp, tcb)
       if ((tcb.flags & (F_ACK_NOW | F_LINK_BLOCKED)) === F_ACK_NOW) {
@@ -63,7 +66,7 @@ export function flush(tcp: Tcp): void {
 /** Whether another connection wants to send, now or when the link has room. */
 const othersWait = (tcp: Tcp): boolean => tcp.flushing || tcp.dirtyFirst !== null || tcp.blockedFirst !== null
 
-/** The link has room again: connections that waited for it are scheduled, in front of those that were scheduled meanwhile. */
+/** Called when the link has room again. Schedules the blocked connections ahead of those scheduled since. */
 export function resume(tcp: Tcp): void {
   let tcb: Tcb | null = tcp.blockedFirst
   if (tcb === null) return
@@ -86,9 +89,9 @@ export function resume(tcp: Tcp): void {
   tcp.dirtyLast = dirtyLast
 }
 
-/** Output goes on with {@link resume}. The connection counts as scheduled meanwhile: it is on the other list. */
+/** Blocks a connection until {@link resume}. It counts as scheduled meanwhile, but is on the blocked list. */
 function waitForLink(tcp: Tcp, tcb: Tcb): void {
-  // On the list of the next flush already: that comes to the same.
+  // Already scheduled for the next flush, which has the same effect.
   if ((tcb.flags & F_DIRTY) !== 0) return
   tcp.counters['link-blocked']++
   tcb.flags |= F_LINK_BLOCKED | F_DIRTY
@@ -117,7 +120,10 @@ export function output(tcp: Tcp, tcb: Tcb): void {
   if (tcb.flight === flight) sendNew(tcp, tcb, flight)
 }
 
-/** RFC 5682 §3.1 step 2b: new data shows whether the timeout was spurious. If none may leave, by Nagle's rule or the window, what is lost does. */
+/**
+ * RFC 5682 §3.1 step 2b: sends new data to test whether the timeout was spurious. If Nagle's rule or the window
+ * prevents that, lost data is resent instead.
+ */
 function testWithNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { sndNxt } = tcb
   flight.newDataFirst = false
@@ -131,12 +137,15 @@ function retryLater(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_PACE, (tcp.nowMs + BUFFER_RETRY_MS) | 0)
 }
 
-/** A peer whose window is closed, or who has nothing more to send, may not ask again for long. */
+/**
+ * Retries the ACK shortly. A peer that is blocked by the window, or has no more data, may not prompt one for a long
+ * time.
+ */
 function acknowledgeLater(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_DELAYED_ACK, (tcp.nowMs + BUFFER_RETRY_MS) | 0)
 }
 
-/** New data in as large pieces as may be. */
+/** Sends new data in pieces as large as possible. */
 function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board, queue } = flight
   const idle = board.count === 0
@@ -180,7 +189,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   timerAfterSending(tcp, tcb, flight)
 }
 
-/** Bytes of the next segment or super-segment, or `BY_*`; 0 too where nothing but a FIN is left. */
+/** Size in bytes of the next segment or super-segment, or a `BY_*` reason. Also 0 if only a FIN is left. */
 function pieceLength(
   tcp: Tcp,
   tcb: Tcb,
@@ -190,7 +199,7 @@ function pieceLength(
   room: number,
 ): number {
   const mss = tcb.sndMss
-  // RFC 3168 §6.1.2: CWR belongs to one segment, and a device repeats header bits on all that it cuts.
+  // RFC 3168 §6.1.2: CWR must be on one segment only, but a device copies the flags to every segment it splits off.
   const most = (tcb.flags & F_CWR_OUT) !== 0 ? mss : superBytes(tcp, tcb)
   const idle = flight.board.count === 0
   const congestion = room < mss && idle ? mss : room
@@ -225,15 +234,16 @@ function maySendSmall(tcp: Tcp, tcb: Tcb, flight: Flight, idle: boolean): boolea
 }
 
 /**
- * Whether to wait for more window instead of sending a piece of what could be one super-segment: only while most of the
- * window is in flight and its next ACK is near (the idea of Linux's tcp_tso_should_defer).
+ * Whether to wait for more window instead of sending part of a super-segment. Waits only while most of the window is in
+ * flight and the next ACK is due soon (like Linux's tcp_tso_should_defer).
  */
 function mayDefer(tcp: Tcp, tcb: Tcb, flight: Flight, length: number): boolean {
   const { board } = flight
-  // In disorder a segment leaves for each of the first duplicate ACKs (RFC 3042), in recovery what PRR says.
+  // Defer only in the open state. In disorder each early duplicate ACK releases a segment (RFC 3042), and in recovery
+  // PRR decides.
   if (board.count === 0 || flight.caState !== CA_OPEN) return false
   if (length * DEFER_DIVISOR >= Math.min(tcb.cwnd, tcb.sndWnd)) return false
-  // What was not sent for a while is not sent in a burst of ACKs either.
+  // Do not defer if nothing was sent in the last millisecond.
   if (((tcp.nowMs - tcb.lastOutAt) | 0) > 1) return false
   const age = (tcp.nowUs - board.xmitUs(board.slot(0))) | 0
   return age >= tcb.srtt >> 1

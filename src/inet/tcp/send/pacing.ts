@@ -1,16 +1,16 @@
-/** Pacing, where the stack's setting asks for it: data leaves at the rate of the window, not in bursts. */
+/** Optional pacing: spreads each window of data over a round trip instead of sending bursts. */
 import { setTimer } from '../tables/deadlines.ts'
 import { T_PACE, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { Flight } from './flight.ts'
 
-/** A little more than the window allows, so that the window stays what limits (as Linux): slow start, afterwards. */
+/** Pacing gains during and after slow start. Both exceed 1, so that the window remains the limit (as in Linux). */
 const GAIN_SLOW_START = 2
 const GAIN = 1.2
 /** How far pacing may catch up on missed sending time, since timers are this coarse. */
 const CATCH_UP_US = 2_000
 
-/** Whether the next segment has to wait; the timer is set then. */
+/** Whether the next segment must wait. If so, arms the pacing timer. */
 export function isPaced(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (tcp.settings.pacing === 0 || tcb.srtt === 0) return false
   const left = (flight.paceAtUs - tcp.nowUs) | 0
@@ -28,7 +28,7 @@ export function pace(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number): void {
   flight.paceAtUs = (from + Math.floor((bytes * tcb.srtt) / (gain * tcb.cwnd))) | 0
 }
 
-/** Bytes a second, 0 if it is not paced; for `info.ts`. */
+/** Pacing rate in bytes per second, or 0 without pacing. Used by `info.ts`. */
 export function pacingRate(tcp: Tcp, tcb: Tcb): number {
   if (tcp.settings.pacing === 0 || tcb.srtt === 0) return 0
   return Math.floor(((tcb.cwnd < tcb.ssthresh ? GAIN_SLOW_START : GAIN) * tcb.cwnd * 1e6) / tcb.srtt)

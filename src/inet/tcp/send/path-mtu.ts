@@ -1,6 +1,6 @@
 /**
- * The size of packets on the path: what ICMP says (RFC 1191, 8201), and where it says nothing, what arrives (RFC 4821,
- * RFC 8899: black holes, and probing upwards afterwards).
+ * Path MTU discovery: from ICMP (RFC 1191, 8201), or without ICMP by black hole detection and upward probing (RFC 4821,
+ * RFC 8899).
  */
 import { SYN_RECEIVED } from '../../../transport/states.ts'
 import { mssFor, packetBytes, pathMtuOf } from '../open/start.ts'
@@ -17,13 +17,13 @@ import { sendPiece } from './send-piece.ts'
  */
 const FLOOR_4 = 552
 const FLOOR_6 = 1_280
-/** Sizes that are tried one after the other in a black hole; the floor comes last. */
+/** Packet sizes tried in order after a black hole is detected. The minimum is tried last. */
 const STEPS = [1_280, 1_024] as const
 /** RFC 1191 §6.3, RFC 8201 §4: how long until a larger size is tried again. */
 const RAISE_MS = 600_000
-/** From a probe that was lost, or a black hole, to the next probe. */
+/** Delay in ms from a lost probe or a detected black hole to the next probe. */
 const SEARCH_MS = 500
-/** A search ends when so little could be won. */
+/** The search ends when it could gain fewer bytes than this. */
 const SEARCH_END_BYTES = 16
 /** RFC 4821 §7.4: a probe's loss must be distinguishable from congestion, so other segments have to follow it. */
 const PROBE_WINDOW_SEGMENTS = 8
@@ -31,9 +31,9 @@ const PROBE_WINDOW_SEGMENTS = 8
 const floorOf = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
 
 /**
- * An ICMP error, already matched to the flight (RFC 5927), or IP itself says what the path takes: segments that are too long go
- * out again in pieces, without a congestion response (RFC 1191 §6.5).
- * @param mtu - bytes of an IP packet
+ * Applies a path MTU from IP or from a validated ICMP error (RFC 5927). Oversized segments are resent in smaller
+ * pieces, without a congestion response (RFC 1191 §6.5).
+ * @param mtu - maximum IP packet size in bytes
  */
 export function pathMtuChanged(tcp: Tcp, tcb: Tcb, mtu: number): void {
   const size = Math.max(mtu, floorOf(tcb))
@@ -71,7 +71,10 @@ function resendWithoutResponse(tcb: Tcb, flight: Flight): void {
   flight.caState = CA_LOSS
 }
 
-/** A retransmission timeout: after a few in a row of full-sized segments the path may swallow what is large (RFC 2923, RFC 4821 §7.7). */
+/**
+ * Detects a black hole: several consecutive timeouts of full-sized segments suggest that the path drops large packets
+ * (RFC 2923, RFC 4821 §7.7).
+ */
 export function timeoutExpired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { mtuProbing, r1Retries } = tcp.settings
   if (flight.mtuProbeSize > 0) probeFailed(tcp, flight)
@@ -95,8 +98,8 @@ export function timeoutExpired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /**
- * Called before new data leaves, when `flight.mtuProbeAtMs` has come.
- * @returns true if a probe left in its place
+ * Continues the path MTU search. Called before sending new data, once `flight.mtuProbeAtMs` is due.
+ * @returns true if the data was sent as a probe
  */
 export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const path = pathMtuOf(tcp, tcb)
@@ -104,7 +107,7 @@ export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   // The ceiling's value is lost with the flight record, but the flag that there is one remains.
   if (flight.mtuCeiling === 0 && (tcb.flags & F_BLACK_HOLE) !== 0) flight.mtuCeiling = path + 1
   if (flight.mtuCeiling === 0 && tcp.settings.mtuProbing < 2) {
-    // IP forgot what ICMP had said (RFC 8201 §5.3).
+    // IP's entry for the ICMP-reported MTU has expired (RFC 8201 §5.3).
     if (path > tcb.pathMtu) {
       tcb.pathMtu = path
       tcb.sndMss = mssFor(tcb, path)
@@ -122,7 +125,7 @@ export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return sendProbe(tcp, tcb, flight, (tcb.pathMtu + most + 1) >> 1)
 }
 
-/** RFC 4821 §7.3: new data in one segment of the size to be tried, more data behind it. */
+/** RFC 4821 §7.3: sends new data as one segment of the probed size. More data must follow it. */
 function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight, size: number): boolean {
   const mss = tcb.sndMss
   const length = mssFor(tcb, size)
@@ -133,7 +136,7 @@ function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight, size: number): boolean {
     return false
   if (flight.queue.reach(flight.queue.cursor, flight.queue.cursorOffset, length) < length) return false
   const seq = tcb.sndNxt
-  // For this one segment: it is not to be cut.
+  // Raise the MSS for this one segment, so that it is not split.
   tcb.sndMss = length
   flight.mtuProbeSeq = seq
   flight.mtuProbeEnd = (seq + length) | 0
@@ -154,7 +157,7 @@ export function probeAcked(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.mtuProbeAtMs = tcp.nowMs
 }
 
-/** Something is sent again. Once a probe goes out in ordinary segments, its acknowledgment says nothing of its size (RFC 4821 §7.6.4). */
+/** Cancels a probe that a retransmission overlaps, since its ACK would no longer prove the size (RFC 4821 §7.6.4). */
 export function probeResent(flight: Flight, seq: number, end: number): void {
   if (((end - flight.mtuProbeSeq) | 0) > 0 && ((seq - flight.mtuProbeEnd) | 0) < 0) flight.mtuProbeSize = 0
 }
@@ -166,8 +169,9 @@ function probeFailed(tcp: Tcp, flight: Flight): void {
 }
 
 /**
- * Something was lost. If it is the probe and nothing else, it was its size (RFC 4821 §7.4): no congestion response.
- * @returns true if that is so: what is marked lost goes out again in ordinary segments
+ * Checks whether only the probe was lost. Then its size is the cause, and there is no congestion response (RFC 4821
+ * §7.4).
+ * @returns true in that case; the lost data is resent in ordinary segments
  */
 export function probeLost(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (flight.mtuProbeSize === 0) return false

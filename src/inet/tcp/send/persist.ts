@@ -1,4 +1,4 @@
-/** A window that is closed, and how it is asked for (RFC 9293 §3.8.6.1, RFC 6429). */
+/** The persist timer and zero-window probes (RFC 9293 §3.8.6.1, RFC 6429). */
 
 import { ACK, FIN, PSH } from '../../../base/wire.ts'
 import { finish } from '../close/close.ts'
@@ -16,10 +16,10 @@ import type { Flight } from './flight.ts'
 import { sendPiece } from './send-piece.ts'
 import { isWindowTiny, zeroWindowBegan, zeroWindowEnded, zeroWindowMayLast } from './zero-window.ts'
 
-/** Closed by its program, a connection asks no longer than this (SHLD-11). */
+/** Longest time in ms that an orphaned connection keeps probing (SHLD-11). */
 export const ORPHAN_GIVE_UP_MS = 100_000
 
-/** Something is to be sent, nothing is in flight, and the window takes nothing or too little: sets the timer. */
+/** Starts the persist timer when data is queued, nothing is in flight, and the window is zero or too small. */
 export function windowClosed(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if ((tcb.timers & T_PERSIST) !== 0) return
   tcb.backoff = 0
@@ -33,7 +33,7 @@ function armPersist(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_PERSIST, (tcp.nowMs + withinPatience(tcp, tcb, backedOff(tcp, tcb))) | 0)
 }
 
-/** Something waits for the peer's window. Ends the connection if that is tiny for too long. @returns false if so */
+/** Aborts the connection if data has waited too long on a tiny window. @returns false if it was aborted */
 export function windowMayStay(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (!isWindowTiny(tcb)) return true
   zeroWindowBegan(tcp, tcb, flight)
@@ -44,8 +44,8 @@ export function windowMayStay(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 }
 
 /**
- * The timer ran out (SHLD-29, 30): one octet of new data beyond the window, the same again as long as it is
- * not taken. Never given up while the peer answers (MUST-37), save by the user timeout.
+ * Handles the persist timer (SHLD-29, 30): sends one new byte beyond the window, and repeats it until it is accepted.
+ * Never gives up while the peer answers (MUST-37), except on the user timeout.
  */
 export function onPersist(tcp: Tcp, tcb: Tcb): void {
   const { flight } = tcb
@@ -64,7 +64,7 @@ export function onPersist(tcp: Tcp, tcb: Tcb): void {
 }
 
 function hasGivenUp(tcp: Tcp, tcb: Tcb): boolean {
-  // An orphan's peer may answer for ever and never take what is left.
+  // An orphan's peer could answer probes forever without accepting the remaining data.
   if ((tcb.flags & F_ORPHAN) !== 0) return ((tcp.nowMs - tcb.troubleAt) | 0) >= ORPHAN_GIVE_UP_MS
   return tcb.probes > 0 && ((tcp.nowMs - tcb.lastInAt) | 0) >= tcp.settings.r2Ms
 }
@@ -73,14 +73,14 @@ function probeWithNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const unsent = (flight.queue.endSeq - tcb.sndNxt) | 0
   const fin = (tcb.flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED
   if (unsent === 0 && !fin) return clearTimer(tcb, T_PERSIST)
-  // RFC 9293 §3.8.6.2.1 (4): what the window takes after all, when it stayed small for so long.
+  // RFC 9293 §3.8.6.2.1 (4): the window has stayed small too long, so send whatever fits.
   const length = Math.min(unsent, Math.max(1, Math.min(tcb.sndWnd, tcb.sndMss)))
   tcp.counters['window-probes-out']++
   flight.probing = tcb.sndWnd === 0
   const { hasSmall, smallEnd } = flight
   if (!sendPiece(tcp, tcb, flight, length, fin && length === unsent)) flight.probing = true
   else if (!flight.probing && tcb.flight === flight) armRetransmit(tcp, tcb)
-  // Nagle's rule is about the program's small writes.
+  // A probe must not count as a small write for Nagle's rule.
   flight.hasSmall = hasSmall
   flight.smallEnd = smallEnd
 }
@@ -90,7 +90,7 @@ function probeAgain(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   sendFirstAgain(tcp, tcb, flight)
 }
 
-/** Sends what is in flight beyond a window that was closed once more; no loss, so nothing is marked. */
+/** Resends the data that was sent beyond a closed window. This is not a loss, so nothing is marked. */
 export function sendFirstAgain(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board, queue } = flight
   flight.sendFirst = false
@@ -123,7 +123,7 @@ export function afterProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     return
   }
   clearTimer(tcb, T_PERSIST)
-  // It came before the window opened and was dropped.
+  // The probe arrived before the window opened, and the peer dropped it.
   flight.probing = false
   flight.sendFirst = true
   armRetransmit(tcp, tcb)

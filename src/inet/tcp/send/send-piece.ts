@@ -1,4 +1,4 @@
-/** New data in one segment or super-segment. */
+/** Sends new data as one segment or super-segment. */
 
 import { ACK, CWR, FIN, PSH } from '../../../base/wire.ts'
 import { F_CWR_OUT, F_ECN, F_FIN_SENT, F_WINDOW_LIMITED, type Tcb } from '../tcb.ts'
@@ -10,8 +10,9 @@ import { pace } from './pacing.ts'
 
 /**
  * Sends the next bytes of the queue.
- * @param length - bytes; @param fin - the FIN behind them
- * @returns false if no block was left: nothing changed
+ * @param length - number of bytes
+ * @param fin - send the FIN after them
+ * @returns false if no block was left, in which case nothing changed
  */
 export function sendPiece(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fin: boolean): boolean {
   const { queue, board } = flight
@@ -33,7 +34,7 @@ export function sendPiece(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fi
       if ((tcb.flags & F_CWR_OUT) !== 0) control |= CWR
     }
   }
-  // All is noted before it leaves: what comes back at once finds the connection as after sending.
+  // Update the state first: a link within the process may answer during this call.
   const end = (seq + length + (fin ? 1 : 0)) | 0
   tcb.sndNxt = end
   tcb.flags &= ~F_WINDOW_LIMITED

@@ -1,7 +1,7 @@
 /**
- * Bytes from the first that is not acknowledged to the last that the program gave, as the blocks it gave them in. A segment's
- * payload is views of them, sent again from the same bytes: nothing is copied. Only storms of small writes are: they
- * are gathered in blocks of our own, so that memory stays in proportion to the bytes (counted as `stack`).
+ * The send queue: all unacknowledged and unsent bytes, in the blocks that the program supplied. Segments and
+ * retransmissions use views of these blocks, without copying. Only bursts of small writes are copied into our own
+ * blocks, to keep memory proportional to the data (counted as `stack`).
  */
 import { allocb, dupb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
@@ -9,11 +9,11 @@ import { copyBytes } from '../../../streams/mblk/copy.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../../streams/mblk/types.ts'
 
-/** Blocks of payload in one segment: a device takes so many pieces at once, headers apart. */
+/** Maximum payload blocks per segment. A device accepts this many pieces besides the headers. */
 export const SEGMENT_BLOCKS_MAX = 48
 /** Number of blocks that may be queued as they came, however little they hold. */
 const LOOSE_BLOCKS = 16
-/** A block is copied together with others if it holds no more than this, or a small part of its memory. */
+/** A block is coalesced with others if it holds at most this many bytes, or uses little of its memory. */
 const SMALL_BYTES = 512
 const SMALL_PART = 8
 
@@ -23,20 +23,20 @@ const weight = (mp: Mblk): number => (mp.dblk.sizeClass === null ? 0 : mp.dblk.s
 export class SendQueue {
   head: Mblk | null = null
   private tail: Mblk | null = null
-  /** Sequence number of the head's first byte; one past the last byte. */
+  /** Sequence numbers of the first queued byte and of one past the last. */
   headSeq = 0
   endSeq = 0
   blocks = 0
   /** Arena bytes of all blocks. */
   weight = 0
-  /** Where the next new byte lies: a place in `cursor`, possibly its end. Null while nothing was queued. */
+  /** Block that holds the next unsent byte. The offset may be at its end. Null until data is queued. */
   cursor: Mblk | null = null
   cursorOffset = 0
-  /** The tail is a block of our own, with room. */
+  /** The tail is one of our own coalescing blocks and has room. */
   private gathering = false
   /** Blocks whose bytes were copied, to be freed by {@link freeSpent}. */
   private spent: Mblk | null = null
-  /** After {@link views}: the place behind the last byte. */
+  /** Position just past the last byte returned by {@link views}. */
   private placeBlock: Mblk | null = null
   private placeOffset = 0
 
@@ -50,9 +50,9 @@ export class SendQueue {
   }
 
   /**
-   * Call {@link freeSpent} when what it returns is counted.
+   * Appends data. Call {@link freeSpent} after accounting for the result.
    * @param mp - consumed: data of any shape
-   * @returns arena bytes that the queue holds more than before
+   * @returns the increase in arena bytes held by the queue
    */
   append(arena: Arena, mp: Mblk): number {
     const before = this.weight
@@ -68,7 +68,7 @@ export class SendQueue {
     return this.weight - before
   }
 
-  /** A small block behind a large one stays: a stream of messages with short ends is no storm, and their memory is in proportion. */
+  /** Whether to coalesce a small block. Not after a large one: messages with short tails use proportionate memory. */
   private get mayGather(): boolean {
     const { tail } = this
     if (this.blocks < LOOSE_BLOCKS || tail === null) return false
@@ -80,7 +80,10 @@ export class SendQueue {
     this.spent = bp
   }
 
-  /** Frees the blocks whose bytes the last {@link append} copied. Last of all: a block's free routine may call back, and send more. */
+  /**
+   * Frees the blocks that the last {@link append} copied. Call it last, because a free routine may call back and send
+   * more.
+   */
   freeSpent(): void {
     const { spent } = this
     if (spent === null) return
@@ -124,8 +127,8 @@ export class SendQueue {
   }
 
   /**
-   * How many of `want` bytes from a place one segment can take.
-   * @param block - null counts as nothing
+   * How many of `want` bytes from the given position fit in one segment's blocks.
+   * @param block - null gives 0
    */
   reach(block: Mblk | null, offset: number, want: number): number {
     let got = 0
@@ -143,7 +146,7 @@ export class SendQueue {
     return got
   }
 
-  /** Views of `length` bytes from a place. @returns null if no view is left: nothing is held */
+  /** Creates views of `length` bytes from the given position. @returns null, holding nothing, if views have run out */
   views(block: Mblk | null, offset: number, length: number): Mblk | null {
     let first: Mblk | null = null
     let last: Mblk | null = null
@@ -175,7 +178,10 @@ export class SendQueue {
     return first
   }
 
-  /** Before new bytes are sent: a place at the end of a block is the next one's beginning, since the block may go first. */
+  /**
+   * Moves a cursor at a block's end to the start of the next block, since the first may be freed. Call it before
+   * sending new data.
+   */
   settleCursor(): void {
     const bp = this.cursor
     if (bp === null || bp.cont === null || this.cursorOffset < bp.wptr) return
@@ -183,15 +189,16 @@ export class SendQueue {
     this.cursorOffset = bp.cont.rptr
   }
 
-  /** The bytes of the last {@link views} are no longer new. */
+  /** Advances the cursor past the bytes of the last {@link views} call. */
   moveCursor(): void {
     this.cursor = this.placeBlock
     this.cursorOffset = this.placeOffset
   }
 
   /**
-   * Everything before `seq` is acknowledged.
-   * @returns the blocks that nothing refers to any more, to be freed when all is consistent: a block's free routine may call back
+   * Removes the data before `seq`, which is acknowledged.
+   * @returns the blocks no longer needed; free them only once the state is consistent, because a free routine may call
+   * back
    */
   acknowledge(seq: number): Mblk | null {
     const first = this.head
@@ -219,7 +226,7 @@ export class SendQueue {
       this.cursor = null
       this.gathering = false
     } else if (this.cursor === last) {
-      // New bytes begin where the acknowledged block ended.
+      // The cursor's block is acknowledged, so move it to the start of the next block.
       this.cursor = bp
       this.cursorOffset = bp.rptr
     }

@@ -9,14 +9,14 @@ import type { Tcp } from '../tcp.ts'
 import { takeFlight } from './flight-pool.ts'
 
 /**
- * Queues data; it leaves at the next flush as far as the windows allow. May be called before the connection is established
- * (RFC 9293 §3.10.2, SYN-SENT), not after `shutdown`: then, and when it is closed, the data is freed. More than {@link sendRoom}
- * is taken too: the bound is the caller's to keep.
- * @param mp - consumed: M_DATA of any shape; its bytes are not to be changed until they are acknowledged
+ * Queues data, which the next flush sends as the windows allow. May be called before the connection is established (RFC
+ * 9293 §3.10.2, SYN-SENT). After `shutdown` or close, the data is freed. Accepts more than {@link sendRoom}, so the
+ * caller must enforce that limit.
+ * @param mp - consumed: M_DATA of any shape; its bytes must not change until they are acknowledged
  */
 export function send(tcp: Tcp, tcb: Tcb, mp: Mblk): void {
   if (tcb.state === CLOSED || (tcb.flags & F_FIN_QUEUED) !== 0) return freemsg(mp)
-  // A stream has no message boundaries: an empty message is nothing, and takes no record.
+  // A stream has no message boundaries, so drop an empty message without taking a flight record.
   if (isEmpty(mp)) return freemsg(mp)
   const { queue } = takeFlight(tcp, tcb)
   tcp.memoryUsed += queue.append(tcp.arena, mp)
@@ -33,14 +33,14 @@ function isEmpty(mp: Mblk): boolean {
 /** Bytes that a connection may queue while memory is short: a super-segment's worth. */
 const PRESSED_BYTES = 64 * 1024
 
-/** Bytes that may be queued in all. Once the budget is spent, one message each: its acknowledgment makes room for the next. */
+/** The send queue's limit in bytes. Once memory is exhausted, each connection may queue only one message at a time. */
 export function sendLimit(tcp: Tcp, tcb: Tcb): number {
   const inUse = memoryInUse(tcp)
   if (inUse < SHORT) return tcb.sndBuf
   return inUse < SPENT ? Math.min(tcb.sndBuf, PRESSED_BYTES) : 1
 }
 
-/** Bytes that may still be queued; 0 or less: full, set `F_WANTS_ROOM` and wait for `host.writable`. */
+/** Bytes that may still be queued. At 0 or less, set `F_WANTS_ROOM` and wait for `host.writable`. */
 export function sendRoom(tcp: Tcp, tcb: Tcb): number {
   const { flight } = tcb
   const limit = sendLimit(tcp, tcb)

@@ -1,4 +1,4 @@
-/** How many bytes leave as one super-segment. */
+/** Chooses the size of super-segments. */
 
 import { PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { ipHeaderBytes } from '../open/start.ts'
@@ -6,9 +6,12 @@ import { F_TIMESTAMPS, F_URGENT_OUT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
 const TIMESTAMPS_BYTES = 12
-/** A super-segment holds what leaves in a millisecond at the present rate: larger ones would be bursts for the path. */
+/** A super-segment holds this many µs of data at the current rate. Larger ones would be too bursty for the path. */
 const BURST_US = 1_000
-/** The shorter the round trip, the less a burst matters: each time it halves from here, the more is added. */
+/**
+ * RTT unit for the extra burst allowance, as a shift (512 µs). The shorter the RTT, the less a burst matters and the
+ * more is allowed.
+ */
 const SHORT_RTT_SHIFT = 9
 
 /**
@@ -19,8 +22,8 @@ const SHORT_RTT_SHIFT = 9
 const LONG_PATH_SEGMENTS = 4
 
 /**
- * Bytes of the next super-segment at most: a multiple of `sndMss`, at least one segment, as many as the packet's length field
- * allows, fewer where the path is slow or far (two at least).
+ * Maximum size in bytes of the next super-segment: a multiple of `sndMss`, limited by the packet's length field. Slow
+ * or long paths get less, but at least two segments. Never less than one segment.
  */
 export function superBytes(tcp: Tcp, tcb: Tcb): number {
   const mss = tcb.sndMss
@@ -31,7 +34,7 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
   const most = PACKET_BYTES_MAX - headers
   let bytes = most
   if (tcb.srtt > 0) {
-    // As Linux: the window leaves in a round trip, in slow start in half of it.
+    // As in Linux, assume that the window is sent in one round trip, or in half of one during slow start.
     const rate = tcb.cwnd < tcb.ssthresh >> 1 ? 2 : 1.2
     const shift = tcb.minRtt >> SHORT_RTT_SHIFT
     bytes = Math.floor((tcb.cwnd * rate * BURST_US) / tcb.srtt) + (shift < 16 ? most >> shift : 0)
@@ -43,7 +46,7 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
 }
 
 /**
- * The size from which a piece leaves at once, and below which it may wait for more window.
+ * The size at which a piece is sent at once. A smaller piece may wait for more window.
  * @param most - {@link superBytes}
  */
 export function worthSending(tcb: Tcb, most: number): number {

@@ -1,6 +1,6 @@
 /**
- * Peers that hold connections with windows of zero, or of next to nothing (Sockstress; RFC 6429). One window of zero may last for
- * ever (MUST-37); many of one address are an attack on memory.
+ * Defends against peers that hold connections open with zero or tiny windows (Sockstress; RFC 6429). A single zero
+ * window may last forever (MUST-37), but many from one address are an attack on memory.
  */
 
 import { memoryInUse, SHORT, SPENT } from '../memory.ts'
@@ -8,24 +8,32 @@ import { F_ZERO_WINDOW, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { Flight } from './flight.ts'
 
-/** A window smaller than this, and than a segment, counts as none: what waits for it is held as long as its peer likes. */
+/**
+ * A window below both this size in bytes and one segment counts as zero, since it lets the peer pin our data
+ * indefinitely.
+ */
 const TINY_BYTES = 512
-/** A window may be shut, or tiny, for so long in any case: a round trip, or a program that looks away, is no attack. */
+/** Time in ms for which a zero or tiny window is always tolerated, to cover a round trip or a briefly busy program. */
 const HONEST_MS = 1_000
-/** How long while memory is spent. */
+/** Time in ms for which such a window is tolerated while memory is exhausted. */
 const SPENT_MS = 10_000
-/** How long while it is short, for one of many of its address. */
+/** Time in ms for which such a window is tolerated while memory is short, if the peer's address has many of them. */
 const SHORT_MS = 60_000
 const MANY = 16
-/** Use of `SequenceKeys.hash3`. */
+/** Purpose number for `SequenceKeys.hash3`. */
 const FOR_ZERO_WINDOW = 24
 
-/** Whether the peer's window is zero or next to it. No honest receiver announces one so small for long (RFC 9293 §3.8.6.2.2). */
+/**
+ * Whether the peer's window is zero or tiny. A well-behaved receiver does not keep it so for long (RFC 9293
+ * §3.8.6.2.2).
+ */
 export function isWindowTiny(tcb: Tcb): boolean {
   return tcb.sndWnd < Math.min(TINY_BYTES, tcb.sndMss)
 }
 
-/** A connection with something to send waits for a window that is zero or tiny. Idempotent: the first time counts. */
+/**
+ * Records that a connection with data to send is blocked by a zero or tiny window. Only the first call has an effect.
+ */
 export function zeroWindowBegan(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if ((tcb.flags & F_ZERO_WINDOW) !== 0) return
   tcb.flags |= F_ZERO_WINDOW

@@ -1,7 +1,7 @@
 /**
- * The stream side of one connection: the state of the driver's queue pair. Data goes up while there is room above, and
- * what is not taken stays with the core, where the window and the memory's bounds are kept; data comes down as far as the
- * core takes it, the rest waits on the write queue, which is full then.
+ * The stream side of one connection: the state of the driver's queue pair. Received data goes up while there is room,
+ * and the rest stays in the core, which enforces the window and memory limits. Written data goes to the core as it has
+ * room. The rest waits on the write queue, which then counts as full.
  */
 
 import type { StackError } from '../../../base/errors.ts'
@@ -46,19 +46,21 @@ import {
 } from '../tcb.ts'
 import type { TcpTransport } from './transport.ts'
 
-/** Bytes and messages that go up before the program reads. It has them in hand, so they are out of the core's reach when memory is short. */
+/**
+ * Limits on bytes and messages passed up before the program reads. The core cannot reclaim them when memory is short.
+ */
 export const HEAD_BYTES = 256 * 1024
 const HEAD_MESSAGES = 32
-/** From here on a buffer takes its last message whole, however long a program makes it. */
+/** A send buffer of at least this many bytes accepts its last message whole, whatever its size. */
 const SEND_BUFFER_LARGE = 256 * 1024
 
 export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
   readonly q: AnyQueue
   readonly transport: TcpTransport
-  /** Stays when the connection is over, for its names and the data that was not taken. */
+  /** The control block. Kept after the connection closes, for its addresses and unread data. */
   tcb: Tcb | null = null
-  /** Why it is over; null while it lives. */
+  /** Why the connection closed. Null while it is open. */
   reason: CloseReason | null = null
   /** Some data given to its program will never be read, though none waits here: it is in another process. */
   losesData = false
@@ -84,7 +86,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   // ---- up
 
-  /** Whether the queue above takes more; if not, it enables ours when it does. */
+  /** Whether the queue above has room. If not, it back-enables ours when it does. */
   private hasRoom(): boolean {
     const above = this.q.next!.forward
     if (!above.full && above.messages < HEAD_MESSAGES) return true
@@ -97,7 +99,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
     above.wantsWriter = true
-    // Primitives are no data. They stand in front of it (an opening, urgency) or behind it (an end).
+    // Do not count primitives. They are queued either before the data (open, urgent) or after it (end).
     let bytes = above.count
     let mp = above.first
     for (; mp !== null && mp.type !== M_DATA; mp = mp.next) bytes -= mp.queuedBytes
@@ -106,7 +108,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return bytes
   }
 
-  /** Memory that the data holds which went up and that the program has not read. */
+  /** Memory held by data that was passed up but not yet read. */
   unreadHeld(): number {
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
@@ -116,12 +118,12 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return bytes
   }
 
-  /** Hands up what is in order. */
+  /** Passes in-order data up. */
   pull(): void {
     const { tcb, q, transport } = this
     if (tcb === null || this.silent) return
     const { tcp } = transport
-    // The program has all that went up before.
+    // The program has read everything passed up so far.
     if (q.next!.forward.count === 0) {
       programRead(tcp, tcb)
       if (this.reason === null) windowOpened(tcp, tcb)
@@ -129,7 +131,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     while (this.hasRoom()) {
       const mp = takeUp(tcp, tcb)
       if (mp === null) return this.reportEnd(tcb)
-      // The sender may wait for what the program is about to read.
+      // The window is at most half open, so ask to be notified when the program reads: the sender may be blocked.
       if (2 * ((tcb.rcvAdv - tcb.rcvNxt) | 0) <= tcb.rcvBuf) q.next!.forward.wantsWriter = true
       putnext(q, mp)
     }
@@ -181,7 +183,10 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     putnext(this.q, mp)
   }
 
-  /** RFC 9293 §3.9.1.8, SHLD-9, SHLD-25: as urgent data, whatever it has not read. @param code - of an ICMP error, or 0 */
+  /**
+   * Reports trouble to the program, ahead of any unread data (RFC 9293 §3.9.1.8, SHLD-9, SHLD-25).
+   * @param code - an ICMP error code, or 0
+   */
   trouble(code: number): void {
     if (this.silent) return
     const mp = makePrimitive(this.arena, TROUBLE_IND, code)
@@ -190,7 +195,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     putnext(this.q, mp)
   }
 
-  /** @param tcb - the one that {@link begin} gets, if it is over before `connect` returned */
+  /** @param tcb - passed in because the connection may close before `connect` returns and {@link begin} is called */
   closed(tcb: Tcb, reason: CloseReason): void {
     this.tcb = tcb
     this.reason = reason
@@ -227,14 +232,20 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return sendRoom(this.transport.tcp, tcb) > 0
   }
 
-  /** A buffer that is no larger than a few super-segments would be overrun by one that finds a single byte free. */
+  /**
+   * Size limit for the next message. Without it, one large message could overrun a small buffer that has a single byte
+   * free.
+   */
   get messageRoom(): number {
     const { tcb } = this
     if (tcb === null || tcb.sndBuf >= SEND_BUFFER_LARGE) return SEND_BUFFER_LARGE
     return Math.max(sendRoom(this.transport.tcp, tcb), tcb.sndBuf >> 2, 1)
   }
 
-  /** The bound is the core's (`sendBytes`): the message that reached it was the last, and the next one does not get as far as here. */
+  /**
+   * Blocks the write queue once the core's limit (`sendBytes`) is reached, so that the next message stays with the
+   * program.
+   */
   private holdIfFull(tcb: Tcb): void {
     if (!this.maySend || this.hasSendRoom(tcb)) return
     tcb.flags |= F_WANTS_ROOM
@@ -266,7 +277,9 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     freemsg(mp)
   }
 
-  /** Ends this side's data at once if nothing is in front of it. @returns false if an ORDREL_REQ has to go down behind the data */
+  /**
+   * Shuts down the sending side now if no data is queued. @returns false if an ORDREL_REQ must follow the queued data
+   */
   shutdownNow(): boolean {
     const wq = this.q.other
     if (wq.first !== null || this.q.stream.top.other.next !== wq) return false
@@ -285,7 +298,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     abort(this.transport.tcp, this.tcb)
   }
 
-  /** The program closed its stream: what waits to be sent is the core's from here on. */
+  /** Called when the program closes its stream. The core takes over any unsent data. */
   close(): void {
     const { tcb } = this
     this.silent = true

@@ -85,7 +85,7 @@ export function connectionRequest(c: ConnectionEnd, command: string, argument: u
   }
 }
 
-/** Changes settings of the stack, all or none. @throws StackError `ERR_BAD_CONFIG` */
+/** Changes the stack's TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
 export function setTcp(transport: TcpTransport, given: unknown): Readonly<TcpSettings> {
   const { tcp } = transport
   Object.assign(tcp.settings, readTcpSettings(given, tcp.settings))

@@ -1,4 +1,4 @@
-/** TCP for people, as JSON: what `ss -ti` shows of a kernel. */
+/** Describes TCP's state as JSON for display, like `ss -ti`. */
 
 import { nameText } from '../../../transport/names.ts'
 import { FIN_WAIT_2, stateName } from '../../../transport/states.ts'
@@ -9,7 +9,7 @@ import { ConnectionStream } from './connection.ts'
 import type { Listening } from './listening.ts'
 import type { ListeningStream, TcpTransport } from './transport.ts'
 
-/** Connections that are shown one by one; all are counted. */
+/** Maximum connections listed individually. The totals include all of them. */
 const SHOWN_MAX = 256
 
 /** The name of a connection's stream, or a listener's. */
@@ -64,7 +64,7 @@ export function describeTcp(transport: TcpTransport): object {
     states,
     listeners: [...transport.listening].map(describeListening),
     connections,
-    // Closed by their programs, and not all of it acknowledged.
+    // Connections closed by their programs that still have unacknowledged data.
     delivering,
     connectionsNotShown: Math.max(0, tcp.connections.size - SHOWN_MAX),
     settings: tcp.settings,

@@ -20,7 +20,7 @@ export class Listening implements ListeningEnd {
   readonly listener: Listener
   readonly isOpen = true
   readonly error = null
-  /** The program knows that connections wait. */
+  /** Whether the program has been notified of pending connections. */
   private reported = false
 
   /** @throws StackError as {@link listen} */
@@ -41,7 +41,7 @@ export class Listening implements ListeningEnd {
     listener.settings = transport.share(readConnectionSettings(settings, listener.settings))
   }
 
-  /** Connections wait. */
+  /** Notifies the program of pending connections. */
   notify(): void {
     if (this.reported) return
     const mp = makePrimitive(this.transport.runtime.arena, CONN_IND)
@@ -50,7 +50,7 @@ export class Listening implements ListeningEnd {
     putnext(this.q, mp)
   }
 
-  /** The read queue's service procedure: there may be a block now. */
+  /** The read queue's service procedure. Retries the notification, since a block may be free now. */
   serveRead(): void {
     if (this.listener.waiting > 0) this.notify()
   }

@@ -1,7 +1,7 @@
 /**
- * TCP as a multiplexor (driver "tcp"; RFC 9293). The first stream that is opened is its control stream: the stream of IP
- * that is bound to protocol 6 is linked below it. Every other is a connection or a listener, as its options say
- * ({@link TcpOpenOptions}). On a connection's stream data is M_DATA both ways, and the rest is in `transport/primitives.ts`.
+ * The "tcp" multiplexor (RFC 9293). The first stream opened is its control stream, below which IP's stream for protocol
+ * 6 is linked. Each later stream is a connection or a listener, depending on its {@link TcpOpenOptions}. Data is M_DATA
+ * in both directions; other messages are defined in `transport/primitives.ts`.
  */
 
 import { StackError } from '../../../base/errors.ts'
@@ -28,9 +28,9 @@ import { describeConnection, describeListening, describeTcp, streamName } from '
 import { Listening } from './listening.ts'
 import { TcpTransport } from './transport.ts'
 
-/** Data that the core has no room for waits on the write queue, which is full from its first byte on: the core's buffer is the bound. */
+/** The write queue is full from its first byte, so that the core's send buffer is the only limit. */
 const WRITE_HIWAT = 1
-/** Bytes of segments on their way to IP. */
+/** High-water mark in bytes for segments queued for IP. */
 const LOWER_HIWAT = 256 * 1024
 const LOWER_LOWAT = 64 * 1024
 
@@ -157,7 +157,7 @@ function writePut(q: Queue<TcpStream>, mp: Mblk): void {
   }
 }
 
-/** Apart, since a closure makes the function that it stands in allocate a context at every call. */
+/** A separate function, because its closure would make the caller allocate a context on every call. */
 function answerRequest(q: Queue<TcpStream>, mp: Mblk): void {
   const { state } = q
   const { command, argument } = readIoctl(mp)
@@ -204,7 +204,7 @@ function lowerPut(transport: TcpTransport, q: AnyQueue, mp: Mblk): void {
   if (isUnitdata(mp)) {
     const kind = mp.dblk.arena.words[(mp.rptr >> 2) + KIND]
     if (kind === UNITDATA_IND) {
-      // A link that answers at once, what was just sent in answer to a segment: that one is still in hand.
+      // Queue the segment if another is still being processed, as when a synchronous link answers our reply.
       if (transport.receiving || q.first !== null) return putq(q, mp)
       return transport.receive(mp)
     }
@@ -223,7 +223,7 @@ function lowerService(transport: TcpTransport, q: AnyQueue): void {
   for (let mp = getq(q); mp !== null; mp = getq(q)) transport.receive(mp)
 }
 
-/** The control stream went: nothing leads down any more. */
+/** Ends all streams, because the control stream and the link to IP are gone. */
 function endAll(transport: TcpTransport): void {
   for (const listening of transport.listening) {
     const mp = makeHangup(transport.runtime.arena)

@@ -29,18 +29,21 @@ import { expire, pollAt } from '../timers.ts'
 
 /** How long a stream that found no block for a primitive waits before it tries again. */
 const RETRY = milliseconds(10)
-/** Events about connections in trouble: a peer that goes away takes many with it. `delivery-doubted` counts them all. */
+/**
+ * Minimum interval in ms between trouble events, since one lost peer affects many connections. `delivery-doubted`
+ * counts them all.
+ */
 const TROUBLE_EVENT_MS = 1_000
-/** Combinations of a connection's settings that are shared; beyond, each connection has its own. */
+/** Maximum distinct settings objects that are shared. Beyond that, each connection gets its own. */
 const SETTINGS_SHARED_MAX = 256
 
-/** A connection's stream, as its events reach it. */
+/** The interface through which events reach a connection's stream. */
 interface ConnectionStream extends ConnectionUser {
   readonly q: AnyQueue
-  /** Hands up what is in order. */
+  /** Passes in-order data up. */
   pull(): void
   connected(): void
-  /** @param tcb - may be over before its stream has it */
+  /** @param tcb - passed in because the connection may close before the stream has stored it */
   closed(tcb: Tcb, reason: CloseReason): void
   urgent(): void
   trouble(code: number): void
@@ -52,7 +55,7 @@ interface ConnectionStream extends ConnectionUser {
 export interface ListeningStream {
   readonly q: AnyQueue
   readonly listener: Listener
-  /** Connections wait. */
+  /** Notifies the program of pending connections. */
   notify(): void
 }
 
@@ -70,10 +73,12 @@ export class TcpTransport implements TcpHost {
   lower: AnyQueue | null = null
   paths = NO_PATHS
   readonly listening = new Set<ListeningStream>()
-  /** For the earliest deadline of the core; armed for an earlier one it looks in vain, which costs less than to move it at every segment. */
+  /**
+   * Timer for the core's earliest deadline. It may fire too early, which is cheaper than moving it for every segment.
+   */
   private timer: Timer | null = null
   private timerIsLate = false
-  /** A segment is in the core's hands: no other may come in. */
+  /** The core is processing a segment, so no other may enter. */
   receiving = false
   private readonly shared = new Map<string, ConnectionSettings>()
   /** Streams that found no block for a primitive. */
@@ -88,10 +93,10 @@ export class TcpTransport implements TcpHost {
     this.tcp = new Tcp(runtime.arena, runtime.identity, this, secret, settings)
   }
 
-  /** The core's time is now. Before every call of the core. */
+  /** Updates the core's clock. Call it before every call into the core. */
   touch(): void {
     const { runtime } = this
-    // A program that calls between turns does so at a time that no turn has seen.
+    // The cached time is stale if a program calls between turns.
     if (!runtime.scheduler.busy) runtime.refresh()
     this.tcp.setNow(runtime.recent[0]!)
   }
@@ -142,7 +147,7 @@ export class TcpTransport implements TcpHost {
   // ---- deadlines
 
   private onTimer(): void {
-    // The time of the turn, not a later one: what came in since its beginning has not been looked at.
+    // Use the turn's start time, because packets that arrived since then have not been processed.
     this.tcp.setNow(this.runtime.recent[0]!)
     expire(this.tcp)
     this.setTimer()
@@ -154,14 +159,14 @@ export class TcpTransport implements TcpHost {
     const due = pollAt(tcp)
     if (due === null || timer === null) return
     const nowUs = runtime.recent[0]!
-    // The core's milliseconds begin where the clock's do.
+    // Align with the clock's millisecond boundary, as the core's time does.
     const at = nowUs - (nowUs % 1_000) + ((due - tcp.nowMs) | 0) * 1_000
     if (!timer.armed || timer.at > at) runtime.timers.arm(timer, at as Instant)
   }
 
   // ---- streams without a block
 
-  /** Enables a queue again when there may be blocks. */
+  /** Re-enables a queue later, when blocks may be free. */
   retryLater(q: AnyQueue): void {
     if (this.starvedTimer === null) return
     this.starved.add(q)
@@ -174,7 +179,7 @@ export class TcpTransport implements TcpHost {
     this.starved.clear()
   }
 
-  /** One object for all connections with the same settings. */
+  /** Interns a settings object, so that connections with equal settings share it. */
   share(settings: ConnectionSettings): ConnectionSettings {
     const key = Object.values(settings).join()
     const known = this.shared.get(key)
@@ -232,7 +237,7 @@ export class TcpTransport implements TcpHost {
 
   private logTrouble(tcb: Tcb): void {
     const { nowMs } = this.tcp
-    // Its program has closed it, and its address has gone: there is nothing to mend.
+    // Do not log an orphan whose local address was removed: there is nothing to fix.
     if (tcb.user === null && tcb.softError === ERROR_SOURCE_NOT_OURS) return
     if (this.troubleAt !== null && (nowMs - this.troubleAt) >>> 0 < TROUBLE_EVENT_MS) return
     this.troubleAt = nowMs
@@ -253,7 +258,7 @@ export class TcpTransport implements TcpHost {
     return streamOf(tcb)?.unreadHeld() ?? 0
   }
 
-  /** The address with its zone if it is link-local. @throws StackError `ERR_BAD_ADDRESS` for a link that is not there */
+  /** Adds the zone to a link-local address. @throws StackError `ERR_BAD_ADDRESS` for an unknown link */
   withZone(address: IpAddress): IpAddress {
     return this.paths.withZone?.(address) ?? address
   }

@@ -1,4 +1,4 @@
-/** The deadlines of a connection: one entry of the wheel for all of them. `timers.ts` acts when it fires. */
+/** A connection's deadlines, which share one timer wheel entry. `timers.ts` handles their expiry. */
 import {
   T_CORK,
   T_DELAYED_ACK,
@@ -12,7 +12,7 @@ import {
 } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
-/** They share `retransmitAt`: one at a time. */
+/** Timers that share `retransmitAt`, so only one of them can be set. */
 export const T_SHARED = T_RETRANSMIT | T_LOSS | T_PERSIST | T_IDLE
 
 /**
@@ -31,11 +31,11 @@ export function setTimer(tcp: Tcp, tcb: Tcb, bit: number, atMs: number): void {
     else if (bit === T_CORK) tcb.flight!.corkAtMs = atMs
     else tcb.flight!.paceAtMs = atMs
   }
-  // One entry for all of them: the earliest looks at each.
+  // All deadlines share one wheel entry. It fires at the earliest, and then all are checked.
   if (tcp.wheel.arm(tcb, atMs, tcp.nowMs)) tcp.host.timerMoved()
 }
 
-/** Clears deadlines. The wheel's entry stays and looks in vain. @param bits - `T_*` */
+/** Clears deadlines. The wheel entry stays, and fires with nothing to do. @param bits - `T_*` */
 export function clearTimer(tcb: Tcb, bits: number): void {
   tcb.timers &= ~bits
 }
@@ -51,7 +51,7 @@ function deadlineOf(tcp: Tcp, tcb: Tcb, bits: number): number {
   return bits === T_PACE ? flight.paceAtMs : flight.corkAtMs
 }
 
-/** When the next of them is due; one is set at least. */
+/** The connection's earliest deadline. At least one must be set. */
 export function earliestDeadline(tcp: Tcp, tcb: Tcb): number {
   const { timers } = tcb
   let at = 0

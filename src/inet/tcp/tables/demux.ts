@@ -24,7 +24,7 @@ export class ConnectionTable {
   mirror: ConnectionMirror | null = null
   private readonly hash: TupleHash
   private buckets: (Tcb | null)[] = emptyBuckets(BUCKETS_MIN)
-  /** Additions until another hash may be taken, so that it cannot be had taken all the time. */
+  /** Insertions left until rekeying is allowed again, so that a peer cannot force it constantly. */
   private untilRekey = 0
 
   /** @param seed - random and secret, so that an attacker cannot aim at one bucket */
@@ -79,7 +79,7 @@ export class ConnectionTable {
     return tcb
   }
 
-  /** Enters a connection whose addresses and ports are set. @returns false if another has them; nothing has changed then */
+  /** Adds a connection whose addresses and ports are set. @returns false, changing nothing, if the tuple is in use */
   add(tcb: Tcb): boolean {
     if (this.size >= this.buckets.length && this.buckets.length < 1 << TUPLE_HASH_BITS)
       this.rebuild(2 * this.buckets.length)
@@ -102,7 +102,7 @@ export class ConnectionTable {
     return true
   }
 
-  /** Takes a connection out, before its tuple changes; does nothing if it is not in. */
+  /** Removes a connection, if present. Call it before its tuple changes. */
   remove(tcb: Tcb): void {
     const bucket = this.bucketOf(tcb)
     let before: Tcb | null = null
@@ -117,12 +117,15 @@ export class ConnectionTable {
     this.mirror?.remove(tcb)
   }
 
-  /** The first connection of a bucket, the others by `hashNext`. @param bucket - any number */
+  /**
+   * The first connection in a bucket. Follow `hashNext` for the rest. @param bucket - any number, masked to the table
+   * size
+   */
   chainAt(bucket: number): Tcb | null {
     return this.buckets[bucket & (this.buckets.length - 1)]!
   }
 
-  /** Every connection, in no order; `fn` may remove the one that it is given, and must not add. */
+  /** Calls `fn` for each connection, in no particular order. `fn` may remove that connection, but must not add any. */
   each(fn: (tcb: Tcb) => void): void {
     for (let bucket = 0; bucket < this.buckets.length; bucket++) {
       for (let tcb: Tcb | null = this.buckets[bucket]!; tcb !== null; ) {
@@ -183,7 +186,7 @@ function sameTuple(a: Tcb, b: Tcb): boolean {
   )
 }
 
-/** All listeners; those of one port in a list, the one that came last in front. */
+/** All listeners, in one list per port with the newest first. */
 export class ListenerTable {
   private readonly byPort = new Map<number, Listener>()
   size = 0
@@ -202,7 +205,7 @@ export class ListenerTable {
     return best
   }
 
-  /** The listener on a port that half-open connections name by its number. */
+  /** Finds a listener on a port by the id stored in half-open connections. */
   withId(port: number, id: number): Listener | null {
     let l = this.byPort.get(port) ?? null
     while (l !== null && l.id !== id) l = l.nextOnPort
@@ -214,14 +217,14 @@ export class ListenerTable {
     return this.byPort.has(port)
   }
 
-  /** Enters a listener whose port and address are set. */
+  /** Adds a listener whose port and address are set. */
   add(l: Listener): void {
     l.nextOnPort = this.byPort.get(l.port) ?? null
     this.byPort.set(l.port, l)
     this.size++
   }
 
-  /** Does nothing if it is not in. */
+  /** Removes a listener, if present. */
   remove(l: Listener): void {
     const first = this.byPort.get(l.port) ?? null
     if (first === l) {
@@ -262,7 +265,7 @@ export class ListenerTable {
   }
 }
 
-/** 0: not for it. */
+/** Scores how well a listener matches a segment's local address. 0 means no match. */
 function scoreOf(l: Listener, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? l.accept4 : l.accept6
   if (accept === ACCEPT_NONE) return 0

@@ -1,7 +1,7 @@
 /**
- * Deadlines in milliseconds, 10^5 of them: a hierarchical wheel of 4 levels of 256 slots, the first of 1 ms. Setting and
- * clearing take constant time and allocate nothing once the arrays have grown. Times are int32 that wrap;
- * a deadline lies less than 2^31 ms away.
+ * A hierarchical timer wheel for some 10^5 deadlines: 4 levels of 256 slots, with 1 ms slots in the first. Setting and
+ * clearing take constant time and do not allocate once the arrays have grown. Times are wrapping int32 milliseconds, so
+ * a deadline must be less than 2^31 ms away.
  */
 const SLOT_BITS = 8
 const SLOTS = 1 << SLOT_BITS
@@ -9,26 +9,26 @@ const SLOT_MASK = SLOTS - 1
 const LEVELS = 4
 const WORDS = SLOTS / 32
 const ENTRIES_MIN = 64
-/** Entries of a slot that are looked at to know its earliest deadline. */
+/** Maximum entries of a slot scanned to find its earliest deadline. */
 const LOOK_MAX = 16
 
-/** The wheel itself, of entries that are numbers from 1 on. */
+/** The wheel itself. Its entries are numbers starting at 1. */
 export class DeadlineWheel {
   /** Entries that are set. */
   size = 0
-  /** All earlier milliseconds are done with. */
+  /** The wheel's position in ms. All earlier times have been processed. */
   private cursor = 0
-  /** The slot of `cursor` is being emptied: what is set for then or earlier comes a millisecond later. */
+  /** The slot at `cursor` is being drained. Deadlines set for that time or earlier fire a millisecond later. */
   private draining = false
   /** First entry of each slot, level by level; 0 if there is none. */
   private readonly heads = new Int32Array(LEVELS * SLOTS)
   /** One bit for each slot that is not empty. */
   private readonly occupied = new Int32Array(LEVELS * WORDS)
-  /** Slots of each level that are not empty. */
+  /** Number of non-empty slots per level. */
   private readonly used = new Int32Array(LEVELS)
   private deadlines = new Int32Array(ENTRIES_MIN)
   private nexts = new Int32Array(ENTRIES_MIN)
-  /** The entry before, -1 - slot for the first of a slot, 0 for an entry that is not set. */
+  /** Each entry's predecessor. It is `-1 - slot` for the first entry of a slot, and 0 for an entry that is not set. */
   private befores = new Int32Array(ENTRIES_MIN)
   /** Cached result of {@link pollAt}, while it is valid: no later than the earliest deadline. */
   private earliest = 0
@@ -81,7 +81,7 @@ export class DeadlineWheel {
   }
 
   /**
-   * The next entry whose deadline has come; it is no longer set. To be called until there is none.
+   * Removes and returns the next expired entry. Call it repeatedly until none is left.
    * @returns 0 if there is none
    */
   take(nowMs: number): number {
@@ -113,7 +113,7 @@ export class DeadlineWheel {
     return this.earliest
   }
 
-  /** To the next slot with something in it, or the next boundary where something may come down, or past `nowMs`. */
+  /** Advances the cursor to the next non-empty slot, the next cascade boundary, or past `nowMs`. */
   private advance(nowMs: number): void {
     const { used, cursor } = this
     let to: number
@@ -128,7 +128,7 @@ export class DeadlineWheel {
     this.cursor = ((to - nowMs) | 0) > 0 ? (nowMs + 1) | 0 : to
   }
 
-  /** Brings down what the blocks that begin at `now` hold. */
+  /** Moves entries down from the higher-level slots that start at `now`. */
   private cascade(now: number): void {
     if ((now & 0xffff) === 0) {
       if ((now & 0xffffff) === 0) this.bringDown(3, now >>> 24)
@@ -198,7 +198,7 @@ export class DeadlineWheel {
     for (let level = 0; level < LEVELS; level++) {
       if (this.used[level] === 0) continue
       const shift = level << 3
-      // The block of the cursor has come down already, unless it begins just there.
+      // The cursor's own block has already cascaded, unless the cursor is exactly at its start.
       const begun = level === 0 || (this.cursor & ((1 << shift) - 1)) === 0 ? 0 : 1
       const block = (this.cursor >>> shift) & SLOT_MASK
       const slot = this.nextSlot(level, (block + begun) & SLOT_MASK)
@@ -210,7 +210,7 @@ export class DeadlineWheel {
     return (this.cursor + distance) | 0
   }
 
-  /** The earliest deadline of a slot; if many wait there, when its block begins. */
+  /** The earliest deadline in a slot, or the slot's start time if it has too many entries to scan. */
   private earliestIn(index: number, begins: number): number {
     let entry = this.heads[index]!
     let earliest = this.deadlines[entry]!
@@ -241,8 +241,8 @@ export interface Timed {
 }
 
 /**
- * A wheel of objects, each with one entry that stands no later than its earliest deadline. It is lazy: an object
- * whose deadline moved back stays where it is, is called too early, looks at its deadlines and arms itself again.
+ * A timer wheel for objects, each with one entry set no later than its earliest deadline. It is lazy: if a deadline is
+ * postponed, the entry fires early, and the object checks its deadlines and re-arms itself.
  */
 export class TimerWheel<T extends Timed> {
   private readonly wheel = new DeadlineWheel()
@@ -252,7 +252,7 @@ export class TimerWheel<T extends Timed> {
     return this.wheel.size
   }
 
-  /** Has `item` called at `atMs` or earlier; nothing changes if it will be anyway. @returns whether something changed */
+  /** Ensures that `item` fires no later than `atMs`. @returns whether its entry changed */
   arm(item: T, atMs: number, nowMs: number): boolean {
     let entry = item.wheelEntry
     if (entry === 0) {
@@ -281,7 +281,7 @@ export class TimerWheel<T extends Timed> {
     }
   }
 
-  /** When to call {@link expire} next; an item may stand there for nothing. Null if nothing is armed. */
+  /** When to call {@link expire} next, possibly too early. Null if nothing is armed. */
   pollAt(): number | null {
     return this.wheel.pollAt()
   }

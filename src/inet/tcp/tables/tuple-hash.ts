@@ -1,13 +1,13 @@
 /**
- * The hash of a connection's addresses and ports for tables: multilinear over 16-bit halves with secret random factors. The
- * upper 17 bits of such a sum are strongly universal: whatever tuples a peer chooses, without the factors two of them
- * meet with probability 2^-17. Not for what a peer gets to see (that is `isn.ts`).
+ * Hashes a connection's addresses and ports for lookup tables: multilinear over 16-bit halves, with secret random
+ * factors. The upper 17 bits are strongly universal, so any two tuples that a peer chooses collide with probability
+ * 2^-17. Not for values that a peer can see; use `isn.ts` for those.
  */
 
 import { MAPPED_WORD } from '../../../base/address.ts'
 import { Prng } from '../../../base/prng.ts'
 
-/** Bits of {@link TupleHash.of} that are worth something. */
+/** Number of usable bits in the result of {@link TupleHash.of}. */
 export const TUPLE_HASH_BITS = 17
 const FACTORS = 18
 
@@ -21,13 +21,13 @@ export class TupleHash {
     this.rekey()
   }
 
-  /** Takes other factors: every hash is another from then on. */
+  /** Picks new factors, which changes every hash. */
   rekey(): void {
     for (let i = 0; i < FACTORS; i++) this.factors[i] = this.random.int32()
   }
 
   /**
-   * Remote words, local words, `localPort << 16 | remotePort`.
+   * Hashes the remote words, the local words and `localPort << 16 | remotePort`.
    * @returns 0 to 2^17 - 1
    */
   of(

@@ -31,19 +31,19 @@ export class TupleTable {
   private readonly hash: TupleHash
   /** First record of each bucket, plus one; 0 if there is none. */
   private heads: Int32Array = new Int32Array(RECORDS_MIN)
-  /** The next of the bucket after each record, plus one. */
+  /** For each record, the next record in its bucket, plus one. */
   private links: Int32Array = new Int32Array(RECORDS_MIN)
-  /** Additions until another hash may be taken, so that it cannot be had taken all the time. */
+  /** Insertions left until rekeying is allowed again, so that a peer cannot force it constantly. */
   private untilRekey = 0
 
-  /** @param stride - words of a record; @param seed - random and secret */
+  /** @param stride - words per record @param seed - random and secret */
   constructor(stride: number, seed: number) {
     this.stride = stride
     this.words = new Int32Array(RECORDS_MIN * stride)
     this.hash = new TupleHash(seed)
   }
 
-  /** @returns where the record begins, -1 if there is none. @param at - of a control block */
+  /** @param at - index of a control block's first word @returns the index of the record's first word, or -1 */
   find(words: Int32Array, at: number, ports: number): number {
     if (this.size === 0) return -1
     return this.findTuple(
@@ -106,7 +106,7 @@ export class TupleTable {
     return this.fresh - this.stride
   }
 
-  /** Enters a record whose tuple is set and that no other has. */
+  /** Adds a record. Its tuple must be set and unique. */
   protected enter(at: number): void {
     const number = at / this.stride
     if (this.size >= this.heads.length && this.heads.length < 1 << TUPLE_HASH_BITS)

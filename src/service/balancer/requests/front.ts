@@ -8,13 +8,13 @@ import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts
 import { ServiceLimit } from '../../service-limit.ts'
 import type { BackendTargets } from './places.ts'
 
-/** Clients' connections to one farm. */
+/** Maximum client connections per farm. */
 export const SESSIONS_MAX = 16_384
 const TEND_MS = 50
 
 /** A client's connection. */
 export interface FrontSession {
-  /** To be called now and then. @param now - milliseconds */
+  /** Does periodic housekeeping; call it regularly. @param now - milliseconds */
   tend(now: number): void
   close(): void
 }
@@ -34,7 +34,7 @@ export class Front<S extends FrontSession> {
   private readonly tending = new Timer(() => this.tend())
   private listeners: readonly TcpListener[] = []
 
-  /** @param begin - takes a connection over */
+  /** @param begin - creates the session that owns a new connection */
   constructor(
     host: SocketHost,
     places: BackendTargets,
@@ -58,7 +58,7 @@ export class Front<S extends FrontSession> {
     return this.host.runtime.recent[0]! / 1_000
   }
 
-  /** This node answers for the address from now on. @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
+  /** Starts listening on the virtual address. @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
   listen(): void {
     const { address, ports } = this.options
     const listeners: TcpListener[] = []

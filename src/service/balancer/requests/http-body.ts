@@ -1,10 +1,10 @@
-/** Finds the end of a message's body as its bytes pass, and the bytes that must not pass. */
+/** Scans a message body as it streams through, to find its end and the bytes that must not be forwarded. */
 import type { ReadonlyBytes } from '../../../base/checksum.ts'
 import { type Framing, TOKEN_TEXT } from './http-head.ts'
 
-/** Longest line with a chunk's size and extensions, and size of all trailers together. */
+/** Maximum size of a chunk-size line with its extensions, and of all trailers together, in bytes. */
 const LINE_BYTES_MAX = 4_096
-/** Larger than any real chunk, and exact as a number. */
+/** Maximum chunk size: larger than any real chunk, and still exact as a number. */
 const CHUNK_BYTES_MAX = 2 ** 48
 const TAB = 9
 const LF = 10
@@ -17,7 +17,7 @@ const QUOTED = String.raw`"(?:[\t !#-\[\]-~\x80-\xff]|\\[\t -~\x80-\xff])*"`
 const EXTENSIONS = new RegExp(
   String.raw`^(?:[ \t]*;[ \t]*${TOKEN_TEXT}(?:[ \t]*=[ \t]*(?:${TOKEN_TEXT}|${QUOTED}))?)*$`,
 )
-/** RFC 9110 §6.5.1: a server that adds trailers to the head must not find its framing or its host there. */
+/** RFC 9110 §6.5.1: no framing or Host fields in trailers, since a server may merge trailers into the header. */
 const TRAILER = new RegExp(
   String.raw`^(?!(?:content-length|transfer-encoding|host):)${TOKEN_TEXT}:[\t -~\x80-\xff]*$`,
   'i',
@@ -36,27 +36,27 @@ type ChunkPart =
   | 'trailer-lf'
 
 /**
- * `request`: follows the grammar exactly. `response`: only has to be unambiguous. `decoded`: a response of which only the data of its chunks
- * passes, for a client of HTTP/1.0.
+ * `request`: must follow the grammar exactly. `response`: only has to be unambiguous. `decoded`: a response whose
+ * chunked coding is removed, for an HTTP/1.0 client.
  */
 export type BodyKind = 'request' | 'response' | 'decoded'
 
 export class HttpBody {
-  /** All of it has passed. */
+  /** Whether the whole body has passed. */
   isOver: boolean
-  /** It is malformed: the connection has to end. */
+  /** Whether the body is malformed. The connection must then be closed. */
   isBroken = false
-  /** Bytes to leave out behind those that the last {@link pass} let through. */
+  /** Number of bytes to skip after those that the last {@link pass} let through. */
   dropped = 0
   readonly framing: Framing
   readonly kind: BodyKind
-  /** Bytes left of the body, or of the chunk. */
+  /** Bytes left in the body, or in the current chunk. */
   private left = 0
   private part: ChunkPart = 'size'
-  /** Bytes of a line, or of the trailers. */
+  /** Size so far of the current line, or of the trailers, in bytes. */
   private lineBytes = 0
   private hasDigits = false
-  /** The extensions of this chunk, or this trailer. */
+  /** Text of the current chunk's extensions, or of the current trailer. */
   private line = ''
 
   constructor(framing: Framing, kind: BodyKind) {
@@ -90,7 +90,7 @@ export class HttpBody {
         if (this.left === 0) this.part = 'data-cr'
         continue
       }
-      // The wrong byte stays here: the receiver might see the end of the body in it.
+      // Do not forward the invalid byte: the receiver might read it as the end of the body.
       this.isBroken = ++this.lineBytes > LINE_BYTES_MAX || !this.step(bytes[at]!)
       if (this.isBroken) break
       if (drops) this.dropped++
@@ -99,13 +99,13 @@ export class HttpBody {
     return at - this.dropped
   }
 
-  /** White space behind a size is left out, because many parsers refuse it. */
+  /** Whether to drop a byte. Whitespace after a chunk size is dropped, because many parsers reject it. */
   private drops(byte: number): boolean {
     if (this.kind === 'decoded') return this.part !== 'data'
     return (this.part === 'size' || this.part === 'padding') && (byte === SPACE || byte === TAB)
   }
 
-  /** @returns false if the byte cannot stand here */
+  /** @returns false if the byte is invalid here */
   private step(byte: number): boolean {
     switch (this.part) {
       case 'size':
@@ -147,7 +147,7 @@ export class HttpBody {
 
   private afterSize(byte: number): boolean {
     if (byte === CR) {
-      // The grammar has white space only before an extension. Old servers pad every size.
+      // The grammar allows whitespace only before an extension, but old servers pad every size.
       const isAllowed = this.part === 'size' || this.kind !== 'request'
       this.part = 'size-lf'
       return isAllowed
@@ -157,7 +157,7 @@ export class HttpBody {
     return byte === SEMICOLON || byte === SPACE || byte === TAB
   }
 
-  /** Reads a line up to its CR, which passes only if the line is valid. */
+  /** Collects a line up to its CR. The CR is forwarded only if the line is valid. */
   private collect(byte: number, grammar: RegExp, next: ChunkPart): boolean {
     if (byte !== CR) {
       this.line += String.fromCharCode(byte)

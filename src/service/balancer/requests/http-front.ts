@@ -1,4 +1,4 @@
-/** A farm whose backends take turns with requests of HTTP/1. */
+/** A farm that balances HTTP/1 requests across its backends. */
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
 import { type HttpFarm, HttpSession } from './http-session.ts'

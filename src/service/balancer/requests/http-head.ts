@@ -1,10 +1,11 @@
 /**
- * Heads of HTTP/1 messages (RFC 9112), as text of one character a byte. Requests are read strictly: if a balancer and a server read one in two
- * ways, the server can be made to see two. Responses are read as leniently as the RFC allows. Both are written anew before they are passed on.
+ * Parses HTTP/1 message heads (RFC 9112), as text with one character per byte. Requests are parsed strictly, to prevent
+ * request smuggling: a balancer and a server must not read one differently. Responses are parsed as leniently as the
+ * RFC allows. Both are reserialized before they are forwarded.
  */
 
 export interface HttpField {
-  /** In lower case. */
+  /** Field name, in lower case. */
   readonly name: string
   readonly value: string
 }
@@ -22,7 +23,7 @@ export interface ResponseHead {
   readonly minor: number
   readonly reason: string
   readonly fields: readonly HttpField[]
-  /** Its lines needed no repair. */
+  /** Whether the head needed no repairs. */
   readonly isStrict: boolean
 }
 
@@ -30,10 +31,10 @@ export interface ResponseHead {
 export type Framing =
   | { readonly kind: 'length'; readonly bytes: number }
   | { readonly kind: 'chunked' }
-  /** All that comes until the connection ends. */
+  /** The body extends until the connection closes. */
   | { readonly kind: 'rest' }
 
-/** Fields of one head. */
+/** Maximum number of fields in one head. */
 const FIELDS_MAX = 200
 export const TOKEN_TEXT = "[!#$%&'*+.^_`|~0-9A-Za-z-]+"
 const TOKEN = new RegExp(`^${TOKEN_TEXT}$`)
@@ -41,17 +42,21 @@ const REQUEST = new RegExp(String.raw`^(${TOKEN_TEXT}) ([\x21-\x7e\x80-\xff]+) H
 const RESPONSE = /^HTTP\/1\.([0-9])[ \t]+([1-9][0-9]{2})(?:[ \t]([\t\x20-\x7e\x80-\xff]*))?$/
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
 const BAD_REQUEST_VALUE = /[\x00-\x08\x0a-\x1f\x7f]/
-/** RFC 9110 §5.5 lets other control characters pass. */
+/** Characters forbidden in a response's field value. RFC 9110 §5.5 tolerates other control characters. */
 const BAD_RESPONSE_VALUE = /[\0\r\n]/
 const LENGTH = /^[0-9]+$/
 export const EMPTY: Framing = { kind: 'length', bytes: 0 }
-/** RFC 9110 §7.6.1: they concern one connection. `transfer-encoding` does as well, and goes on, since bodies pass as they are. */
+/**
+ * Hop-by-hop fields (RFC 9110 §7.6.1). `transfer-encoding` is one too, but is forwarded because bodies pass unchanged.
+ */
 const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade'])
 
 /**
- * RFC 9112 §2.2 lets lines end with LF alone. All of them may, as typed by hand. A mix is refused, because other parsers split it differently.
- * So are folded lines (§5.2) and white space before a colon (§5.1).
- * @param text - with the empty line at its end @returns null if it is none
+ * Parses a request head. RFC 9112 §2.2 allows lines to end with a bare LF, which is accepted if all lines do, as when
+ * typed by hand. Mixed line endings are rejected, because other parsers split them differently. So are folded lines
+ * (§5.2) and whitespace before a colon (§5.1).
+ * @param text - the head, including the final empty line
+ * @returns null if it is malformed
  */
 export function readRequest(text: string): RequestHead | null {
   const end = text.endsWith('\r\n\r\n') ? '\r\n' : '\n'
@@ -99,7 +104,7 @@ function readFields(lines: readonly string[], badValue: RegExp): HttpField[] | n
   return fields
 }
 
-/** Without spaces and tabs around it. `trim` takes more, such as the byte 0xa0, which others leave. */
+/** Trims spaces and tabs only. `trim` would also strip bytes such as 0xa0, which other parsers keep. */
 function trimmed(value: string): string {
   let [start, end] = [0, value.length]
   while (start < end && isSpace(value.charCodeAt(start))) start++
@@ -109,7 +114,7 @@ function trimmed(value: string): string {
 
 const isSpace = (code: number): boolean => code === 32 || code === 9
 
-/** All values of a field as one list; '' if it is not there. */
+/** Returns all values of a field as one comma-separated list; '' if the field is absent. */
 export function httpField(fields: readonly HttpField[], name: string): string {
   let found = ''
   for (const field of fields)
@@ -121,7 +126,10 @@ export function httpField(fields: readonly HttpField[], name: string): string {
 export const listOf = (value: string): string[] =>
   value === '' ? [] : value.split(',').map(each => trimmed(each).toLowerCase())
 
-/** RFC 9112 §6.3: the same length may be given several times. @returns null without one, NaN if it is invalid or if they differ */
+/**
+ * Returns the Content-Length. RFC 9112 §6.3 allows the same length to be repeated.
+ * @returns null if it is absent; NaN if it is invalid or the values differ
+ */
 export function contentLength(fields: readonly HttpField[]): number | null {
   let bytes: number | null = null
   for (const { name, value } of fields) {
@@ -137,7 +145,7 @@ export function contentLength(fields: readonly HttpField[]): number | null {
 
 const isFraming = (name: string): boolean => name === 'content-length' || name === 'transfer-encoding'
 
-/** Replaces all fields that say where the body ends by this one, so that the receiver reads what we have read. */
+/** Replaces all framing fields with `framing`, so that the receiver finds the same end of the body as we did. */
 export function withFraming(fields: readonly HttpField[], framing: HttpField | null): HttpField[] {
   const first = fields.findIndex(({ name }) => isFraming(name))
   const others = fields.filter(({ name }) => !isFraming(name))

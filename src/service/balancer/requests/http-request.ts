@@ -1,4 +1,4 @@
-/** One request, as a backend is to get it, perhaps more than once. */
+/** A request prepared for sending to a backend, possibly more than once. */
 
 import { HttpBody } from './http-body.ts'
 import {
@@ -19,16 +19,16 @@ import type { BackendTarget } from './places.ts'
 
 /** Most bytes of a body that are kept so that it can be resent. */
 const HELD_BYTES_MAX = 64 * 1024
-/** RFC 9110 §9.2.2: doing it twice is the same as doing it once. */
+/** The idempotent methods (RFC 9110 §9.2.2). */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
-/** RFC 9113 §3.4: the client speaks HTTP/2 from here on. */
+/** Start of the HTTP/2 connection preface (RFC 9113 §3.4). */
 const HTTP2 = 'PRI * HTTP/2.0\r\n\r\n'
-/** RFC 3986 §3.2.2 and §3.2.3, without the comma, which would make a list of it. */
+/** Matches a host and port (RFC 3986 §3.2.2, §3.2.3), but without commas, which would make the field a list. */
 const HOST = /^(?:\[[0-9a-z:.%_~-]+\]|[\w.~%!$&'()*+;=-]*)(?::[0-9]*)?$/i
 const ABSOLUTE = /^https?:\/\/([^/?]+)(.*)$/i
 const OTHER_VERSION = /^\S+ \S+ HTTP\/[02-9]\.[0-9]\r?\n/
 
-/** A status with the reason that the client gets to read. */
+/** An error status, with the reason shown to the client. */
 export interface HttpRefusal {
   readonly status: string
   readonly why: string
@@ -45,9 +45,9 @@ export class HttpRequest {
   /** Whether the client may send another request on its connection. */
   readonly isKept: boolean
   readonly upgrades: boolean
-  /** Not for us to read: all goes to one backend. */
+  /** Whether the connection is passed to one backend unparsed. */
   readonly isTunnel: boolean
-  /** Backends that did not answer it. */
+  /** Backends that failed to answer this request. */
   readonly tried: BackendTarget[] = []
   /** The body sent so far; null if it was too large to keep. */
   held: Uint8Array[] | null = []
@@ -63,7 +63,7 @@ export class HttpRequest {
     this.isTunnel = isTunnel
   }
 
-  /** @param text - a head with the empty line; @param client - its address */
+  /** @param text - the head, including the final empty line @param client - the client's address */
   static read(text: string, client: string): HttpRequest | HttpRefusal {
     if (text === HTTP2) {
       const head = { method: 'PRI', target: '*', minor: 1, fields: [] }
@@ -114,11 +114,11 @@ export class HttpRequest {
   }
 }
 
-/** RFC 9112 §6.1 and §6.3. */
+/** Determines a request's body framing (RFC 9112 §6.1, §6.3). */
 function framingOf({ fields, minor }: RequestHead): Framing | HttpRefusal {
   const unclear = bad('it is not clear where the body ends')
   const bytes = contentLength(fields)
-  // An empty field counts too: other parsers may look at the first one alone, or at the last.
+  // An empty field counts too: other parsers may read only the first field, or only the last.
   const codings = fields.flatMap(({ name, value }) =>
     name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
   )
@@ -137,7 +137,7 @@ function framingField(framing: Framing): HttpField | null {
   return { name: 'transfer-encoding', value: 'chunked' }
 }
 
-/** RFC 9112 §3.2: the backend gets a path and one host. The host in a whole URL replaces the Host field. */
+/** RFC 9112 §3.2: the backend gets a path and one host. The host in an absolute URL replaces the Host field. */
 function addressOf({
   fields,
   method,
@@ -158,7 +158,7 @@ function addressOf({
   }
 }
 
-/** RFC 7239, and what came before it; RFC 9110 §7.6.3. */
+/** Adds the forwarding fields: Forwarded (RFC 7239), its predecessor X-Forwarded-For, and Via (RFC 9110 §7.6.3). */
 function forwardedFor(fields: readonly HttpField[], client: string, minor: number): HttpField[] {
   const node = client.includes(':') ? `"[${client}]"` : client
   const added: readonly HttpField[] = [

@@ -1,4 +1,4 @@
-/** The head of one response, as the client is to get it. */
+/** A response head, rewritten for the client. */
 import { HttpBody } from './http-body.ts'
 import {
   contentLength,
@@ -17,7 +17,7 @@ import {
 import type { HttpRequest } from './http-request.ts'
 
 export type HttpResponse =
-  /** `text` is empty for a client that knows no such responses. */
+  /** `text` is empty if the client does not support interim responses. */
   | { readonly kind: 'interim' | 'upgrade'; readonly text: string }
   | {
       readonly kind: 'final'
@@ -28,7 +28,7 @@ export type HttpResponse =
       readonly keepsClient: boolean
     }
 
-/** Where a body ends, and the field that says so; null if none does. */
+/** A body's framing, and the field that declares it; null if no field does. */
 interface Framed {
   readonly framing: Framing
   readonly field: HttpField | null
@@ -65,7 +65,10 @@ export function responseTo(request: HttpRequest, text: string): HttpResponse | n
 const promisesBody = (fields: readonly HttpField[]): boolean =>
   httpField(fields, 'transfer-encoding') !== '' || (contentLength(fields) ?? 0) !== 0
 
-/** RFC 9112 §6.3. @returns null if it is ambiguous, or in a coding that this client cannot know */
+/**
+ * Determines a response's body framing (RFC 9112 §6.3).
+ * @returns null if it is ambiguous, or uses a coding that this client does not support
+ */
 function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed | null {
   const bytes = contentLength(fields)
   if (!fields.some(({ name }) => name === 'transfer-encoding')) {
@@ -80,7 +83,7 @@ function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed 
   )
   const isChunked = codings.at(-1) === 'chunked'
   const others = isChunked ? codings.slice(0, -1) : codings
-  // Many clients read chunks wherever the word stands.
+  // Many clients assume chunked coding if the word `chunked` appears anywhere.
   if (others.some(each => each.includes('chunked')) || (others.length > 0 && clientMinor === 0)) return null
   const isNamed = codings.length > 0 && clientMinor === 1
   return {

@@ -15,27 +15,27 @@ import { Outlet } from './outlet.ts'
 import type { BackendTarget, BackendTargets } from './places.ts'
 import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
 
-/** Backends that get one request, one after the other. */
+/** Maximum number of backends tried for one request. */
 const TRIES_MAX = 5
 /** Longest wait for a client's next request. */
 const KEEP_ALIVE_MS = 60_000
-/** For the whole head of a request. */
+/** Timeout for receiving a complete request head, in ms. */
 const HEAD_MS = 20_000
 const CONNECT_MS = 3_000
-/** Wait for an answer after which the backend's health is checked. */
+/** Time without a response after which the backend's health is checked, in ms. */
 const SILENT_MS = 100
-/** For a client to read why it was refused. */
+/** Time that a refused client gets to read the error response, in ms. */
 const LEAVING_MS = 2_000
 
 /** State shared by the sessions of one farm. */
 export interface HttpFarm {
   readonly places: BackendTargets
   readonly upstreams: Upstreams
-  /** For the head of an answer. */
+  /** Timeout for a response head, in ms. */
   readonly answerMs: number
   /** Longest time without a byte in a body or an upgraded connection. */
   readonly idleMs: number
-  /** Milliseconds. */
+  /** Current time, in ms. */
   readonly now: number
   ended(session: HttpSession): void
 }
@@ -59,13 +59,13 @@ export class HttpSession implements UpstreamUser {
   private keepsUpstream = false
   private keepsClient = false
   private hasShut = false
-  /** When something last passed. */
+  /** When data last moved. */
   private movedAt: number
   private wasAsked = false
   /** {@link undelivered} when it was last checked. */
   private lastUndelivered = 0
 
-  /** @param client - is the session's from now on */
+  /** @param client - owned by the session from now on */
   constructor(farm: HttpFarm, client: TcpConnection) {
     this.farm = farm
     this.client = client
@@ -161,7 +161,7 @@ export class HttpSession implements UpstreamUser {
   private exchange(): boolean {
     const { request, upstream } = this
     if (request === null || upstream === null) return false
-    // Until then nothing has left the client's connection but the head: whatever it is, another backend can have it.
+    // Read no body until the backend is connected, so that any request can still be retried on another backend.
     if (upstream.isConnected) {
       if (request.isTunnel) {
         this.phase = 'tunnel'
@@ -170,11 +170,11 @@ export class HttpSession implements UpstreamUser {
       if (!request.body.isOver && !this.passRequest(request, upstream)) return false
     }
     if (this.answer === null && !this.readAnswer(request, upstream)) return false
-    // It may be a tunnel by now.
+    // The response may have upgraded the connection to a tunnel.
     return this.answer === null ? true : this.passAnswer(this.answer, upstream)
   }
 
-  /** @returns false if that was the end of it */
+  /** @returns false if the exchange has ended */
   private passRequest(request: HttpRequest, { outlet }: Upstream): boolean {
     while (outlet.hasRoom) {
       const mp = this.inlet.body(request.body)
@@ -194,7 +194,7 @@ export class HttpSession implements UpstreamUser {
 
   // ---- from a backend
 
-  /** Reads heads until one is the answer's. @returns false if it has not come, or if that was the end */
+  /** Reads response heads until the final one. @returns false if it has not arrived yet, or the exchange has ended */
   private readAnswer(request: HttpRequest, upstream: Upstream): boolean {
     for (;;) {
       const text = upstream.inlet.head()
@@ -224,7 +224,7 @@ export class HttpSession implements UpstreamUser {
       this.movedAt = this.farm.now
       this.outlet.put(mp)
     }
-    // Without chunks, an orderly end would look like the end of the body.
+    // Reset: without chunked coding, a graceful close would look like the end of the body.
     if (answer.isBroken && answer.kind === 'decoded') this.client.abort()
     if (answer.isBroken) this.close()
     return answer.isOver && this.finish()
@@ -265,13 +265,13 @@ export class HttpSession implements UpstreamUser {
     if (request === null || upstream === null) return
     const { isConnected, isUsed, place } = upstream
     if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) {
-      // The client has a part of it, and must not take that for the whole.
+      // The client has a partial response. Reset, so that it is not mistaken for a complete one.
       this.client.abort()
       return this.close()
     }
     this.leaveUpstream(false, false)
     place.unanswered++
-    // A connection that has waited may end at any time: that says nothing about the backend.
+    // A reused idle connection may close at any time, which says nothing about the backend.
     if (!isUsed) {
       request.tried.push(place)
       this.farm.places.onSilent(place.address, place.port)
@@ -304,7 +304,7 @@ export class HttpSession implements UpstreamUser {
     if (client.ended && upstream.outlet.flush()) upstream.tcp.shutdown()
     if (upstream.tcp.ended && outlet.flush()) client.shutdown()
     if (!client.ended || !upstream.tcp.ended || !upstream.outlet.flush()) return
-    // No reset: the last bytes may still be on their way to the backend.
+    // Close without a reset: the last bytes may still be in flight to the backend.
     upstream.tcp.close()
     this.leaveUpstream(false, false)
     this.leave()
@@ -324,7 +324,7 @@ export class HttpSession implements UpstreamUser {
   private clientEnded(): void {
     const { phase, request } = this
     if (phase === 'tunnel') return this.move()
-    // A client that has ended its own direction still wants the answer (RFC 9112 §9.6).
+    // A client that has half-closed still wants the response (RFC 9112 §9.6).
     if (phase === 'exchange' && request?.body.isOver === true) return
     if (phase === 'leaving') this.shut()
     else if (phase === 'request') this.leave()
@@ -350,7 +350,7 @@ export class HttpSession implements UpstreamUser {
     this.shut()
   }
 
-  /** A client that still sends gets to read the answer, too: closing at once would reset it. */
+  /** Lingering close: closing at once would reset a client that is still sending, before it reads the response. */
   private shut(): void {
     this.inlet.drain()
     if (this.phase !== 'leaving' || !this.outlet.flush()) return
@@ -370,7 +370,7 @@ export class HttpSession implements UpstreamUser {
     this.farm.ended(this)
   }
 
-  /** Looks for what takes too long. */
+  /** Enforces the timeouts. */
   tend(now: number): void {
     const waited = now - this.movedAt
     switch (this.phase) {
@@ -395,7 +395,10 @@ export class HttpSession implements UpstreamUser {
     return info === null ? 0 : info.notSentBytes + info.unackedBytes
   }
 
-  /** The end of a paused download waits in TCP, which gives up on a closed connection much sooner than `idleMs`. */
+  /**
+   * Keeps the connection open while TCP still holds the end of a paused download. TCP gives up on a closed connection
+   * much sooner than `idleMs`.
+   */
   private tendDelivery(waited: number, limitMs: number): void {
     const { undelivered } = this
     if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now

@@ -37,7 +37,7 @@ export class Inlet {
     return this.begun.length > HEAD_BYTES_MAX
   }
 
-  /** @returns the next head with the empty line at its end; null if it is not there yet, or {@link isTooLong} */
+  /** @returns the next head, including the final empty line; null if it is incomplete, or {@link isTooLong} */
   head(): string | null {
     while (!this.isTooLong) {
       const mp = this.tcp.getmsg()
@@ -61,7 +61,7 @@ export class Inlet {
     return null
   }
 
-  /** @returns what waits of a body, owned; null if nothing does, or if it is over or broken */
+  /** @returns the available body data, owned; null if there is none, or the body is complete or malformed */
   body(body: HttpBody): Mblk | null {
     while (!body.isOver && !body.isBroken) {
       const mp = this.tcp.getmsg()
@@ -84,7 +84,7 @@ export class Inlet {
     return null
   }
 
-  /** Whatever waits; owned. */
+  /** Returns any available data, owned. */
   rest(): Mblk | null {
     return this.tcp.getmsg()
   }
@@ -94,7 +94,7 @@ export class Inlet {
     qenable(this.tcp.stream.top)
   }
 
-  /** @param mp - consumed; its first `taken` bytes are done with */
+  /** @param mp - consumed; its first `taken` bytes have been processed */
   private putBack(mp: Mblk, size: number, taken: number): void {
     if (taken === size) return freemsg(mp)
     adjmsg(mp, taken)
@@ -102,7 +102,7 @@ export class Inlet {
     putbq(this.tcp.stream.top, dropEmptyHead(mp))
   }
 
-  /** Throws away what waits. */
+  /** Discards all received data. */
   drain(): void {
     for (let mp = this.tcp.getmsg(); mp !== null; mp = this.tcp.getmsg()) freemsg(mp)
   }

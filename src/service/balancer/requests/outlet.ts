@@ -9,7 +9,7 @@ import { messageFrom } from '../../../streams/mblk/pullup.ts'
 import { canputnext } from '../../../streams/queue.ts'
 
 export class Outlet {
-  /** The connection takes nothing more. */
+  /** Whether the connection accepts no more data. */
   isBroken = false
   private readonly waiting: Mblk[] = []
   private readonly tcp: TcpConnection
@@ -18,7 +18,7 @@ export class Outlet {
     this.tcp = tcp
   }
 
-  /** To be asked again when the connection is writable. */
+  /** Whether more can be written. If not, check again when the connection is writable. */
   get hasRoom(): boolean {
     return this.flush() && canputnext(this.tcp.stream.top.other)
   }
@@ -29,7 +29,7 @@ export class Outlet {
     this.flush()
   }
 
-  /** @returns false if there is no memory for it */
+  /** @returns false if out of memory */
   write(bytes: Uint8Array): boolean {
     if (bytes.length === 0) return true
     const mp = messageFrom(this.tcp.stream.runtime.arena, bytes, 0, bytes.length, 'edge')
@@ -38,7 +38,7 @@ export class Outlet {
     return mp !== null
   }
 
-  /** @returns whether nothing waits */
+  /** @returns whether the queue is now empty */
   flush(): boolean {
     const { waiting } = this
     while (waiting.length > 0 && !this.isBroken) {
@@ -54,7 +54,7 @@ export class Outlet {
     return !this.isBroken
   }
 
-  /** Frees what waits. */
+  /** Frees all queued data. */
   clear(): void {
     this.isBroken = true
     for (const mp of this.waiting.splice(0)) freemsg(mp)

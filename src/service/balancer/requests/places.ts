@@ -3,25 +3,28 @@ import type { PacketMember, PacketMemberView, PacketService } from '../packets.t
 
 export interface BackendTarget {
   readonly address: string
-  /** 0 for the port that the client asked for. */
+  /** Backend port; 0 for the port that the client asked for. */
   readonly port: number
-  /** Its part of what comes: 0 for nothing new. */
+  /** Relative share of new requests; 0 for none. */
   weight: number
   isDead: boolean
-  /** It did not answer lately, and others do: what can be repeated goes elsewhere. */
+  /** Whether this backend recently failed to answer while others did. Retryable requests then go elsewhere. */
   isDoubted: boolean
-  /** Requests that it has in hand. */
+  /** Number of pending requests. */
   busy: number
-  /** Requests that it has answered. */
+  /** Number of requests answered. */
   answered: number
   /** Requests that it did not answer, whether or not another backend got them. */
   unanswered: number
-  /** Rises with each request, the more the smaller its weight: of those that are equally busy, the lowest is next. */
+  /**
+   * Grows with each request, faster for a smaller weight. Among equally busy backends, the one with the lowest value is
+   * next.
+   */
   turn: number
 }
 
 export class BackendTargets implements PacketService {
-  /** Told of backends from which nothing more is to be expected, or that are doubted. */
+  /** Called for a backend that is dead or suspected to be. */
   onTrouble: (place: BackendTarget) => void = () => {}
   onSilent: (address: string, port: number) => void = () => {}
   private all: readonly BackendTarget[] = []

@@ -3,7 +3,7 @@ import type { BackendTargets } from './places.ts'
 
 export interface RequestFront {
   readonly places: BackendTargets
-  /** This node answers for the virtual address from now on. @throws StackError */
+  /** Starts listening on the virtual address. @throws StackError */
   listen(): void
   stop(): void
 }

@@ -26,18 +26,18 @@ import type { Arena } from '../../../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../streams/mblk/mblk.ts'
 import type { BackendTarget } from './places.ts'
 
-/** A call that a backend has, or is to get. */
+/** A call that was sent to a backend, or is about to be. */
 export interface ForwardedCall {
   readonly xid: number
-  /** Which life of a server has its session; null if it has none. */
+  /** The server incarnation that holds the call's session; null without a session. */
   readonly life: string | null
   /** Whether it may go to another backend even though one may have run it. */
   readonly isIdempotent: boolean
-  /** To be sent again; null if it must not be, or is too large to keep. */
+  /** The record kept for retries; null if the call must not be retried, or is too large to keep. */
   record: Mblk | null
-  /** How often it was sent again to the server of its session. */
+  /** Number of times the call was resent to its session's server. */
   repeats: number
-  /** Backends that did not answer it, or do not know its session. */
+  /** Backends that did not answer the call, or do not know its session. */
   readonly tried: BackendTarget[]
 }
 
@@ -64,7 +64,7 @@ export class RpcReader {
     return this.call.hasXid && fault !== 'call-not-a-call' && fault !== 'call-truncated'
   }
 
-  /** Fills {@link reply}. @returns false if it answers nothing */
+  /** Parses a record into {@link reply}. @returns false if it is not a reply to a call */
   readReply(mp: BorrowedMblk): boolean {
     this.decoder.start(mp)
     readReply(this.decoder, this.reply)
@@ -72,12 +72,12 @@ export class RpcReader {
     return this.reply.hasXid
   }
 
-  /** The life of the server that has the session of {@link call}; null without a session. */
+  /** The server incarnation that holds the session of {@link call}; null without a session. */
   get life(): string | null {
     return lifeOf(this.call.credentials)
   }
 
-  /** The life of the server that gave a session with {@link reply}; null if it gave none. */
+  /** The server incarnation that granted a session in {@link reply}; null if none was granted. */
   get newLife(): string | null {
     return this.reply.reply === MSG_ACCEPTED ? lifeOf(this.reply.verifier) : null
   }

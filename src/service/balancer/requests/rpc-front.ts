@@ -1,4 +1,4 @@
-/** A farm whose backends take turns with calls of ONC RPC. */
+/** A farm that balances ONC RPC calls across its backends. */
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
 import { type BackendTarget, BackendTargets } from './places.ts'
@@ -6,7 +6,7 @@ import type { RequestFront } from './request-front.ts'
 import { RpcReader } from './rpc-calls.ts'
 import { type RpcFarm, RpcFrontSession } from './rpc-session.ts'
 
-/** Lives of servers that are remembered. One that is not is found by asking. */
+/** Maximum number of server incarnations remembered. A forgotten one is found by trying the backends. */
 const LIVES_MAX = 4_096
 
 /** @param idempotent - numbers of procedures that may run twice */

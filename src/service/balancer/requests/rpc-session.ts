@@ -1,6 +1,6 @@
 /**
- * One client's connection of ONC RPC. Its calls go to one backend after the other, and answers come as they are ready. Calls of a session
- * (`rpc/session-wire.ts`) stay with the server that gave it, which runs each of them once.
+ * One client's ONC RPC connection. Its calls go to the backends in turn, and replies are returned as they arrive.
+ * Session calls (`rpc/session-wire.ts`) stay with the server that granted the session, which runs each of them once.
  */
 import { StreamChannel } from '../../../rpc/stream-channel.ts'
 import type { SocketHost } from '../../../socket/host.ts'
@@ -13,17 +13,19 @@ import type { BackendTarget, BackendTargets } from './places.ts'
 import { type ForwardedCall, freeRecord, type RpcReader } from './rpc-calls.ts'
 import { RpcUpstream } from './rpc-upstream.ts'
 
-/** Calls of one client that are under way. */
+/** Maximum pending calls per client. */
 const CALLS_MAX = 1_024
-/** Backends that one client is connected to. */
+/** Maximum backend connections per client. */
 const UPSTREAMS_MAX = 16
 /** Largest call that is kept so that it can be resent, in bytes. */
 const HELD_BYTES_MAX = 64 * 1024
-/** Backends that one call is sent to. */
+/** Maximum number of backends tried for one call. */
 const TRIES_MAX = 5
 /** A backend whose reply is pending for this long, in ms, may be dead and should be checked. */
 const SILENT_MS = 100
-/** When calls are lost, the others of their client have so long until its connection ends. */
+/**
+ * After a call is lost, the time that the client's other calls get to finish before its connection is closed, in ms.
+ */
 const LEAVING_MS = 1_000
 const NULL_PROCEDURE = 0
 
@@ -32,10 +34,10 @@ export interface RpcFarm {
   readonly host: SocketHost
   readonly places: BackendTargets
   readonly reader: RpcReader
-  /** Which backend has the sessions of which life of a server. */
+  /** Maps each server incarnation to the backend that holds its sessions. */
   readonly lives: Map<string, BackendTarget>
   readonly idempotent: ReadonlySet<number>
-  /** Milliseconds. */
+  /** Current time, in ms. */
   readonly now: number
   learn(life: string, place: BackendTarget): void
   ended(session: RpcFrontSession): void
@@ -46,15 +48,15 @@ export class RpcFrontSession implements FrontSession {
   private readonly client: StreamChannel
   private readonly port: number
   private readonly upstreams = new Map<BackendTarget, RpcUpstream>()
-  /** An answer that the client does not take yet. */
+  /** A reply that the client's connection has not accepted yet. */
   private answer: Mblk | null = null
-  /** Behind it. */
+  /** Further replies, queued after `answer`. */
   private readonly more: Mblk[] = []
-  /** Since when it only waits for calls to end; -1 if it takes more. */
+  /** When the session began to drain its pending calls; -1 while it accepts new ones. */
   private leavingSince = -1
   private isClosed = false
 
-  /** @param client - is the session's from now on */
+  /** @param client - owned by the session from now on */
   constructor(farm: RpcFarm, client: TcpConnection) {
     this.farm = farm
     this.port = client.local.port
@@ -80,7 +82,7 @@ export class RpcFrontSession implements FrontSession {
     if (this.leavingSince >= 0 && this.callCount === 0 && this.flush()) this.close()
   }
 
-  /** A backend that takes nothing stops its client: what it has not taken is bounded so. */
+  /** Whether more calls can be read. A blocked backend pauses the client, which bounds the queued calls. */
   private canSend(): boolean {
     let can = this.flush()
     for (const upstream of this.upstreams.values()) if (!upstream.flush()) can = false
@@ -96,7 +98,7 @@ export class RpcFrontSession implements FrontSession {
     const { procedure, xid } = reader.call
     const { life } = reader
     const isIdempotent = life === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
-    // Until a backend is connected, it cannot have run the call: whatever it is, another one may have it.
+    // Keep a copy of every call: until the backend is connected it cannot have run, so it may go to another.
     const record = messageBytes(mp) <= HELD_BYTES_MAX ? dupmsg(mp) : null
     this.send({ xid, life, isIdempotent, record, repeats: 0, tried: [] }, mp)
   }
@@ -167,7 +169,7 @@ export class RpcFrontSession implements FrontSession {
     const { farm } = this
     const { reader } = farm
     const call = reader.readReply(mp) ? upstream.calls.get(reader.reply.xid) : undefined
-    // It went to another backend meanwhile.
+    // The call has since been sent to another backend.
     if (call === undefined) return freemsg(mp)
     upstream.forget(call)
     upstream.askedAt = farm.now
@@ -192,15 +194,15 @@ export class RpcFrontSession implements FrontSession {
     return mp !== null
   }
 
-  /** @param mp - consumed: an answer */
+  /** @param mp - consumed; a reply for the client */
   private sendToClient(mp: Mblk): void {
-    // Answers of our own may come while another one waits; there are as many as calls.
+    // The balancer's own replies may arrive while another is queued. There is at most one per call.
     if (this.answer !== null) this.more.push(mp)
     else this.answer = mp
     this.flush()
   }
 
-  /** @returns whether the client takes more */
+  /** @returns whether the client can accept more */
   private flush(): boolean {
     while (this.answer !== null) {
       const mp = this.answer
@@ -231,13 +233,13 @@ export class RpcFrontSession implements FrontSession {
     this.move()
   }
 
-  /** A backend will not answer a call. */
+  /** Handles a call that a backend will not answer, retrying it if possible. */
   private again(call: ForwardedCall, place: BackendTarget, mayHaveRun: boolean): void {
     place.unanswered++
     const isSameServer = call.life !== null && !place.isDead && call.repeats++ < TRIES_MAX
     const mp = call.record === null ? null : dupmsg(call.record)
     if (isSameServer && mp !== null) {
-      // It has the session, and knows whether it ran the call.
+      // Retry on the same server: it holds the session and knows whether it ran the call.
       const upstream = this.upstreamOf(place)
       if (upstream !== null) return upstream.send(call, mp, this.farm.now)
     }

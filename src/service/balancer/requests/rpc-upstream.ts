@@ -1,4 +1,4 @@
-/** A client's connection to one backend, with the calls that are under way there. */
+/** A client's connection to one backend, with the calls pending there. */
 import { StreamChannel } from '../../../rpc/stream-channel.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
@@ -9,11 +9,11 @@ import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
 export class RpcUpstream {
   readonly place: BackendTarget
   readonly channel: StreamChannel
-  /** By their numbers, which the client gave. */
+  /** Pending calls, by the client's xid. */
   readonly calls = new Map<number, ForwardedCall>()
-  /** It was there: what was sent may have run. */
+  /** Whether the connection was ever established. If so, sent calls may have run. */
   wasOpen = false
-  /** Since when it owes an answer, in milliseconds. */
+  /** Since when a reply has been outstanding, in ms. */
   askedAt = 0
   wasReported = false
   /** Calls that the connection has not accepted yet. */
@@ -37,7 +37,7 @@ export class RpcUpstream {
     this.channel.onClosed = () => lost(this)
   }
 
-  /** @param mp - consumed; to be called if {@link flush} was true */
+  /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
   send(call: ForwardedCall, mp: Mblk, now: number): void {
     if (this.calls.size === 0) this.askedAt = now
     this.place.busy++
@@ -46,7 +46,7 @@ export class RpcUpstream {
     this.flush()
   }
 
-  /** @returns whether it takes more */
+  /** @returns whether the connection can accept more */
   flush(): boolean {
     const mp = this.waiting
     if (mp === null) return true
@@ -55,12 +55,12 @@ export class RpcUpstream {
       if (this.channel.send(mp)) return true
       this.waiting = mp
     } catch {
-      // The connection has ended, and says so.
+      // The connection has closed, which it reports separately.
     }
     return false
   }
 
-  /** A call is no longer here. */
+  /** Removes a call from the pending calls. */
   forget(call: ForwardedCall): void {
     if (this.calls.delete(call.xid)) this.place.busy--
   }

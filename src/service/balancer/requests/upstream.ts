@@ -1,4 +1,4 @@
-/** Connections to backends, which one request after the other uses, also those of different clients. */
+/** Pooled connections to backends, reused for successive requests from any client. */
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { TcpConnection } from '../../../socket/tcp-endpoint.ts'
@@ -10,16 +10,19 @@ import { type BackendTarget, backendPort } from './places.ts'
 
 /** Most idle connections to one backend. */
 const IDLE_MAX = 64
-/** A connection that waited longer is not used again. Servers wait for some seconds at least: a request must not meet their end. */
+/**
+ * Maximum idle time before a connection is no longer reused, in ms. Servers close idle connections after a few seconds
+ * at the earliest, and a request must not race that close.
+ */
 const IDLE_MS = 2_000
 
 /** The owner of the request that a connection is carrying. */
 export interface UpstreamUser {
   /** Something can be read or written. */
   move(): void
-  /** Its data ended in order. */
+  /** The backend closed its side gracefully. */
   upstreamEnded(): void
-  /** It is over, or there never was one. */
+  /** The connection was lost, or could not be established. */
   upstreamLost(): void
 }
 
@@ -31,7 +34,7 @@ export class Upstream {
   readonly outlet: Outlet
   user: UpstreamUser | null = null
   isConnected = false
-  /** It has answered a request before. */
+  /** Whether this connection has served a request before. */
   isUsed = false
   /** When it was last used, in milliseconds. */
   idleSince = 0
@@ -77,10 +80,10 @@ export class Upstreams {
     return this.runtime.recent[0]! / 1_000
   }
 
-  /** @param isNew - it must not have had a request; @throws StackError as `TcpConnection.connect` */
+  /** @param isNew - require a connection that has not served a request @throws StackError as `TcpConnection.connect` */
   take(place: BackendTarget, port: number, isNew: boolean, user: UpstreamUser): Upstream {
     const waiting = this.idle.get(place) ?? []
-    // The last one is the warmest; the others may become too many.
+    // Reuse the most recent connection: it is the warmest, and surplus ones can then expire.
     const at = isNew ? -1 : waiting.findLastIndex(each => each.port === port)
     const upstream =
       at >= 0
@@ -90,7 +93,7 @@ export class Upstreams {
     return upstream
   }
 
-  /** Its request is over, and it may have another. */
+  /** Returns a connection to the pool after its request. */
   giveBack(upstream: Upstream): void {
     const { place } = upstream
     const waiting = this.idle.get(place) ?? []
@@ -128,7 +131,7 @@ export class Upstreams {
     if (this.idle.size > 0) this.armCleaning()
   }
 
-  /** Ends all that wait; of one backend, if it is given. */
+  /** Closes all idle connections, or only those of `place` if given. */
   close(place?: BackendTarget): void {
     for (const waiting of [...this.idle.values()])
       for (const upstream of [...waiting])

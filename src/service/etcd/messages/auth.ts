@@ -1,4 +1,4 @@
-/** Users and roles. */
+/** Messages for users and roles. */
 import {
   bool,
   enumeration,

@@ -1,4 +1,4 @@
-/** The members of a cluster, and what an operator asks them. */
+/** Messages for cluster membership and maintenance. */
 import {
   bool,
   bytes,

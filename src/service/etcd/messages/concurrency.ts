@@ -8,7 +8,7 @@ export const lockResponse = messageType('v3lockpb.LockResponse', { header, key: 
 export const unlockRequest = messageType('v3lockpb.UnlockRequest', { key: latin1(1) })
 export const unlockResponse = messageType('v3lockpb.UnlockResponse', { header })
 
-/** Shows that its sender was elected. */
+/** Proof that the sender was elected. */
 export const leaderKey = messageType('v3electionpb.LeaderKey', {
   name: latin1(1),
   key: latin1(2),

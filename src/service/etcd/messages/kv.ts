@@ -1,4 +1,4 @@
-/** Keys and values, and what changes and reads them. Keys are text with a character for each byte, as the store has them. */
+/** Messages for reading and changing keys and values. Keys are strings with one character per byte, as in the store. */
 import {
   bool,
   bytes,
@@ -23,7 +23,7 @@ export const responseHeader = messageType('etcdserverpb.ResponseHeader', {
 export type ResponseHeader = MessageOf<typeof responseHeader>
 export const header = message(1, () => responseHeader)
 
-/** An answer without more than its header. */
+/** A response type with only a header. */
 export const plainResponse = (name: string) => messageType(`etcdserverpb.${name}`, { header })
 
 export const keyValue = messageType('mvccpb.KeyValue', {
@@ -100,7 +100,7 @@ export const deleteRangeResponse = messageType('etcdserverpb.DeleteRangeResponse
 })
 export type DeleteRangeResponse = MessageOf<typeof deleteRangeResponse>
 
-/** One of the four is given. */
+/** Exactly one of the four fields is set. */
 export interface RequestOp {
   readonly requestRange: RangeRequest | null
   readonly requestPut: PutRequest | null
@@ -112,7 +112,7 @@ export interface TxnRequest {
   readonly success: readonly RequestOp[]
   readonly failure: readonly RequestOp[]
 }
-/** One of the four is given. */
+/** Exactly one of the four fields is set. */
 export interface ResponseOp {
   readonly responseRange: RangeResponse | null
   readonly responsePut: PutResponse | null

@@ -35,7 +35,7 @@ export const leaseTimeToLiveRequest = messageType('etcdserverpb.LeaseTimeToLiveR
 export const leaseTimeToLiveResponse = messageType('etcdserverpb.LeaseTimeToLiveResponse', {
   header,
   id: int64(2, ID),
-  /** -1 if there is no such lease. */
+  /** Remaining TTL in seconds; -1 if there is no such lease. */
   ttl: int64(3, TTL),
   grantedTtl: int64(4, 'grantedTTL'),
   keys: repeated(latin1(5)),

@@ -1,4 +1,4 @@
-/** Every call of etcd's interface, as clients and servers name it. */
+/** Describes the methods of the etcd API, for clients and servers. */
 import type { MessageType } from '../../protobuf/fields.ts'
 
 /** Which side sends many messages in one call. */
@@ -10,7 +10,7 @@ export interface Method<Q, A> {
   readonly request: MessageType<Q>
   readonly response: MessageType<A>
   readonly streaming: Streaming
-  /** Where a POST over HTTP with JSON does the same. */
+  /** Paths of this method in the HTTP JSON gateway. */
   readonly httpPaths: readonly string[]
 }
 

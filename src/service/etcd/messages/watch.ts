@@ -1,4 +1,4 @@
-/** Watches: one stream has many. */
+/** Messages for watches. One stream carries many watches. */
 import {
   bool,
   enumeration,
@@ -32,7 +32,7 @@ export type WatchCreateRequest = MessageOf<typeof watchCreateRequest>
 export const watchCancelRequest = messageType('etcdserverpb.WatchCancelRequest', { watchId: int64(1) })
 export const watchProgressRequest = messageType('etcdserverpb.WatchProgressRequest', {})
 
-/** One of the three is given. */
+/** Exactly one of the three fields is set. */
 export const watchRequest = messageType('etcdserverpb.WatchRequest', {
   createRequest: message(1, () => watchCreateRequest),
   cancelRequest: message(2, () => watchCancelRequest),

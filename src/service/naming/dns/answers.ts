@@ -12,12 +12,12 @@ import { DnsQuestion, LOWER } from './question.ts'
 import { DnsWriter } from './writer.ts'
 import type { Zone, ZoneAnswer } from './zone.ts'
 
-/** Names and types that are prepared at the same time: about a megabyte. */
+/** Maximum prepared answers, one per name and type: about a megabyte. */
 const PREPARED_MAX = 4_096
 
 /** The result of {@link DnsAnswers.answer} if there is nothing to send. */
 export const DROP = 0
-/** Others may know. */
+/** Result meaning that the query should be forwarded to other servers. */
 export const ELSEWHERE = -1
 
 interface Prepared {
@@ -26,11 +26,13 @@ interface Prepared {
   /** The whole message, and a short form without the records that were not asked for. */
   readonly whole: Uint8Array
   readonly short: Uint8Array
-  /** Addresses begin with another one each time: their records have so many bytes each. 0 if there is one at the most. */
+  /**
+   * Size of each address record, in bytes, for rotating the addresses on each query. 0 if there is at most one address.
+   */
   readonly recordBytes: number
   readonly recordCount: number
   first: number
-  /** Another one with this hash. */
+  /** Next entry with the same hash. */
   readonly next: Prepared | null
 }
 
@@ -44,14 +46,14 @@ export class DnsAnswers {
   private readonly prepared = new Map<number, Prepared>()
   readonly question = new DnsQuestion()
 
-  /** @param copies - what is copied is counted there: an arena */
+  /** @param copies - the arena in which copies are counted */
   constructor(zone: Zone, copies: CopyContext, forwards: boolean) {
     this.zone = zone
     this.copies = copies
     this.forwards = forwards
   }
 
-  /** The zone has changed. */
+  /** Discards all prepared answers after the zone has changed. */
   forget(): void {
     this.prepared.clear()
     this.zone.forget()
@@ -60,8 +62,8 @@ export class DnsAnswers {
   /**
    * Answers the query from `at` to `end`.
    * @param into - has room for `room` bytes from `to` on
-   * @param isStream - over TCP: all fits that there is room for
-   * @returns bytes; or {@link DROP}, {@link ELSEWHERE}
+   * @param isStream - the query came over TCP, so only `room` limits the answer
+   * @returns the answer's size in bytes; or {@link DROP}, {@link ELSEWHERE}
    */
   answer(
     query: Uint8Array,
@@ -95,7 +97,7 @@ export class DnsAnswers {
     return null
   }
 
-  /** Copies a message, with its addresses turned round by one. */
+  /** Copies a message, rotating its addresses by one. */
   private write(known: Prepared, message: Uint8Array, into: Uint8Array, to: number): void {
     const { recordBytes, recordCount } = known
     if (recordBytes === 0) return copyBytes(this.copies, 'edge', into, to, message, 0, message.length)
@@ -110,7 +112,7 @@ export class DnsAnswers {
     if (rest > 0) copyBytes(this.copies, 'edge', into, to + from + all, message, from + all, rest)
   }
 
-  /** Puts in what is of this query: its number, its capitals, its EDNS. @returns bytes */
+  /** Fills in the query-specific parts: ID, letter case and EDNS. @returns the answer's size in bytes */
   private finish(
     query: Uint8Array,
     at: number,
@@ -124,7 +126,7 @@ export class DnsAnswers {
     into[to + 1] = query[at + 1]!
     into[to + 2] = into[to + 2]! | (query[at + 2]! & (FLAG.RD >> 8))
     if (this.forwards) into[to + 3] = into[to + 3]! | FLAG.RA
-    // Many use capitals at random, and believe an answer that has the same.
+    // Echo the question's case: many resolvers randomize it, and accept only an answer that matches.
     const asked = question.end - question.nameAt
     if (length >= HEADER_BYTES + asked)
       copyBytes(this.copies, 'edge', into, to + HEADER_BYTES, query, question.nameAt, asked)
@@ -137,7 +139,7 @@ export class DnsAnswers {
     into[to + 3] = rcode & 15
   }
 
-  /** Says no, with the question if it could be read. */
+  /** Writes an error response, including the question if it could be parsed. */
   refuse(query: Uint8Array, at: number, into: Uint8Array, to: number, rcode: number): number {
     this.header(query, at, into, to, rcode)
     const { end, nameAt } = this.question
@@ -155,7 +157,7 @@ export class DnsAnswers {
     return this.finish(query, at, into, to, HEADER_BYTES + end - nameAt, 0)
   }
 
-  /** @returns a code of `RCODE` that goes without records, or {@link ELSEWHERE} */
+  /** @returns the prepared answer; or an `RCODE` to send without records, or {@link ELSEWHERE} */
   private prepare(query: Uint8Array, at: number, end: number): Prepared | number {
     const { nameAt, end: questionEnd, type, hash } = this.question
     const name = readName(query, nameAt, at, end)?.name
@@ -179,7 +181,7 @@ export class DnsAnswers {
     return made
   }
 
-  /** As many answers as one message has room for: the first ones matter most. */
+  /** Encodes as many answers as fit in one message. The first ones matter most. */
   private encode(
     name: string,
     question: Uint8Array,
@@ -192,7 +194,7 @@ export class DnsAnswers {
     const write = (records: ZoneAnswer['answers']): number =>
       records.filter(each => !writer.isFull && writer.record(each)).length
     const answered = write(answers)
-    // RFC 2308: how long others may believe that there is nothing.
+    // RFC 2308: the SOA record says how long a negative answer may be cached.
     const authority = answered === 0 && this.zone.has(name) ? write([this.zone.soa]) : 0
     const added = write(additional)
     if (writer.isFull && additional.length > 0) return this.encode(name, question, found, [])

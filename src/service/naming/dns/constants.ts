@@ -1,4 +1,4 @@
-/** Numbers of DNS: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
+/** DNS constants: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
 export const DNS_PORT = 53
 export const HEADER_BYTES = 12
 /** Longest name in bytes, including the lengths of its labels. */
@@ -24,5 +24,5 @@ export const RCODE = {
 /** Bits of the second word of a header. */
 export const FLAG = { QR: 0x8000, AA: 0x0400, TC: 0x0200, RD: 0x0100, RA: 0x0080 } as const
 export const OPCODE_MASK = 0x7800
-/** The root, the type, a size, and no options. */
+/** Size of an OPT record without options, in bytes. */
 export const OPT_BYTES = 11

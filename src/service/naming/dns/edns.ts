@@ -31,7 +31,7 @@ export function appendOpt(
   return length + OPT_BYTES
 }
 
-/** A copy of a message that has no OPT record, with one. */
+/** Returns a copy of a message with an OPT record appended. The message must not have one yet. */
 export function withOpt(message: Uint8Array, isSecure: boolean): Uint8Array {
   const longer = new Uint8Array(message.length + OPT_BYTES)
   longer.set(message)
@@ -40,15 +40,15 @@ export function withOpt(message: Uint8Array, isSecure: boolean): Uint8Array {
 }
 
 /**
- * A copy of a message up to its OPT record. Additional records behind that go too, since their compressed names
- * could point to bytes that have moved.
- * @returns null if the message is malformed, or has an extended response code: an error of that hop
+ * Returns a copy of a message up to its OPT record. Additional records after it are dropped too, since their compressed
+ * names could point to bytes that have moved.
+ * @returns null if the message is malformed, or has an extended response code, which is an error of that hop
  */
 export function withoutOpt(message: Uint8Array): Uint8Array | null {
   const records = message.length < HEADER_BYTES ? null : recordsOf(message)
   if (records === null) return null
   const index = records.findIndex(({ type }) => type === TYPE.OPT)
-  // Bytes behind the last record would stand where a client looks for the OPT record that we append.
+  // Drop bytes after the last record: they would sit where a client expects the OPT record that we append.
   if (index < 0)
     return message.slice(0, records.at(-1)?.end ?? skipName(message, HEADER_BYTES, message.length) + 4)
   const additional = index - u16(message, 6) - u16(message, 8)

@@ -13,7 +13,7 @@ import { FLAG, HEADER_BYTES, RCODE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
 import { LOWER, skipName } from './question.ts'
 
-/** Copies of a query that one server gets over UDP. */
+/** Number of times a query is sent to one server over UDP. */
 const SENDS = 2
 
 export interface ServerAddress {
@@ -25,7 +25,7 @@ export interface ServerAddress {
 export interface Inquiry {
   /** Header and question, without records. */
   readonly query: Uint8Array
-  /** Signatures are wanted (RFC 3225). */
+  /** Whether DNSSEC signatures are requested (RFC 3225). */
   readonly isSecure: boolean
   /** Longest wait for one server, in ms. Over UDP the query is repeated after half of it. */
   readonly timeoutMs: number
@@ -57,15 +57,15 @@ export async function askServers(
   return last
 }
 
-/** RFC 6891 §7; some older servers say NOTIMP instead. */
+/** Whether a reply shows that the server lacks EDNS: FORMERR (RFC 6891 §7), or NOTIMP from some older servers. */
 function lacksEdns(reply: Uint8Array | null): boolean {
   const rcode = (reply?.[3] ?? 0) & 15
   return rcode === RCODE.FORMERR || rcode === RCODE.NOTIMP
 }
 
 /**
- * Sends a query from a port of its own and with a random number, so that answers are hard to forge (RFC 5452).
- * @returns the whole answer; null if there is none in time. A truncated one is never used (RFC 2181 §9)
+ * Sends a query from a new port and with a random ID, so that answers are hard to forge (RFC 5452).
+ * @returns the complete answer; null on timeout. A truncated answer is never used (RFC 2181 §9)
  */
 async function exchange(
   host: SocketHost,
@@ -85,7 +85,7 @@ async function exchange(
 function isAnswer(answer: Uint8Array, asked: Uint8Array): boolean {
   if (answer.length < HEADER_BYTES || u16(answer, 0) !== u16(asked, 0)) return false
   if ((u16(answer, 2) & FLAG.QR) === 0) return false
-  // Some say only that something was wrong.
+  // Some servers omit the question from an error response.
   if (u16(answer, 4) === 0) return (answer[3]! & 15) !== 0
   const end = skipName(asked, HEADER_BYTES, asked.length) + 4
   if (answer.length < end) return false
@@ -108,7 +108,7 @@ function overUdp(
       resolve(answer)
     }
     let sendsLeft = SENDS
-    // From the same port again, so that a slow answer to the first one still counts.
+    // Resend from the same port, so that a slow answer to the first query still counts.
     const send = (): void => {
       if (sendsLeft-- === 0 || endpoint!.stream.isClosed) return done(null)
       runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs / SENDS)))

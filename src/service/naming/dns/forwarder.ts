@@ -1,4 +1,4 @@
-/** Asks other servers what this one does not know, and keeps their answers for as long as they allow. */
+/** Forwards queries that this server cannot answer, and caches the answers for their TTL. */
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
@@ -9,10 +9,10 @@ import { aged, shortestTtl } from './ttl.ts'
 
 export type { ServerAddress } from './exchange.ts'
 
-/** Queries that are under way at the same time; more get SERVFAIL. */
+/** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
 const ASKED_MAX = 256
 const ANSWERS_MAX = 1_000
-/** For one server: then the next one is asked. */
+/** Timeout for one server before the next is tried, in ms. */
 const TIMEOUT_MS = 1_500
 
 interface Kept {
@@ -36,8 +36,8 @@ export class Forwarder {
   }
 
   /**
-   * @param query - checked
-   * @param limit - bytes of an answer; a longer one is truncated, so that the client asks again over TCP
+   * @param query - already validated
+   * @param limit - maximum answer size in bytes; a longer answer is truncated, so that the client retries over TCP
    * @returns null if no server answers
    */
   async ask(query: Uint8Array, limit: number): Promise<Uint8Array | null> {
@@ -97,7 +97,10 @@ export class Forwarder {
   }
 }
 
-/** Flags and question alone: the number, capitals and options of EDNS, such as cookies, differ between clients. */
+/**
+ * Reduces a query to its flags and question. The ID, letter case and EDNS options such as cookies differ between
+ * clients.
+ */
 function bareQuery(query: Uint8Array, questionEnd: number): Uint8Array {
   const bare = query.slice(0, questionEnd).fill(0, 0, 2).fill(0, 6, HEADER_BYTES)
   for (let i = HEADER_BYTES; i < questionEnd - 4; i++) bare[i] = LOWER[bare[i]!]!

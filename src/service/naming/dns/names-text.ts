@@ -10,8 +10,8 @@ const BACKSLASH = 0x5c
 const DOT = 0x2e
 
 /**
- * Reads a name, whose later parts may lie further in front (RFC 1035 §4.1.4).
- * @returns null if it does not end
+ * Reads a name, following compression pointers (RFC 1035 §4.1.4).
+ * @returns null if the name does not end
  */
 export function readName(
   bytes: Uint8Array,
@@ -29,7 +29,7 @@ export function readName(
     if (length >= 0xc0) {
       const to = start + (((length & 0x3f) << 8) | (bytes[at + 1] ?? 0))
       if (next < 0) next = at + 2
-      // Each one leads further to the front, so that none leads round in a circle.
+      // Each pointer must point further back, which rules out loops.
       if (at + 1 >= end || to >= before) return null
       before = to
       at = to

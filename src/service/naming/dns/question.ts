@@ -17,12 +17,12 @@ import {
   UDP_BYTES_MIN,
 } from './constants.ts'
 
-/** Records that a query may have beside its question; more than a few are an attack. */
+/** Maximum records in a query besides its question. More than a few indicate an attack. */
 const RECORDS_MAX = 8
 const FNV_BASIS = 0x811c9dc5
 const FNV_PRIME = 0x01000193
 
-/** ASCII without capitals: names are the same in both. */
+/** Maps ASCII to lower case, since names are case-insensitive. */
 export const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 65 && byte <= 90 ? byte + 32 : byte,
 )
@@ -35,7 +35,7 @@ export class DnsQuestion {
   /** Hash of name and type, ignoring case. */
   hash = 0
   hasEdns = false
-  /** It wants signatures: said back, RFC 3225. */
+  /** Whether the query requests DNSSEC signatures. The bit is echoed in the answer (RFC 3225). */
   isSecure = false
   /** Largest answer that the client accepts over UDP, in bytes. */
   udpBytes = UDP_BYTES_MIN
@@ -69,7 +69,7 @@ export class DnsQuestion {
     for (;;) {
       if (at + 5 > end || at - from >= NAME_BYTES_MAX) return false
       const length = bytes[at]!
-      // A pointer has nothing in front of it that it could point to.
+      // Reject compression pointers: no earlier name exists to point to.
       if (length > LABEL_BYTES_MAX) return false
       const next = at + 1 + length
       if (length > 0 && next + 5 > end) return false
@@ -77,7 +77,7 @@ export class DnsQuestion {
       if (length === 0) break
     }
     this.type = u16(bytes, at)
-    // A small integer, which no map has to box.
+    // Keep the hash a small integer, so that a Map need not box it.
     this.hash = Math.imul(hash ^ this.type, FNV_PRIME) >>> 2
     this.end = at + 4
     return true
@@ -110,7 +110,7 @@ export class DnsQuestion {
   }
 }
 
-/** @returns where it ends; -1 if it does not */
+/** @returns the offset after the name; -1 if the name does not end */
 export function skipName(bytes: Uint8Array, from: number, end: number): number {
   for (let at = from; at < end; ) {
     const length = bytes[at]!

@@ -1,4 +1,4 @@
-/** Where the records of a message lie (RFC 1035 §4.1.3). */
+/** Locates the records in a message (RFC 1035 §4.1.3). */
 
 import { u16 } from '../../../base/bytes.ts'
 import { HEADER_BYTES } from './constants.ts'

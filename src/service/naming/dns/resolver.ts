@@ -19,7 +19,7 @@ export interface Known {
 
 const TIMEOUT_MS = 2_000
 const NAMES_MAX = 1_000
-/** Questions that are under way at the same time. */
+/** Maximum concurrent queries. */
 const ASKED_MAX = 256
 
 type Addresses = readonly string[]
@@ -106,7 +106,9 @@ export class DnsResolver {
 
 const LOOPBACKS = ['127.0.0.1', '::1']
 
-/** A name with a dot is tried as it is first, any other one last. */
+/**
+ * Returns the names to try. A name with a dot is tried unchanged before the search domains; any other name after them.
+ */
 function candidates(name: string, search: readonly string[]): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)]
   const longer = search.map(domain => `${name}.${domain.toLowerCase()}`)

@@ -51,7 +51,7 @@ export class DnsServer {
     }
   }
 
-  /** The zone has changed. */
+  /** Discards the prepared answers after the zone has changed. */
   forget(): void {
     this.answers.forget()
   }
@@ -59,7 +59,7 @@ export class DnsServer {
   private take(mp: Mblk): void {
     const { words } = mp.dblk.arena
     const at = mp.rptr >> 2
-    // An address is easily forged: nothing that came for many is answered.
+    // Source addresses are easily forged, so never answer broadcast or multicast queries.
     if (mp.cont === null || words[at + REMOTE_PORT] === 0 || (words[at + FLAGS]! & UD_NOT_UNICAST) !== 0)
       return this.drop(mp, 'dropped')
     if (mp.cont.cont !== null) mp.cont = pullupmsg(mp.cont, -1)
@@ -89,7 +89,7 @@ export class DnsServer {
     freemsg(mp)
   }
 
-  /** Keeps the control block until others have answered. @param reply - for their answer */
+  /** Forwards a query, keeping its control block until the answer arrives. @param reply - block for the answer */
   private forward(mp: Mblk, query: Mblk, reply: Mblk): void {
     // On the kernel's sockets the bytes are a Buffer, whose `slice` makes no copy.
     const asked = new Uint8Array(query.dblk.bytes.subarray(query.rptr, query.wptr))
@@ -114,7 +114,10 @@ export class DnsServer {
     return failed.subarray(0, this.answers.refuse(query, 0, failed, 0, RCODE.SERVFAIL))
   }
 
-  /** Other servers do not know the hosts of this one, so their NXDOMAIN must not deny a name above these (RFC 8020). */
+  /**
+   * Turns a forwarded NXDOMAIN into NOERROR for an ancestor of this server's hosts. Other servers do not know these
+   * hosts, and NXDOMAIN would deny them too (RFC 8020).
+   */
   private keepingOwnNames(answer: Uint8Array): Uint8Array {
     if ((answer[3]! & 15) !== RCODE.NXDOMAIN || u16(answer, 6) !== 0) return answer
     const name = readName(answer, HEADER_BYTES, 0, answer.length)?.name

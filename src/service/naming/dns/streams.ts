@@ -8,9 +8,9 @@ import type { Runtime } from '../../../streams/runtime.ts'
 import { ServiceLimit } from '../../service-limit.ts'
 
 const CONNECTIONS_MAX = 256
-/** A connection that says nothing for so long is closed. */
+/** Idle time after which a connection is closed, in ms. */
 const IDLE_MS = 10_000
-/** A query has a name and a few options. */
+/** Maximum query size, in bytes. A query has only a name and a few options. */
 export const QUERY_BYTES_MAX = 4_096
 const LENGTH_BYTES = 2
 

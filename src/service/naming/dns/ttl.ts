@@ -23,7 +23,7 @@ export function shortestTtl(answer: Uint8Array): number {
   return Math.min(TTL_SECONDS_MAX, negative, ...records.map(({ ttlAt }) => secondsAt(answer, ttlAt)))
 }
 
-/** RFC 2181 §8: a number with its highest bit counts as 0. */
+/** Reads a TTL. A value with the highest bit set counts as 0 (RFC 2181 §8). */
 const secondsAt = (answer: Uint8Array, at: number): number =>
   answer[at]! > 127 ? 0 : u16(answer, at) * 65_536 + u16(answer, at + 2)
 

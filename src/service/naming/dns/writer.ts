@@ -23,7 +23,7 @@ function fits(name: string): boolean {
 
 export class DnsWriter {
   private bytes = new Uint8Array(FIRST_BYTES)
-  /** Where a name, or the end of one, was written. */
+  /** Offset of each name and name suffix written so far, for compression. */
   private readonly places = new Map<string, number>()
   /** Whether a name of the record that is being written does not fit. */
   private isRefused = false
@@ -100,7 +100,7 @@ export class DnsWriter {
     this.u16(CLASS_IN)
   }
 
-  /** A question as it was asked, down to its last byte; its names can be pointed to. */
+  /** Copies a question byte for byte. Later names can point to its name. */
   asked(question: Uint8Array): void {
     const base = this.length
     this.raw(question)
@@ -110,7 +110,9 @@ export class DnsWriter {
     }
   }
 
-  /** @returns whether it was written: one that has no room is left out, and one with a name that is too long for DNS */
+  /**
+   * @returns whether the record was written; it is skipped if it does not fit, or has a name that is too long for DNS
+   */
   record({ name, type, ttl, write }: DnsRecord): boolean {
     const from = this.length
     this.isRefused = false
@@ -131,7 +133,7 @@ export class DnsWriter {
     this.length = from
   }
 
-  /** A copy: nothing else is in its memory. */
+  /** Returns a copy of the message in its own buffer. */
   take(): Uint8Array {
     return this.bytes.slice(0, this.length)
   }
@@ -140,7 +142,7 @@ export class DnsWriter {
 export interface DnsRecord {
   readonly name: string
   readonly type: number
-  /** Seconds. */
+  /** TTL, in seconds. */
   readonly ttl: number
   readonly write: (writer: DnsWriter) => void
 }

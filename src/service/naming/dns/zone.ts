@@ -7,16 +7,16 @@ import { RCODE, TYPE } from './constants.ts'
 import { reverseName } from './names-text.ts'
 import type { DnsRecord } from './writer.ts'
 
-/** Where services are found: `Names` has it. */
+/** The service lookup that a zone needs; `Names` implements it. */
 export interface ServiceBook {
   readonly isValid: boolean
   readonly services: ReadonlyMap<string, readonly Instance[]>
 }
 
 export interface ZoneOptions {
-  /** Under which services are found, as `lan`. */
+  /** Domain under which services are found, such as `lan`. */
   readonly domain: string
-  /** Seconds for which others may keep an answer. */
+  /** TTL of answers, in seconds. */
   readonly ttl: number
   readonly names: ServiceBook | null
   readonly hosts: () => Hosts
@@ -32,7 +32,7 @@ export interface ZoneAnswer {
 }
 
 const NONE: readonly never[] = []
-/** RFC 6763 §9. */
+/** The name for service type enumeration (RFC 6763 §9). */
 const BROWSING = '_services._dns-sd._udp'
 const HINFO_TTL = 3_600
 /** The SOA timers of a zone. They are irrelevant, since no other server gets its changes. */
@@ -46,7 +46,7 @@ export function available(instances: readonly Instance[]): readonly Instance[] {
   return unhealthy.length > 0 ? unhealthy : instances
 }
 
-/** An answer may have no room for the last ones: those are the ones that get least. */
+/** Sorts the instances that get the least traffic last, since an answer may have no room for all. */
 const bestFirst = (instances: readonly Instance[]): readonly Instance[] =>
   instances.toSorted((a, b) => a.priority - b.priority || b.weight - a.weight)
 
@@ -67,7 +67,7 @@ export class Zone {
   private readonly options: ZoneOptions
   /** Host names by the name of their PTR query; null until needed. */
   private owners: Map<string, string[]> | null = null
-  /** In lower case. */
+  /** Addresses by host name, in lower case. */
   private hosts = new Map<string, readonly string[]>()
   /** Names that have names of this zone below them; null until they are needed. */
   private parents: Set<string> | null = null
@@ -91,7 +91,7 @@ export class Zone {
     return this.options.names?.isValid ?? true
   }
 
-  /** Something has changed. */
+  /** Discards cached data after a change. */
   forget(): void {
     this.owners = null
     this.wasValid = this.isValid
@@ -104,7 +104,7 @@ export class Zone {
     }
   }
 
-  /** @param name - in lower case @returns null if others may know it */
+  /** @param name - in lower case @returns null if the query should be forwarded */
   find(name: string, type: number): ZoneAnswer | null {
     const { domain } = this.options
     const addresses = this.hostAddresses(name)
@@ -124,7 +124,10 @@ export class Zone {
     }
   }
 
-  /** Such a name exists, even without records: NXDOMAIN would deny all names below it, too (RFC 8020 §3.1). */
+  /**
+   * Whether `name` has names below it. It then exists even without records: NXDOMAIN would deny those names too (RFC
+   * 8020 §3.1).
+   */
   hasNamesBelow(name: string): boolean {
     this.parents ??= this.findParents()
     return this.parents.has(name)
@@ -231,7 +234,7 @@ export class Zone {
     return this.some(name, type, [...addresses, ...more], this.targets(able))
   }
 
-  /** `_web._tcp` (RFC 2782), and the instances behind it for those that browse (RFC 6763). */
+  /** Answers for names like `_web._tcp` (RFC 2782), and for their instances when browsing (RFC 6763). */
   private byProtocol(
     name: string,
     labels: readonly string[],
@@ -258,7 +261,7 @@ export class Zone {
     return this.some(name, type, [...srv, ...more], this.targets(chosen))
   }
 
-  /** RFC 6763 §9: what there is to browse. */
+  /** Lists the service types available for browsing (RFC 6763 §9). */
   private kinds(name: string, type: number, services: ServiceBook['services']): ZoneAnswer {
     const { domain, ttl } = this.options
     const kinds = [...services].flatMap(([service, instances]) =>
@@ -290,7 +293,7 @@ export class Zone {
     const texts = Object.entries(text).map(([key, value]) => `${key}=${value}`)
     return {
       ...{ name, type: TYPE.TXT, ttl: this.options.ttl },
-      // RFC 6763 §6.1: without any, there is an empty one.
+      // RFC 6763 §6.1: a TXT record with no strings gets a single empty string.
       write: writer => {
         for (const each of texts.length === 0 ? [''] : texts) writer.text(each)
       },

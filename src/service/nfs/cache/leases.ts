@@ -12,9 +12,9 @@ const HOLDS_MAX = 8_192
 export interface CacheSession {
   endsAt: Instant
   readonly holds: Map<string, Handle>
-  /** Files that others wait for. */
+  /** Leased files that other clients are waiting to change. */
   readonly wanted: Set<string>
-  /** The last answer, which is repeated until it is given back. */
+  /** The last recall sent to the client, repeated until the client returns those leases. */
   told: { readonly number: number; readonly keys: readonly string[] }
   /** Wakes the listening call. */
   wake: () => void
@@ -23,7 +23,7 @@ export interface CacheSession {
 }
 
 export class CacheLeaseTable {
-  /** Called when leases have gone. */
+  /** Called when leases have ended. */
   onChange: () => void = () => {}
   private readonly sessions = new Map<string, CacheSession>()
   private readonly holders = new Map<string, Set<CacheSession>>()
@@ -33,7 +33,7 @@ export class CacheLeaseTable {
     return this.sessions.size > 0
   }
 
-  /** When the first session ends if it stays silent; null for none. */
+  /** Earliest time at which a session expires unless renewed; null if there is none. */
   get nextEnd(): Instant | null {
     let first: Instant | null = null
     for (const { endsAt } of this.sessions.values()) if (first === null || endsAt < first) first = endsAt
@@ -53,7 +53,7 @@ export class CacheLeaseTable {
     return this.sessions.get(id) ?? null
   }
 
-  /** @param key - the same for all handles of a file */
+  /** @param key - identifies the file; the same for all its handles */
   hold(session: CacheSession, key: string, handle: Handle): boolean {
     if (this.changing.has(key) || session.wanted.has(key) || session.told.keys.includes(key)) return false
     if (!session.holds.has(key) && session.holds.size >= HOLDS_MAX) return false

@@ -45,7 +45,7 @@ export class CacheLeases implements CacheV1Service {
     void this.lookBack()
   }
 
-  /** Changes wait for leases that the last server of a directory gave, if it gave any. */
+  /** Makes changes wait out any leases that a directory's previous server granted. */
   private async lookBack(): Promise<void> {
     const marks = [...this.site.exports.values()].map(({ directory }) =>
       stat(join(directory, LEASES_FILE)).catch(() => null),
@@ -58,7 +58,7 @@ export class CacheLeases implements CacheV1Service {
     this.wakeAll()
   }
 
-  /** Changes that wait are given up: their clients make them again at the next server. */
+  /** Abandons waiting changes. Their clients retry them on the next server. */
   close(): void {
     this.isClosed = true
     this.site.runtime.timers.cancel(this.timer)
@@ -133,7 +133,7 @@ export class CacheLeases implements CacheV1Service {
       create: async (args, context) => {
         const files = [args.where.dir]
         if (this.table.isUsed && args.how.mode === Createmode3.UNCHECKED) {
-          // It may cut off a file that is there.
+          // An unchecked CREATE may truncate an existing file.
           const found = await inner.lookup({ what: args.where }, context)
           if (found.status === Nfsstat3.NFS3_OK) files.push(found.resok.object)
         }
@@ -178,7 +178,10 @@ export class CacheLeases implements CacheV1Service {
     }
   }
 
-  /** The same for all handles of a file. One of format 1 has another kind of key, so its file has to be opened. */
+  /**
+   * Returns a file's key, the same for all its handles. A format 1 handle has a different kind of key, so its file must
+   * be opened.
+   */
   private async keyOf(data: Handle, context: RpcContext): Promise<string | null> {
     const exported = this.site.exports.get(exportIdIn(data) ?? -1)
     const parts = exported?.handles.read(data) ?? null
@@ -218,14 +221,14 @@ export class CacheLeases implements CacheV1Service {
     return after(this.site.runtime.clock.now(), milliseconds(ms))
   }
 
-  /** A directory that cannot be written to has no changes to wait with. */
+  /** Touches the leases file. Failure is harmless: an unwritable directory has no changes to delay. */
   private async mark(exported: Exported): Promise<void> {
     const last = this.markedAt.get(exported)
     const now = this.in(0)
     if (last !== undefined && now < after(last, milliseconds(this.termMs / 2))) return
     this.markedAt.set(exported, now)
     const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants
-    // Only its time counts. It is never missing in between, and no symbolic link is followed.
+    // Only the file's time matters. Truncate in place so that it is never missing, and follow no symbolic link.
     await open(join(exported.directory, LEASES_FILE), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK)
       .then(file => file.close())
       .catch(() => {})

@@ -1,11 +1,11 @@
 /** Names on the wire are bytes, one character each. Programs have names in UTF-8. */
 
-/** @returns the name as the protocol has it */
+/** @returns the name in wire form */
 export function toWireName(name: string): string {
   return Buffer.from(name, 'utf8').toString('latin1')
 }
 
-/** @returns the name as programs have it; bytes that are no UTF-8 become U+FFFD */
+/** @returns the name decoded as UTF-8; invalid bytes become U+FFFD */
 export function fromWireName(name: string): string {
   return Buffer.from(name, 'latin1').toString('utf8')
 }
@@ -13,10 +13,10 @@ export function fromWireName(name: string): string {
 /** The wire form of the replacement character, which programs see for bytes that are not UTF-8. */
 const REPLACED = toWireName('\ufffd')
 
-/** Whether a name may stand for another one, which has bytes that programs cannot write. */
+/** Whether a name contains U+FFFD, and so may stand for a name that is not valid UTF-8. */
 export const isVague = (name: string): boolean => name.includes(REPLACED)
 
-/** @returns those that look the same to programs */
+/** @returns the entries whose names decode to the same text as `name` */
 export function alike<T extends { readonly name: string }>(name: string, all: readonly T[]): T[] {
   const shown = fromWireName(name)
   return all.filter(one => fromWireName(one.name) === shown)
