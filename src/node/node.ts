@@ -50,9 +50,7 @@ import { Wires } from './wires.ts'
 export interface NodeOptions {
   /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
   readonly machine?: Machine
-  /**
-   * Arena shared by the nodes of this process that are joined by wires. Default: a new arena of the configured size.
-   */
+  /** Arena shared by nodes that are joined by wires. Default: a new arena of the configured size. */
   readonly arena?: Arena
   /** Wire registry, shared by the nodes to be joined. */
   readonly wires?: Wires
@@ -393,10 +391,7 @@ export class Node {
     return this.services.find(SERVICES.election)?.running.server ?? null
   }
 
-  /**
-   * Resolves once other nodes can find the services that the configuration announces. Their store may start later than
-   * this node.
-   */
+  /** Resolves once other nodes can find the announced services. Their store may start later than this node. */
   async announced(): Promise<void> {
     await this.services.find(SERVICES.names)?.running.announced
   }
