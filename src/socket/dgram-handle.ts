@@ -16,6 +16,7 @@ import { type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
 import { finderOf } from './lookup.ts'
 import { blockedError } from './net-errors.ts'
 import { infoOf } from './net-types.ts'
+import { ClosedHandle } from './node-handle.ts'
 import { rethrow } from './uncaught.ts'
 
 /** Default size of both buffers, in bytes. */
@@ -55,7 +56,7 @@ class Suspension {
   }
 }
 
-export class UdpHandle {
+export class UdpHandle extends ClosedHandle {
   readonly stream: Stream
   private readonly family: 4 | 6
   private readonly owner: UdpHandleOwner
@@ -76,6 +77,7 @@ export class UdpHandle {
 
   /** @throws StackError if the stack has no UDP */
   constructor(host: SocketHost, options: SocketOptions, owner: UdpHandleOwner) {
+    super()
     this.family = options.type === 'udp4' ? 4 : 6
     this.owner = owner
     this.find = options.lookup ?? finderOf(host)

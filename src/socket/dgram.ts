@@ -15,6 +15,7 @@ import type { SocketHost } from './host.ts'
 import { checkPortRange } from './net-arguments.ts'
 import { argumentValueError } from './net-errors.ts'
 import { checkBlockList } from './net-types.ts'
+import { dgramStateOf } from './node-handle.ts'
 
 /** The state that node:dgram keeps under a symbol. The same from Node 20 to 26. */
 interface NodeState {
@@ -29,13 +30,6 @@ interface NodeState {
 /** Values of `bindState` and `connectState`. */
 const NOT_BEGUN = 0
 const DONE = 2
-
-function stateOf(socket: object): NodeState {
-  const key = Object.getOwnPropertySymbols(socket).find(each => each.description === 'state symbol')
-  if (key === undefined)
-    throw new Error(`putnext/dgram does not support Node ${process.version}: use 20 to 26`)
-  return (socket as Record<symbol, NodeState>)[key]!
-}
 
 /** `dgram.Socket` with the members that its published types lack or leave vague. */
 interface NodeDatagramSocket extends dgram.Socket {
@@ -71,7 +65,7 @@ export class DatagramSocket extends NodeSocket {
     for (const name of ['sendBlockList', 'receiveBlockList'] as const)
       if (options[name]) checkBlockList(options[name], name)
     super(options, listener)
-    const state = stateOf(this)
+    const state = dgramStateOf<NodeState>(this)
     this.#state = state
     // An aborted signal has closed the socket already.
     if (state.handle === null) return
@@ -129,7 +123,7 @@ export class DatagramSocket extends NodeSocket {
 
   override close(callback?: () => void): this {
     // Node queues this call behind a bind, and forgets it if the bind fails.
-    if (stateOf(this).queue !== undefined)
+    if (dgramStateOf<NodeState>(this).queue !== undefined)
       this.once(errorMonitor as never, () => process.nextTick(() => this.closed || this.close()))
     return super.close(callback)
   }

@@ -10,7 +10,7 @@ import tls from 'node:tls'
 import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { readCall } from './net-arguments.ts'
-import { Socket } from './net-socket.ts'
+import { SECURE, Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { nextBuffer, type OnRead, readOnread } from './net-types.ts'
 
@@ -71,14 +71,7 @@ function openSecure(
     socket.destroy()
     throw error
   }
-  // Send the socket's errors through TLS, which then destroys the socket: over a socket that it did not create, TLS
-  // would close as if there had been no error.
-  const destroy = socket.destroy.bind(socket)
-  socket.destroy = error => {
-    if (!error || secure.destroyed) return destroy(error)
-    secure.destroy(error)
-    return socket
-  }
+  socket[SECURE] = secure
   for (const event of CONNECT_EVENTS)
     (socket as EventEmitter).on(event, (...args: unknown[]) => (secure as EventEmitter).emit(event, ...args))
   if (timeout) secure.setTimeout(timeout)

@@ -264,12 +264,13 @@ const scenarios: Scenarios = {
     const port = await listen(log, server)
     const client = module.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1' })
     await closed(client.resume())
+    // The stack binds as part of the attempt, so that event comes even if the bind fails.
     for (const localAddress of ['203.0.113.77', '::1', '2001:db8::77']) {
-      const failing = watch(log, 'failing', module.connect({ port, host: '127.0.0.1', localAddress }))
-      await closed(failing)
+      const failing = module.connect({ port, host: '127.0.0.1', localAddress })
+      await closed(watch(log, 'failing', failing, ['connectionAttempt']))
     }
-    const inUse = watch(log, 'in use', module.connect({ port, host: '127.0.0.1', localPort: port }))
-    await closed(inUse)
+    const inUse = module.connect({ port, host: '127.0.0.1', localPort: port })
+    await closed(watch(log, 'in use', inUse, ['connectionAttempt']))
     await close(server)
   },
 

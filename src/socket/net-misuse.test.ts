@@ -1,9 +1,11 @@
 /** Calls that can only be meant otherwise: they are told at once, with what was meant. */
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../test/support/socket/host.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
+import { createSocket } from './dgram.ts'
 import * as exported from './net.ts'
 import { connect, createServer, netOn, Server, Socket } from './net.ts'
 
@@ -174,6 +176,34 @@ it('what a program took and did not free is named as its own', async () => {
   server.close()
   for (const socket of [client, peer]) socket.destroy()
   for (const socket of [client, peer]) if (!socket.closed) await once(socket, 'close')
+  await host.finish()
+})
+
+it('servers and sockets cannot be sent to another process, and a socket connects only once', async () => {
+  const host = makeNetHost()
+  const server = createServer(host, peer => peer.resume()).listen(80)
+  const datagrams = createSocket(host, 'udp4')
+  const client = connect(host, 80, '127.0.0.1')
+  await once(client, 'connect')
+  const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', 'ipc'] })
+  for (const each of [server, datagrams])
+    expect(await new Promise(resolve => child.send('x', each, resolve))).toMatchObject({ syscall: 'write' })
+  expect(() => child.send('x', client)).toThrow('cannot be sent to another process')
+  child.stdin!.end()
+  await once(child, 'exit')
+  expect((await once(client.connect(80, '127.0.0.1'), 'error'))[0].code).toBe('EISCONN')
+  datagrams.close()
+  await once(server.close(), 'close')
+  await host.finish()
+})
+
+it('an end that waits for the connection outlives an attempt that fails', async () => {
+  const host = makeNetHost()
+  const server = createServer(host, peer => peer.pipe(peer)).listen(80, '::1')
+  await once(server, 'listening')
+  const client = connect(host, { port: 80, host: 'localhost', autoSelectFamily: true }).end('last words')
+  expect((await client.toArray()).join('')).toBe('last words')
+  await once(server.close(), 'close')
   await host.finish()
 })
 

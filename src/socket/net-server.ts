@@ -1,49 +1,128 @@
-/** Servers of our stack in the shape of node:net's: see `net-socket.ts`. */
+/** Servers of our stack: Node's own `net.Server`, with a {@link ListenerHandle} in place of libuv's handle. */
 import { AsyncResource } from 'node:async_hooks'
 import { channel } from 'node:diagnostics_channel'
-import { addAbortListener } from 'node:events'
 import net, { type BlockList } from 'node:net'
-import { promisify } from 'node:util'
 import { errnoNameOf, systemError } from './errors.ts'
 import { keepaliveOf, type SocketHost } from './host.ts'
 import { lookupIn } from './lookup.ts'
-import { checkSignal, type ListenCall, readCall, readListen } from './net-arguments.ts'
-import { descriptorError, listenError, netUsageError } from './net-errors.ts'
+import { countOf, isPath, readCall } from './net-arguments.ts'
+import { descriptorError, listenError } from './net-errors.ts'
 import { acceptSocket, type Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { infoOf, type ServerOptions } from './net-types.ts'
-import { zeroLetsNobodyIn } from './net-version.ts'
+import { zeroAdmitsNone } from './net-version.ts'
+import { ClosedHandle } from './node-handle.ts'
 import { type TcpConnection, TcpListener, type TcpListenOptions } from './tcp-endpoint.ts'
 
 const serverSockets = channel('net.server.socket')
-const ANY_ADDRESS = '::'
 /** The method that opens a server's listener. A subclass can add options there. */
 export const OPEN_LISTENER: unique symbol = Symbol('openListener')
 
-/** Listens while it is open: as a handle of libuv, it keeps the program running. */
-interface Listening {
-  readonly listener: TcpListener
-  readonly scope: AsyncResource
+/** The methods that node:net calls on a listening handle. It reports each connection in its own turn, as libuv does. */
+class ListenerHandle extends ClosedHandle {
+  private readonly scope = new AsyncResource('TCPSERVERWRAP')
+  private readonly host: SocketHost
+  private readonly server: net.Server
+  private readonly listener: TcpListener
+  private readonly take: (connection: TcpConnection) => void
+  private isClosed = false
+  private holdsRef = false
   /** A turn of the event loop was asked for. */
-  due: boolean
+  private due = false
+
+  constructor(host: SocketHost, server: net.Server, listener: TcpListener, take: ListenerHandle['take']) {
+    super()
+    this.host = host
+    this.server = server
+    this.listener = listener
+    this.take = take
+    listener.stream.release()
+    listener.onConnection = () => this.wake()
+  }
+
+  private wake(): void {
+    if (this.due) return
+    this.due = true
+    this.host.runtime.scheduler.programEvents++
+    setImmediate(() => this.acceptNext())
+  }
+
+  private acceptNext(): void {
+    this.due = false
+    this.host.runtime.scheduler.eventDue()
+    if (this.isClosed) return
+    let connection: TcpConnection | null
+    try {
+      connection = this.listener.accept()
+    } catch (error) {
+      // A module that is pushed on every connection refused this one.
+      this.wake()
+      return this.report(systemError(errnoNameOf(error), 'accept', undefined, undefined, error))
+    }
+    if (connection === null) return
+    // Schedule the next accept first, so that it happens even if a listener of the program throws.
+    this.wake()
+    this.scope.runInAsyncScope(this.take, undefined, connection)
+  }
+
+  report(error: Error): void {
+    this.scope.runInAsyncScope(() => this.server.emit('error', error))
+  }
+
+  /** The listener is open already. */
+  listen(): number {
+    return 0
+  }
+
+  getsockname(out: object): number {
+    Object.assign(out, infoOf(this.listener.local, false))
+    return 0
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.listener.close()
+    this.unref()
+  }
+
+  ref(): void {
+    if (!this.holdsRef) keepaliveOf(this.host)?.ref()
+    this.holdsRef = true
+  }
+
+  unref(): void {
+    if (this.holdsRef) keepaliveOf(this.host)?.unref()
+    this.holdsRef = false
+  }
 }
 
-export class Server extends net.Server {
+/** `net.Server` with the members that its published types lack. The same from Node 20 to 26. */
+interface NodeServer extends net.Server {
+  _handle: ListenerHandle | null
+  _connections: number
+  _unref: boolean
+  allowHalfOpen: boolean
+  pauseOnConnect: boolean
+  noDelay: boolean
+  keepAlive: boolean
+  /** Seconds. */
+  keepAliveInitialDelay: number
+  highWaterMark: number
+  /** Where it listens; null if it does not. */
+  address(): net.AddressInfo | null
+  getConnections(callback: (error: Error | null, count: number) => void): this
+  /** Called by `listen` when it has checked its arguments. Makes a handle of libuv unless the server has one. */
+  _listen2(address: string | null, port: number, family: number, backlog: number): void
+  _emitCloseIfDrained(): void
+}
+
+const NodeServer = net.Server as unknown as new (options: unknown, listener: unknown) => NodeServer
+
+export class Server extends NodeServer {
   readonly #host: SocketHost
   readonly #blockList: BlockList | undefined
-  #listening: Listening | null = null
-  /** Tells a name that was looked up for an earlier `listen`, or before `close`. */
-  #turn = 0
-  #wantsRef = true
-  #holdsRef = false
-  declare _connections: number
-  declare allowHalfOpen: boolean
-  declare pauseOnConnect: boolean
-  declare noDelay: boolean
-  declare keepAlive: boolean
-  /** Seconds. */
-  declare keepAliveInitialDelay: number
-  declare highWaterMark: number
+  /** The options of the latest `listen`; null after `close`. A lookup for an earlier one is stale. */
+  #asked: net.ListenOptions | null = null
 
   /** @throws TypeError with Node's codes for options that are wrong */
   constructor(
@@ -52,19 +131,9 @@ export class Server extends net.Server {
     listener?: (socket: Socket) => void,
   ) {
     checkStack(host, 'Server')
-    super(options as net.ServerOpts, listener as (socket: net.Socket) => void)
+    super(options, listener)
     this.#host = host
     this.#blockList = typeof options === 'object' ? options?.blockList : undefined
-  }
-
-  static {
-    Object.defineProperty(Server.prototype, 'listening', {
-      configurable: true,
-      enumerable: true,
-      get(this: Server) {
-        return this.#listening !== null
-      },
-    })
   }
 
   override listen(port?: number, host?: string, backlog?: number, listener?: () => void): this
@@ -77,85 +146,73 @@ export class Server extends net.Server {
   override listen(handle: unknown, backlog?: number, listener?: () => void): this
   override listen(handle: unknown, listener?: () => void): this
   override listen(...args: readonly unknown[]): this {
-    const { options, callback } = readCall<net.ListenOptions & { fd?: unknown; _handle?: unknown }>(args)
-    if (this.#listening !== null) throw netUsageError('ERR_SERVER_ALREADY_LISTEN')
-    if (callback !== null) this.once('listening', callback as () => void)
-    const turn = ++this.#turn
-    if (options._handle) throw descriptorError('options._handle', options._handle)
-    if (options.signal !== undefined) this.#obey(checkSignal(options.signal))
-    if (typeof options.fd === 'number' && options.fd >= 0) throw descriptorError('options.fd', options.fd)
-    const call = readListen(args, options)
-    if (call.kind === 'path') this.#refuse(listenError('ENOTSUP', call.path, -1))
-    else if (call.host === undefined) this.#open(ANY_ADDRESS, 6, { ...call, ipv6Only: false })
-    else this.#lookup(call.host, turn, call)
-    return this
+    const { options, callback } = readCall<Record<string, unknown>>(args)
+    for (const name of ['_handle', 'handle'])
+      if (options[name]) throw descriptorError(`options.${name}`, options[name])
+    const { fd, path, port } = options
+    if (typeof fd === 'number' && fd >= 0) throw descriptorError('options.fd', fd)
+    const isAnyPort =
+      args.length === 0 || typeof args[0] === 'function' || (port == null && 'port' in options)
+    const isValid = isAnyPort || typeof port === 'number' || typeof port === 'string' || isPath(path)
+    // Node throws, and its message shows the options as they were given.
+    if (!isValid || this.listening) return super.listen(...(args as [unknown]))
+    this.#asked = { ...options }
+    // Otherwise Node would ask the host's resolver for the name, and a cluster's primary for a socket of the kernel.
+    const forNode = { ...options, ...(isAnyPort && { port: 0 }), host: undefined, exclusive: true }
+    return super.listen(forNode, countOf(args[1]) || countOf(args[2]) || 0, callback as () => void)
   }
 
-  #obey(signal: AbortSignal): void {
-    const close = (): void => {
-      this.close()
-    }
-    if (signal.aborted) return process.nextTick(close)
-    const listening = addAbortListener(signal, close)
-    this.once('close', () => listening[Symbol.dispose]())
-    return undefined
-  }
-
-  #lookup(name: string, turn: number, call: ListenCall & { kind: 'port' }): void {
+  override _listen2(path: string | null, port: number, _family: number, backlog: number): void {
+    const given = this._handle
+    this._handle = null
+    if (given !== null) throw descriptorError('options', given)
+    if (path !== null) return this.#refuse(listenError('ENOTSUP', path, -1))
+    const asked = this.#asked!
+    const options = { port, ...(backlog > 0 ? { backlog: Number(backlog) } : {}) }
+    if (!asked.host) return this.#open({ ...options, address: '::', ipv6Only: false })
     const find = this.#host.lookup ?? lookupIn(this.#host.hosts)
-    find(name, {}, (error: Error | null, address: unknown, family?: number) => {
-      if (turn !== this.#turn) return
+    find(asked.host, {}, (error: Error | null, address: unknown, family?: number) => {
+      if (asked !== this.#asked) return
+      const only = family === 6 ? { ipv6Only: asked.ipv6Only === true } : {}
       if (error) this.emit('error', error)
-      else this.#open(address as string, family === 6 ? 6 : 4, call)
+      else this.#open({ ...options, address: address as string, ...only })
     })
   }
 
-  #open(address: string, family: 4 | 6, { port, backlog, ipv6Only }: ListenCall & { kind: 'port' }): void {
+  #open(options: TcpListenOptions & { readonly address: string; readonly port: number }): void {
+    const { address, port } = options
+    const errorOf = (cause: unknown): Error => listenError(errnoNameOf(cause), address, port, cause)
     let listener: TcpListener
     try {
-      listener = this[OPEN_LISTENER]({
-        address,
-        port,
-        ...(backlog > 0 ? { backlog } : {}),
-        ...(family === 6 ? { ipv6Only } : {}),
-      })
+      listener = this[OPEN_LISTENER](options)
     } catch (error) {
-      return this.#refuse(listenError(errnoNameOf(error), address, port, error))
+      return this.#refuse(errorOf(error))
     }
-    listener.stream.release()
-    const listening = { listener, scope: new AsyncResource('TCPSERVERWRAP'), due: false }
-    this.#listening = listening
-    listener.onConnection = () => this.#wake(listening)
-    listener.onDown = error => {
-      process.nextTick(() => this.#fail(listening, listenError(errnoNameOf(error), address, port, error)))
+    const handle = new ListenerHandle(this.#host, this, listener, connection =>
+      this.#take(connection, listener.local.family === 6),
+    )
+    this._handle = handle
+    if (!this._unref) handle.ref()
+    const opened = (error: unknown): void => {
+      if (error !== null) process.nextTick(() => this.#fail(handle, errorOf(error)))
+      else if (this._handle === handle) super._listen2(address, port, listener.local.family, 0)
     }
-    this.#hold()
-    if (listener.isOpen) process.nextTick(() => this.#opened(listening, null))
-    // Over a port to another process: the answer is still to come.
-    else
-      listener.onOpen = error => {
-        const told = error === null ? null : listenError(errnoNameOf(error), address, port, error)
-        process.nextTick(() => this.#opened(listening, told))
-      }
-    return undefined
+    listener.onDown = error => process.nextTick(() => this.#fail(handle, errorOf(error)))
+    // Over a port to another process the answer is still to come.
+    if (listener.isOpen) opened(null)
+    else listener.onOpen = opened
   }
 
   [OPEN_LISTENER](options: TcpListenOptions): TcpListener {
     return TcpListener.open(this.#host.runtime, options)
   }
 
-  #opened(listening: Listening, error: Error | null): void {
-    if (error !== null) this.#fail(listening, error)
-    else if (this.#listening === listening) this.emit('listening')
-  }
-
-  /** It does not listen, or not any more. */
-  #fail(listening: Listening, error: Error): void {
-    if (this.#listening !== listening) return
-    this.#listening = null
-    this.#hold()
-    listening.listener.close()
-    listening.scope.runInAsyncScope(() => this.emit('error', error))
+  /** The listener did not open, or has broken. */
+  #fail(handle: ListenerHandle, error: Error): void {
+    if (this._handle !== handle) return
+    this._handle = null
+    handle.close()
+    handle.report(error)
     this._emitCloseIfDrained()
   }
 
@@ -163,40 +220,11 @@ export class Server extends net.Server {
     process.nextTick(() => this.emit('error', error))
   }
 
-  // ---- accepting: each connection in its own turn of the event loop, as libuv delivers them
-
-  #wake(listening: Listening): void {
-    if (listening.due) return
-    listening.due = true
-    this.#host.runtime.scheduler.programEvents++
-    setImmediate(() => this.#acceptNext(listening))
-  }
-
-  #acceptNext(listening: Listening): void {
-    listening.due = false
-    this.#host.runtime.scheduler.eventDue()
-    if (listening !== this.#listening) return
-    let connection: TcpConnection | null
-    try {
-      connection = listening.listener.accept()
-    } catch (error) {
-      // A module that is pushed on every connection refused this one.
-      this.#wake(listening)
-      const told = systemError(errnoNameOf(error), 'accept', undefined, undefined, error)
-      listening.scope.runInAsyncScope(() => this.emit('error', told))
-      return
-    }
-    if (connection === null) return
-    const accepted = connection
-    // Schedule the next accept first, so that it happens even if a listener of the program throws.
-    this.#wake(listening)
-    listening.scope.runInAsyncScope(() => this.#take(accepted, listening.listener.local.family === 6))
-  }
-
+  /** Node's own `onconnection` would make a plain `net.Socket`. */
   #take(connection: TcpConnection, mapped: boolean): void {
     const { address, family } = connection.remote
     const isBlocked = this.#blockList?.check(address, `ipv${family}`) === true
-    const isLimited = zeroLetsNobodyIn ? this.maxConnections != null : Boolean(this.maxConnections)
+    const isLimited = zeroAdmitsNone ? this.maxConnections != null : Boolean(this.maxConnections)
     const isFull = isLimited && this._connections >= this.maxConnections
     if (isBlocked || isFull) return this.#drop(connection, mapped)
     const socket = acceptSocket(this.#host, connection, {
@@ -210,7 +238,7 @@ export class Server extends net.Server {
     })
     this._connections++
     socket.server = this
-    socket._server = this as unknown as NonNullable<Socket['_server']>
+    socket._server = this
     this.emit('connection', socket)
     if (serverSockets.hasSubscribers) serverSockets.publish({ socket })
     return undefined
@@ -230,61 +258,8 @@ export class Server extends net.Server {
     })
   }
 
-  // ---- the end
-
   override close(callback?: (error?: Error) => void): this {
-    this.#turn++
-    if (typeof callback === 'function') {
-      if (this.#listening !== null) this.once('close', callback)
-      else this.once('close', () => callback(netUsageError('ERR_SERVER_NOT_RUNNING')))
-    }
-    this.#listening?.listener.close()
-    this.#listening = null
-    this.#hold()
-    this._emitCloseIfDrained()
-    return this
-  }
-
-  /** A name of node:net's, which its sockets call. */
-  _emitCloseIfDrained(): void {
-    if (this.#listening !== null || this._connections > 0) return
-    process.nextTick(() => this.emit('close'))
-  }
-
-  override async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#listening !== null) await promisify(this.close).call(this)
-  }
-
-  // ---- what is asked and set
-
-  /** Where it listens; null if it does not. */
-  override address(): net.AddressInfo | null {
-    return this.#listening === null ? null : infoOf(this.#listening.listener.local, false)
-  }
-
-  override getConnections(callback: (error: Error | null, count: number) => void): this {
-    const { _connections } = this
-    process.nextTick(callback, null, _connections)
-    return this
-  }
-
-  override ref(): this {
-    this.#wantsRef = true
-    this.#hold()
-    return this
-  }
-
-  override unref(): this {
-    this.#wantsRef = false
-    this.#hold()
-    return this
-  }
-
-  #hold(): void {
-    const holds = this.#wantsRef && this.#listening !== null
-    if (holds === this.#holdsRef) return
-    this.#holdsRef = holds
-    if (holds) keepaliveOf(this.#host)?.ref()
-    else keepaliveOf(this.#host)?.unref()
+    this.#asked = null
+    return super.close(callback)
   }
 }

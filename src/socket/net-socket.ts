@@ -1,139 +1,111 @@
 /**
- * Stream sockets of our stack in the shape of node:net: the same calls, events, errors and order. The differences are
- * in `docs/divergence.md`. As a Duplex a socket copies data once at this edge, each way, because a program may keep the
- * buffers it gets; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are the way without
- * copies.
+ * Stream sockets of our stack: Node's own `net.Socket`, with a {@link NetSocketHandle} in place of libuv's handle. The
+ * differences are in `docs/divergence.md`. As a Duplex a socket copies data once at this edge, each way, because a
+ * program may keep the buffers it gets; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are
+ * the way without copies.
  */
-import { channel } from 'node:diagnostics_channel'
-import type { EventEmitter } from 'node:events'
-import type net from 'node:net'
-import { isIP } from 'node:net'
-import type { DuplexOptions } from 'node:stream'
+import net from 'node:net'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { argumentTypeError, systemError } from './errors.ts'
+import { argumentTypeError, coded, systemError } from './errors.ts'
 import type { SocketHost } from './host.ts'
-import { checkFunction, readCall } from './net-arguments.ts'
-import { Connecting, type ConnectingSocket, type ConnectOptions } from './net-connect.ts'
-import { bufferedBytes, bytesOf, readyState, refuseWrites, SocketBase, undestroy } from './net-duplex.ts'
-import { connectError, missingOptionsError, netUsageError } from './net-errors.ts'
+import { readCall } from './net-arguments.ts'
+import { Connecting, type ConnectOptions, withLookup } from './net-connect.ts'
+import { closedError, descriptorError } from './net-errors.ts'
 import { LATER } from './net-handle.ts'
 import type { Piece } from './net-outbox.ts'
+import { type HandleSocket, NetSocketHandle } from './net-socket-handle.ts'
 import { checkStack } from './net-stack.ts'
-import { SocketState } from './net-state.ts'
 import {
   type AcceptOptions,
-  checkOptions,
-  checkTypeOfService,
+  checkBlockList,
   type KeepAliveOptions,
-  type Named,
+  type OnRead,
   readOnread,
   type SocketOptions,
 } from './net-types.ts'
-import { endsUnconnected, hasKeepAliveOptions, hasTypeOfService, tellsCanceledWrites } from './net-version.ts'
+import { reportsCanceledWrites } from './net-version.ts'
 import { checkMessage, checkOwned } from './tcp-arguments.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
-const clientSockets = channel('net.client.socket')
-
 type Done = (error?: Error | null) => void
 
-/** A server, which counts its sockets. */
-interface Counting {
-  _connections: number
-  _emitCloseIfDrained?(): void
+/** `net.Socket` with the members that its published types lack. The same from Node 20 to 26. */
+interface NodeSocket extends HandleSocket {
+  get _handle(): NetSocketHandle | null
+  set _handle(handle: NetSocketHandle | null)
+  server: unknown
+  /** The server that counts this socket. */
+  _server: net.Server | null
+  /** A write that waits for the connection. */
+  _pendingData: unknown
+  blockList?: net.BlockList
+  resetAndClosing?: boolean
+  timeout?: number
+  /** The forms of Node 24. */
+  setKeepAlive(options: KeepAliveOptions): this
+  setKeepAlive(on?: boolean, delayMs?: number, intervalMs?: number, count?: number): this
+  _writeGeneric(isList: boolean, data: unknown, encoding: BufferEncoding, done: Done): void
+  _onTimeout(): void
+  _undestroy(): void
+  _reset(): this
 }
 
-/** Makes the socket of a connection that a server accepted. */
-export let acceptSocket: (host: SocketHost, connection: TcpConnection, options: AcceptOptions) => Socket
+const NodeSocket = net.Socket as unknown as new (options?: SocketOptions) => NodeSocket
 
-export class Socket extends SocketBase {
-  readonly #state: SocketState
-  declare connecting: boolean
-  declare timeout?: number
-  declare resetAndClosing?: boolean
-  declare autoSelectFamilyAttemptedAddresses: string[]
-  declare server: unknown
-  declare _server: Counting | null
-  declare blockList?: net.BlockList
-  /** Names of node:net's, which TLS reads. */
-  declare _parent: null
-  declare _host: string | null
+/** The property for a TLS socket that has this one to itself, and gets its errors. */
+export const SECURE: unique symbol = Symbol('secure')
+
+export class Socket extends NodeSocket {
+  readonly #host: SocketHost
+  readonly #onread: OnRead | null
+  #onMessages: (() => void) | null = null
+  #connecting: Connecting | null = null
+  /** Duration of Node's idle timer, which stays while `timeout` is 0. 0 without one. */
+  #timerMs = 0
+  /** The callback of the pending write. */
+  #writeDone: Done | null = null
+  readonly #onWritten = (code: string | null): void => this.#written(code);
+  [SECURE]: net.Socket | null = null
 
   /** @throws TypeError with Node's codes for options that are wrong, or that name something of the kernel's */
   constructor(host: SocketHost, options?: SocketOptions) {
     checkStack(host, 'Socket')
-    checkOptions(options)
-    const { onread, ...rest } = { ...options }
-    const allowHalfOpen = Boolean(rest.allowHalfOpen)
-    super({
-      ...rest,
-      allowHalfOpen,
-      emitClose: false,
-      autoDestroy: true,
-      decodeStrings: false,
-    } as DuplexOptions)
-    this.connecting = false
-    this.server = null
-    this._server = null
-    this._parent = null
-    if (rest.blockList) this.blockList = rest.blockList
-    this._host = null
-    this.on('end', refuseWrites)
-    this.#state = new SocketState(host, this, readOnread(onread, this), rest)
-    // As Node: a signal that was aborted before has had its say, and the socket may be used.
-    if (this.destroyed) undestroy(this)
+    const { fd, handle } = (typeof options === 'number' ? { fd: options } : (options ?? {})) as KernelOptions
+    if (fd !== undefined) throw descriptorError('options.fd', fd)
+    if (handle && !(handle instanceof NetSocketHandle)) throw descriptorError('options.handle', handle)
+    // Node copies the options and sets these fields. Adding them to its copy would cost a tenth of a short connection.
+    const preset = { allowHalfOpen: false, emitClose: false, autoDestroy: true, decodeStrings: false }
+    super(Object.assign(preset, options))
+    this.#host = host
+    this.#onread = readOnread(options?.onread, this)
+    if (options?.blockList) this.blockList = checkBlockList(options.blockList)
+    if (this._handle !== null) this._handle.socket = this
   }
 
-  static {
-    acceptSocket = (host, connection, options) => {
-      const { allowHalfOpen, highWaterMark, paused } = options
-      const socket = new Socket(host, {
-        allowHalfOpen,
-        readableHighWaterMark: highWaterMark,
-        writableHighWaterMark: highWaterMark,
-      })
-      socket.#state.accept(connection, options)
-      if (paused) (socket as { readableFlowing: boolean | null }).readableFlowing = false
-      else socket.read(0)
-      return socket
+  override get _handle(): NetSocketHandle | null {
+    return super._handle
+  }
+
+  /** Node makes a handle of libuv for each attempt to connect. That one is closed before it has a descriptor. */
+  override set _handle(handle: NetSocketHandle | null) {
+    // Node takes the handle of a live socket away only to send it to another process.
+    if (handle === null && !this.destroyed)
+      throw coded(
+        TypeError,
+        'ERR_INVALID_HANDLE_TYPE',
+        'A socket of a stack cannot be sent to another process',
+      )
+    if (handle === null || handle.constructor === NetSocketHandle) {
+      super._handle = handle
+      return
     }
-    // Read on the prototype itself, these getters return nothing, like Node's.
-    const define = (name: string, get: (socket: Socket) => unknown, absent?: unknown): void => {
-      Object.defineProperty(Socket.prototype, name, {
-        enumerable: true,
-        get(this: Socket) {
-          return #state in this ? get(this) : absent
-        },
-      })
-    }
-    define('_handle', socket => socket.#state.nodeHandle())
-    define('_connecting', socket => socket.connecting)
-    define('readyState', socket => readyState(socket), 'closed')
-    define('pending', socket => !socket.#state.isOpen || socket.connecting, true)
-    define('bufferSize', socket => (socket.#state.isOpen ? socket.writableLength : undefined))
-    define('bytesRead', socket => socket.#state.bytesRead)
-    define('_bytesDispatched', socket => socket.#state.bytesDispatched)
-    define('bytesWritten', socket => {
-      const { bytesDispatched, pendingBytes } = socket.#state
-      return bytesDispatched + pendingBytes + bufferedBytes(socket)
-    })
-    // Node's own where there are none: its prototype is ours.
-    if (hasTypeOfService)
-      Object.assign(Socket.prototype, {
-        setTypeOfService(this: Socket, value: number): Socket {
-          this.#state.setTypeOfService(checkTypeOfService(value, 'tos'))
-          return this
-        },
-        getTypeOfService(this: Socket): number {
-          return this.#state.typeOfService ?? 0
-        },
-      })
-    define('localAddress', socket => socket._getsockname().address)
-    define('localPort', socket => socket._getsockname().port)
-    define('localFamily', socket => socket._getsockname().family)
-    define('remoteAddress', socket => socket._getpeername().address)
-    define('remotePort', socket => socket._getpeername().port)
-    define('remoteFamily', socket => socket._getpeername().family)
+    handle.close()
+    if (super._handle !== null) return
+    const ours = new NetSocketHandle(this.#host)
+    ours.socket = this
+    ours.userBuffer = this.#onread
+    ours.onMessages = this.#onMessages
+    super._handle = ours
   }
 
   // ---- connecting
@@ -143,146 +115,80 @@ export class Socket extends SocketBase {
   override connect(port: number, listener?: () => void): this
   override connect(path: string, listener?: () => void): this
   override connect(...args: readonly unknown[]): this {
-    const { options, callback } = readCall<ConnectOptions & { path?: unknown }>(args)
-    if (callback !== null) this.once('connect', callback as () => void)
-    if (clientSockets.hasSubscribers) clientSockets.publish({ socket: this })
-    const { port, path } = options
-    if (port === undefined && path == null) throw missingOptionsError()
-    // Remove the `write` override that the end of the previous connection installed.
-    if (Object.hasOwn(this, 'write')) delete (this as { write?: unknown }).write
-    const state = this.#state
-    if (state.open()) undestroy(this)
-    state.timer.refresh()
-    this.connecting = true
-    if (path) {
-      if (typeof path !== 'string') throw argumentTypeError('options.path', 'of type string', path)
-      process.nextTick(() => this.destroy(connectError('ENOTSUP', 'connect', path, 0)))
-      return this
-    }
-    state.opening = new Connecting(this.#view(), state.host, options)
-    this._host = options.host && !isIP(options.host) ? options.host : null
-    state.opening.start()
+    const { options, callback } = readCall<ConnectOptions>(args)
+    this.#connecting = new Connecting(this.#host, options)
+    super.connect(withLookup(this.#host, options), (callback ?? undefined) as () => void)
+    if (this._handle !== null) this._handle.blockList = options.blockList ?? this.blockList
     return this
   }
 
-  /** Itself, as {@link Connecting} sees it. */
-  #view(): ConnectingSocket {
-    return {
-      blockList: this.blockList,
-      isConnecting: () => this.connecting,
-      emit: (event, ...args) => this.emit(event, ...args),
-      destroy: error => this.destroy(error),
-      tries: list => {
-        this.autoSelectFamilyAttemptedAddresses = list
-      },
-      touch: () => this.#state.timer.refresh(),
-      attempt: (connection, family) => this.#state.attempt(connection, family),
-      giveUp: () => this.#state.drop(false, () => {}),
-      established: () => this.#established(),
-    }
-  }
-
-  #established(): void {
-    this.connecting = false
-    this.#state.established()
-    this.emit('connect')
-    this.emit('ready')
-    if (!this.isPaused()) this.read(0)
-  }
-
-  // ---- reading
-
-  override _read(size: number): void {
-    if (this.connecting || this.#state.handle === null) this.once('connect', () => this._read(size))
-    else this.#state.handle.readStart()
-  }
-
-  override pause(): this {
-    if (this.#state.onread !== null && !this.connecting) this.#state.handle?.readStop()
-    return super.pause()
-  }
-
-  override resume(): this {
-    if (this.#state.onread !== null && !this.connecting) this.#state.handle?.readStart()
-    return super.resume()
-  }
-
-  override read(size?: number): ReturnType<net.Socket['read']> {
-    if (this.#state.onread !== null && !this.connecting) this.#state.handle?.readStart()
-    return super.read(size)
+  /** Node also calls it between attempts, where it would forget an `end()` that waits for the connection. */
+  override _undestroy(): void {
+    if (!this.connecting) super._undestroy()
   }
 
   // ---- writing
 
-  override _write(chunk: Buffer | string, encoding: BufferEncoding, done: Done): void {
-    if (!this.#sendShort([{ chunk, encoding }], done)) this.#send([bytesOf(chunk, encoding)], done)
-  }
-
-  override _writev(chunks: { chunk: Buffer | string; encoding: BufferEncoding }[], done: Done): void {
-    if (this.#sendShort(chunks, done)) return
-    this.#send(
-      chunks.map(({ chunk, encoding }) => bytesOf(chunk, encoding)),
-      done,
-    )
-  }
-
-  #send(list: readonly Buffer[], done: Done): void {
-    let bytes = 0
-    for (const each of list) bytes += each.length
-    if (this.connecting) return this.#sendOnceConnected(list, bytes, done)
-    this.#state.pendingBytes = 0
-    const handle = this.#state.handle
-    if (handle === null) return done(netUsageError('ERR_SOCKET_CLOSED'))
-    this.#sent(
-      handle.write(list, bytes, code => this.#written(code, done)),
-      done,
-    )
-  }
-
-  /**
-   * Fast path for most responses: a few strings that fit one packet.
-   * @returns false if the data is something else, and nothing was done
-   */
-  #sendShort(pieces: readonly Piece[], done: Done): boolean {
-    const handle = this.#state.handle
-    if (this.connecting || handle === null) return false
-    const state = handle.writeShort(pieces, code => this.#written(code, done))
-    if (state === undefined) return false
-    this.#state.pendingBytes = 0
-    this.#sent(state, done)
-    return true
-  }
-
-  #sent(state: string | null, done: Done): void {
-    this.#state.timer.refresh()
+  /** Node's own reads the result of a write from memory that only its C++ side can set. */
+  override _writeGeneric(isList: boolean, data: unknown, encoding: BufferEncoding, done: Done): void {
+    const handle = this._handle
+    if (this.connecting || handle === null) return super._writeGeneric(isList, data, encoding, done)
+    const { tcp } = handle
+    if (tcp === null) return done(closedError())
+    this._pendingData = null
+    this._unrefTimer()
+    const pieces = (isList ? data : [{ chunk: data, encoding }]) as readonly Piece[]
+    // Fast path for most responses: a few strings that fit one packet.
+    let state = tcp.writeShort(pieces, this.#onWritten)
+    if (state === undefined) {
+      const list = pieces.map(bytesOf)
+      let bytes = 0
+      for (const each of list) bytes += each.length
+      state = tcp.write(list, bytes, this.#onWritten)
+    }
     if (state === null) return done()
     if (state !== LATER) return done(systemError(state, 'write'))
-    this.#state.lastWaiting = this.#state.handle!.waitingBytes
+    this.#writeDone = done
+    handle.lastWaiting = tcp.waitingBytes
   }
 
-  #sendOnceConnected(list: readonly Buffer[], bytes: number, done: Done): void {
-    this.#state.pendingBytes = bytes
-    const closed = (): void => done(netUsageError('ERR_SOCKET_CLOSED_BEFORE_CONNECTION'))
-    this.once('connect', () => {
-      this.off('close', closed)
-      this.#send(list, done)
-    })
-    this.once('close', closed)
-  }
-
-  #written(code: string | null, done: Done): void {
-    if (this.destroyed && !(tellsCanceledWrites && code !== null)) return done(null)
+  #written(code: string | null): void {
+    const done = this.#writeDone!
+    this.#writeDone = null
+    if (this.destroyed && !(reportsCanceledWrites && code !== null)) return done(null)
     if (code !== null) return done(systemError(code, 'write'))
-    this.#state.timer.refresh()
-    this.#state.lastWaiting = 0
+    this._unrefTimer()
+    if (this._handle !== null) this._handle.lastWaiting = 0
     return done(null)
   }
 
-  override _final(done: Done): void {
-    const waits = endsUnconnected ? this.connecting : this.pending
-    if (waits) this.once('connect', () => this._final(done))
-    else if (this.#state.below.isWriting) this.#state.below.shutdown(done)
-    else if (this.#state.handle?.shutdown(() => done()) !== true) done()
+  // ---- the idle timer
+
+  /** The HTTP server stops the timer for each request and sets it again. Node's own would make a new one each time. */
+  override setTimeout(ms: number, callback?: () => void): this {
+    if (callback !== undefined || this.#timerMs === 0 || (ms !== 0 && ms !== this.#timerMs)) {
+      super.setTimeout(ms, callback)
+      if (!this.destroyed) this.#timerMs = ms
+      return this
+    }
+    this.timeout = ms
+    this._unrefTimer()
+    return this
+  }
+
+  override _unrefTimer(): void {
+    if (this.timeout) super._unrefTimer()
+  }
+
+  /** Not idle if the pending write has progressed since the last check. */
+  override _onTimeout(): void {
+    if (this.timeout === 0) return
+    const handle = this._handle
+    const waiting = handle?.tcp?.waitingBytes ?? 0
+    if (handle === null || handle.lastWaiting === 0 || handle.lastWaiting === waiting)
+      return super._onTimeout()
+    handle.lastWaiting = waiting
+    this._unrefTimer()
   }
 
   // ---- without copies
@@ -294,16 +200,17 @@ export class Socket extends SocketBase {
    * @throws TypeError `ERR_INVALID_ARG_TYPE` without a function
    */
   takeMessages(callback: () => void): this {
-    checkFunction(callback, 'callback')
-    this.#state.onMessages = callback
+    if (typeof callback !== 'function') throw argumentTypeError('callback', 'of type function', callback)
+    this.#onMessages = callback
+    if (this._handle !== null) this._handle.onMessages = callback
     this.read(0)
-    this.#state.handle?.readAgain()
+    this._handle?.tcp?.readAgain()
     return this
   }
 
   /** @returns the next message, without a copy: to be freed or sent on by the program; null if none waits */
   getmsg(): Mblk | null {
-    return this.#state.handle?.connection.getmsg() ?? null
+    return this._handle?.tcp?.connection.getmsg() ?? null
   }
 
   /**
@@ -333,10 +240,10 @@ export class Socket extends SocketBase {
       this.once('connect', () => this.emit('drain'))
       return false
     }
-    const handle = this.#state.handle
-    if (handle === null) throw netUsageError('ERR_SOCKET_CLOSED')
+    const handle = this._handle?.tcp
+    if (!handle) throw closedError()
     if (!handle.maySend()) return false
-    this.#state.timer.refresh()
+    this._unrefTimer()
     const taken = send(handle.connection)
     if (!taken) handle.awaitRoom()
     return taken
@@ -344,104 +251,51 @@ export class Socket extends SocketBase {
 
   // ---- the end
 
-  override destroySoon(): void {
-    if (this.writable) this.end()
-    if (this.writableFinished) this.destroy()
-    else this.once('finish', this.destroy)
-  }
-
+  /** Node's own insists on a handle of libuv. */
   override resetAndDestroy(): this {
-    const reset = (): void => {
-      this.resetAndClosing = true
-      this.destroy()
-    }
-    if (!this.#state.isOpen) this.destroy(netUsageError('ERR_SOCKET_CLOSED'))
-    else if (this.connecting) this.once('connect', reset)
-    else reset()
-    return this
+    if (this._handle === null) return this.destroy(closedError())
+    return this.connecting ? this.once('connect', () => this._reset()) : this._reset()
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    this.connecting = false
-    // Its signal may have been aborted before it was made.
-    const isMade = #state in this
-    if (isMade) this.#state.timer.stop()
-    if (!isMade || !this.#state.isOpen) {
-      done(error)
-      process.nextTick(() => (this as EventEmitter).emit('close'))
-      return
-    }
-    const failed = error !== null
-    this.#state.close(this.resetAndClosing === true, () => this.emit('close', failed))
-    this.resetAndClosing = false
-    done(error)
-    const { _server } = this
-    if (_server === null) return
-    _server._connections--
-    _server._emitCloseIfDrained?.()
+    if (#timerMs in this) this.#timerMs = 0
+    super._destroy(error, done)
   }
 
-  // ---- what is set and asked
-
-  override setTimeout(ms: number, callback?: () => void): this {
-    if (this.destroyed) return this
-    this.timeout = ms
-    const runs = this.#state.timer.set(ms, () => this._onTimeout())
-    if (callback === undefined) return this
-    checkFunction(callback, 'callback')
-    if (runs) this.once('timeout', callback)
-    else this.removeListener('timeout', callback)
+  override destroy(error?: Error): this {
+    // An aborted signal destroys the socket within Node's constructor.
+    if (!error || !(#connecting in this)) return super.destroy(error)
+    const handle = this._handle
+    const isOpening = this.#connecting !== null && handle?.hasConnected === false
+    const reported = isOpening ? this.#connecting!.failed(this, handle, error) : error
+    if (reported === null) return this
+    // TLS then destroys this socket. Over a socket that it did not create, it would close as if there had been no error.
+    if (this[SECURE]?.destroyed === false) this[SECURE].destroy(reported)
+    else super.destroy(reported)
     return this
   }
+}
 
-  /** A name of node:net's, which its TLS sockets call. */
-  _unrefTimer(): void {
-    this.#state.timer.refresh()
-  }
+/** Options of node:net's sockets that name something of the kernel's. */
+interface KernelOptions {
+  readonly fd?: unknown
+  readonly handle?: unknown
+}
 
-  /** A name of node:net's, which programs override. */
-  _onTimeout(): void {
-    if (this.#state.isIdle()) this.emit('timeout')
-    else this.#state.timer.refresh()
-  }
+const bytesOf = ({ chunk, encoding }: Piece): Uint8Array =>
+  typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk
 
-  override setNoDelay(on?: boolean): this {
-    this.#state.setNoDelay(on === undefined ? true : Boolean(on))
-    return this
-  }
-
-  override setKeepAlive(options: KeepAliveOptions): this
-  override setKeepAlive(on?: boolean, delayMs?: number, intervalMs?: number, count?: number): this
-  override setKeepAlive(enable?: unknown, initialDelay?: number, interval?: number, count?: number): this {
-    const isObject = typeof enable === 'object' && enable !== null
-    if (!hasKeepAliveOptions) this.#state.setKeepAlive({ enable, initialDelay })
-    else this.#state.setKeepAlive(isObject ? enable : { enable, initialDelay, interval, count })
-    return this
-  }
-
-  override ref(): this {
-    if (!this.#state.isOpen) return this.once('connect', this.ref)
-    this.#state.setRef(true)
-    return this
-  }
-
-  override unref(): this {
-    if (!this.#state.isOpen) return this.once('connect', this.unref)
-    this.#state.setRef(false)
-    return this
-  }
-
-  override address(): Named {
-    return this.#state.localName()
-  }
-
-  /** A name of node:net's. */
-  _getsockname(): Named {
-    return this.#state.localName()
-  }
-
-  /** A name of node:net's. */
-  _getpeername(): Named {
-    return this.#state.remoteName(this.connecting)
-  }
+/** Makes the socket of a connection that a server accepted. */
+export function acceptSocket(host: SocketHost, connection: TcpConnection, options: AcceptOptions): Socket {
+  const { allowHalfOpen, highWaterMark } = options
+  const socket = new Socket(host, {
+    handle: NetSocketHandle.accepted(host, connection, options.mapped),
+    pauseOnCreate: options.paused,
+    allowHalfOpen,
+    readableHighWaterMark: highWaterMark,
+    writableHighWaterMark: highWaterMark,
+  } as SocketOptions)
+  if (options.noDelay) socket.setNoDelay(true)
+  if (options.keepAlive) socket.setKeepAlive(true, options.keepIdleSeconds * 1_000)
+  return socket
 }

@@ -9,9 +9,6 @@ import {
 import { isUint8Array } from 'node:util/types'
 import type { SocketName } from '../transport/names.ts'
 import { argumentTypeError } from './errors.ts'
-import { checkInt32 } from './net-arguments.ts'
-import { argumentValueError, descriptorError } from './net-errors.ts'
-import { hasTypeOfService } from './net-version.ts'
 
 /** Options of {@link Socket}, including the undocumented ones of node:net that programs use. */
 export interface SocketOptions extends Omit<SocketConstructorOpts, 'fd'>, ConnectOpts {
@@ -34,32 +31,6 @@ export interface KeepAliveOptions {
   readonly initialDelay?: number | undefined
   readonly interval?: number | undefined
   readonly count?: number | undefined
-}
-
-const TOS_MAX = 255
-
-/** @throws TypeError, RangeError as Node's */
-export function checkTypeOfService(value: unknown, name: string): number {
-  if (Number.isNaN(value)) throw argumentTypeError(name, 'of type number', value)
-  return checkInt32(value, name, 0, TOS_MAX)
-}
-
-const NOT_SUPPORTED = ['objectMode', 'readableObjectMode', 'writableObjectMode'] as const
-
-/** @throws TypeError with Node's codes for options that are wrong, or that name something of the kernel's */
-export function checkOptions(options: unknown): void {
-  if (typeof options === 'number') throw descriptorError('options.fd', options)
-  const given = (options ?? {}) as Record<string, unknown>
-  for (const name of NOT_SUPPORTED)
-    if (given[name]) throw argumentValueError(`options.${name}`, given[name], 'is not supported')
-  const { keepAliveInitialDelay, fd, handle, typeOfService, blockList } = given
-  if (keepAliveInitialDelay !== undefined && typeof keepAliveInitialDelay !== 'number')
-    throw argumentTypeError('options.keepAliveInitialDelay', 'of type number', keepAliveInitialDelay)
-  if (hasTypeOfService && typeOfService !== undefined)
-    checkTypeOfService(typeOfService, 'options.typeOfService')
-  if (blockList) checkBlockList(blockList)
-  if (fd !== undefined) throw descriptorError('options.fd', fd)
-  if (handle) throw descriptorError('options.handle', handle)
 }
 
 /** @throws TypeError */
@@ -85,9 +56,6 @@ export interface AcceptOptions {
   /** IPv4 addresses are shown v4-mapped, since the server has IPv6. */
   readonly mapped: boolean
 }
-
-/** A name as `address()` gives it; empty without a connection. */
-export type Named = AddressInfo | Record<string, undefined>
 
 /** @param mapped - show IPv4 v4-mapped */
 export function infoOf({ address, family, port }: SocketName, mapped: boolean): AddressInfo {

@@ -107,7 +107,7 @@ const scenarios: Scenarios = {
     const port = await listen(log, one)
     const localPort = await listen(log, other)
     const where = { port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort }
-    await closed(watch(log, 'client', module.connect(where)))
+    await closed(watch(log, 'client', module.connect(where), ['connectionAttempt']))
     await close(one, other)
   },
 

@@ -1,0 +1,407 @@
+/**
+ * The `_handle` of a stream socket: the methods that node:net and Node's C++ side call on libuv's TCP handle. It lasts
+ * through all attempts to connect, since TLS may hold it already. Each attempt has a {@link TcpHandle} for its events.
+ */
+import { AsyncResource } from 'node:async_hooks'
+import { type BlockList, isIP, type Socket } from 'node:net'
+import { constants } from 'node:os'
+import type { StackError } from '../base/errors.ts'
+import type { ConnectionSettings } from '../transport/settings.ts'
+import { errnoNameOf, systemError } from './errors.ts'
+import type { SocketHost } from './host.ts'
+import { blockedError } from './net-errors.ts'
+import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
+import { extendJsStream, JsStream } from './net-stream-base.ts'
+import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
+import { TcpConnection } from './tcp-endpoint.ts'
+
+/** A flowing stream gets all that waits; one that is read piece by piece gets no more than from node:net. */
+const FLOWING_BYTES = 256 * 1024
+const PIECE_BYTES = 64 * 1024
+/** Data on its way to a consumer in C++. One serves all handles: it is free again when `readBuffer` returns. */
+const piece = new Uint8Array(PIECE_BYTES)
+
+const ERRNO: Readonly<Record<string, number>> = constants.errno
+const statusOf = (code: string | null): number => (code === null ? 0 : -(ERRNO[code] ?? ERRNO['EIO']!))
+
+/** The async context in which this module was loaded. */
+const root = new AsyncResource('TCPWRAP')
+
+/** Node's record of one attempt to connect. */
+interface ConnectRequest {
+  readonly address: string
+  oncomplete(status: number, handle: object, request: object, isReadable: boolean, isWritable: boolean): void
+}
+
+/** The socket above a handle. */
+export interface HandleSocket extends Socket {
+  /** Restarts the idle timer. */
+  _unrefTimer(): void
+}
+
+/** Called by the C++ side in place of Node's own `onread`, once the stream has no consumer. */
+function readUnconsumed(this: NetSocketHandle, data: ArrayBuffer | undefined): unknown {
+  this.isConsumed = false
+  return this.onread(data)
+}
+
+export class NetSocketHandle extends JsStream implements HandleOwner {
+  readonly #host: SocketHost
+  socket!: HandleSocket
+  /** Null before and between attempts, and after the end. */
+  tcp: TcpHandle | null = null
+  /** The program's own ways to read, if it has any. */
+  onMessages: (() => void) | null = null
+  userBuffer: OnRead | null = null
+  /** Applied here, since Node 20 does not know it. */
+  blockList: BlockList | undefined
+  /** Reasons why attempts failed, by address: Node only passes on error numbers. */
+  failures: Map<string, unknown> | null = null
+  hasConnected = false
+  /** TLS, HTTP/2 or the HTTP parser may be reading the stream. */
+  isConsumed = false
+  /** Set by the HTTP server. */
+  _consumed = false
+  /** Bytes of the pending write when the idle timer last checked; 0 if there is none. */
+  lastWaiting = 0
+  #onread!: JsStream['onread']
+  #request: ConnectRequest | null = null
+  #bound: { readonly address: string; readonly port: number } | null = null
+  /** IPv4 addresses are shown v4-mapped: the server or the program uses IPv6. */
+  #mapped = false
+  /** Settings made so far, for the connection of a later attempt. */
+  #settings: Partial<ConnectionSettings> | null = null
+  #wantsRef = true
+  /** A write of the C++ side is pending. */
+  #isWriting = false
+  /** A shutdown waits for that write. */
+  #shutdownDone: (() => void) | null = null
+
+  constructor(host: SocketHost) {
+    extendJsStream(NetSocketHandle)
+    super()
+    this.#host = host
+    super.onread = readUnconsumed
+  }
+
+  /** The handle of an accepted connection. As in node:net, it is in no async context of the program's. */
+  static accepted(host: SocketHost, connection: TcpConnection, mapped: boolean): NetSocketHandle {
+    return root.runInAsyncScope(() => {
+      const handle = new NetSocketHandle(host)
+      handle.#mapped = mapped
+      handle.hasConnected = true
+      handle.#use(connection, false)
+      return handle
+    })
+  }
+
+  #use(connection: TcpConnection, connecting: boolean): void {
+    connection.stream.release()
+    this.tcp = new TcpHandle(this.#host, connection, this, connecting)
+    if (!this.#wantsRef) this.tcp.unref()
+  }
+
+  // ---- connecting
+
+  /** The stack binds when it connects, so this only notes the name. */
+  bind(address: string, port = 0, _flags?: number, family = 4): number {
+    this.#bound = { address, port }
+    return isIP(address) === family ? 0 : statusOf('EINVAL')
+  }
+
+  bind6(address: string, port?: number): number {
+    return this.bind(address, port, 0, 6)
+  }
+
+  /** @param port - undefined for a UNIX path */
+  connect(request: ConnectRequest, address: string, port?: number): number {
+    if (this.tcp !== null) return statusOf(this.hasConnected ? 'EISCONN' : 'EALREADY')
+    this.#request = request
+    this.#mapped = isIP(address) === 6
+    if (port === undefined) {
+      process.nextTick(() => request.oncomplete(statusOf('ENOTSUP'), this, request, false, false))
+      return 0
+    }
+    if (this.blockList?.check(address, this.#mapped ? 'ipv6' : 'ipv4'))
+      return this.#refuse('EACCES', Object.assign(blockedError(address), { address }))
+    const bound = this.#bound
+    const local = bound && { localAddress: bound.address, ...(bound.port ? { localPort: bound.port } : {}) }
+    try {
+      this.#use(TcpConnection.connect(this.#host.runtime, { address, port, ...local }), true)
+      return 0
+    } catch (error) {
+      const code = errnoNameOf(error)
+      const isBind = bound !== null && code.startsWith('EADDR')
+      this.#bound ??= { address: this.#mapped ? '::' : '0.0.0.0', port: 0 }
+      return this.#refuse(code, isBind ? systemError(code, 'bind', bound.address, bound.port, error) : error)
+    }
+  }
+
+  connect6(request: ConnectRequest, address: string, port: number): number {
+    return this.connect(request, address, port)
+  }
+
+  #refuse(code: string, reason: unknown): number {
+    this.failures ??= new Map()
+    this.failures.set(this.#request!.address, reason)
+    return statusOf(code)
+  }
+
+  connected(error: StackError | null): void {
+    const request = this.#request!
+    if (error === null && this.#settings !== null) this.tcp!.connection.set(this.#settings)
+    const status = error === null ? 0 : this.#refuse(errnoNameOf(error), error)
+    this.#request = null
+    this.hasConnected = error === null
+    request.oncomplete(status, this, request, true, true)
+  }
+
+  // ---- reading
+
+  override get onread(): JsStream['onread'] {
+    return this.#onread
+  }
+
+  override set onread(callback: JsStream['onread']) {
+    this.#onread = callback
+  }
+
+  /** A consumer reads this property just before it starts consuming the stream. */
+  get isStreamBase(): boolean {
+    this.isConsumed = true
+    return true
+  }
+
+  get reading(): boolean {
+    return this.tcp?.isReading === true
+  }
+
+  /** Node sets it before it calls `readStart` or `readStop`. */
+  set reading(_on: boolean) {}
+
+  readStart(): number {
+    this.tcp?.readStart()
+    return 0
+  }
+
+  readStop(): number {
+    this.tcp?.readStop()
+    return 0
+  }
+
+  /** Node has got the first buffer of the option `onread`. */
+  useUserBuffer(buffer: Uint8Array): void {
+    this.userBuffer!.buffer = buffer
+  }
+
+  get chunkBytes(): number {
+    return this.socket.readableFlowing ? FLOWING_BYTES : PIECE_BYTES
+  }
+
+  /** Bypasses `readBuffer`, which would copy the data a second time. */
+  data(data: Buffer): boolean {
+    this.socket._unrefTimer()
+    return this.socket.push(data)
+  }
+
+  take(connection: TcpConnection): boolean | null {
+    const { onMessages, userBuffer, isConsumed, socket } = this
+    if (onMessages !== null) {
+      socket._unrefTimer()
+      onMessages()
+      return true
+    }
+    const buffer = isConsumed ? piece : userBuffer?.buffer
+    if (!buffer) return null
+    const size = connection.fill(buffer, 0, buffer.length)
+    if (size === 0) return true
+    socket._unrefTimer()
+    if (isConsumed) {
+      this.readBuffer(size === PIECE_BYTES ? piece : piece.subarray(0, size))
+      return true
+    }
+    const goesOn = userBuffer!.callback(size, buffer) !== false
+    nextBuffer(userBuffer!)
+    return goesOn
+  }
+
+  ended(): void {
+    const { socket } = this
+    socket._unrefTimer()
+    if (this.isConsumed) return this.emitEOF()
+    socket.push(null)
+    socket.read(0)
+  }
+
+  readFailed(code: string): void {
+    this.socket.destroy(systemError(code, 'read'))
+  }
+
+  room(): void {
+    this.socket.emit('drain')
+  }
+
+  // ---- called by Node's C++ side, which expects the end of a write or shutdown in a later turn
+
+  isClosing(): boolean {
+    return false
+  }
+
+  onreadstart(): number {
+    return this.readStart()
+  }
+
+  onreadstop(): number {
+    return this.readStop()
+  }
+
+  onwrite(request: object, chunks: readonly Uint8Array[]): number {
+    const { tcp, socket } = this
+    if (tcp === null) return statusOf('EPIPE')
+    // Node sends its next write only after the previous one has completed.
+    if (this.#isWriting) return statusOf('EBUSY')
+    if (socket.writableLength > 0) return this.#writeBehind(request, chunks)
+    let bytes = 0
+    for (const chunk of chunks) bytes += chunk.length
+    socket._unrefTimer()
+    const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
+    if (answer === null) this.#later(() => this.finishWrite(request, 0))
+    else if (answer !== LATER) return statusOf(answer)
+    else {
+      this.#isWriting = true
+      this.lastWaiting = tcp.waitingBytes
+    }
+    return 0
+  }
+
+  #written(request: object, code: string | null): void {
+    const finish = (): void => this.finishWrite(request, statusOf(code))
+    this.#isWriting = false
+    this.lastWaiting = 0
+    this.socket._unrefTimer()
+    // The layer above already has the socket's error, and ends with its `close`: a write that failed for that reason
+    // is not a second error.
+    if (code !== null && this.socket.destroyed) this.socket.once('close', finish)
+    else finish()
+    this.#shutdownNow()
+  }
+
+  /** The socket's program wrote before it handed the connection on: that goes first. */
+  #writeBehind(request: object, chunks: readonly Uint8Array[]): number {
+    this.socket.write(new Uint8Array(0), error => {
+      const status = error ? statusOf('ECANCELED') : this.onwrite(request, chunks)
+      if (status !== 0) this.#later(() => this.finishWrite(request, status))
+    })
+    return 0
+  }
+
+  onshutdown(request: object): number {
+    this.#shutdownDone = () => this.finishShutdown(request, 0)
+    if (!this.#isWriting) this.#shutdownNow()
+    return 0
+  }
+
+  #shutdownNow(): void {
+    const done = this.#shutdownDone
+    if (done === null) return
+    this.#shutdownDone = null
+    const finish = (): void => this.#later(done)
+    if (this.tcp?.shutdown(finish) !== true) finish()
+  }
+
+  /** In a turn of the event loop of its own, before the stack waits for the next packet. */
+  #later(action: () => void): void {
+    const { scheduler } = this.#host.runtime
+    scheduler.programEvents++
+    setImmediate(() => {
+      scheduler.eventDue()
+      action()
+    })
+  }
+
+  // ---- the end
+
+  /** @returns 1 if it is done within the call */
+  shutdown(request: { oncomplete(status: number): void }): number {
+    const done = (): void => request.oncomplete(0)
+    if (this.#isWriting) this.#shutdownDone = done
+    else if (this.tcp?.shutdown(done) !== true) return 1
+    return 0
+  }
+
+  /** @param closed - Node passes none if it only gives up an attempt to connect */
+  close(closed: () => void = () => {}, reset = false): void {
+    const { tcp } = this
+    this.tcp = null
+    this.#bound = null
+    if (tcp === null) setImmediate(closed)
+    else tcp.close(reset, closed)
+  }
+
+  reset(closed: () => void): number {
+    this.close(closed, true)
+    return 0
+  }
+
+  // ---- settings, names and counts
+
+  setNoDelay(noDelay: boolean): number {
+    return this.#set({ noDelay })
+  }
+
+  /** The defaults are those that libuv sets along with the idle time. */
+  setKeepAlive(keepAlive: boolean, idleSeconds = 0, intervalSeconds = 1, keepProbes = 10): number {
+    const keepIdleMs = Math.max(0, idleSeconds) * 1_000
+    return this.#set({
+      keepAlive,
+      keepIdleMs,
+      keepIntervalMs: Math.max(0, intervalSeconds) * 1_000,
+      keepProbes,
+    })
+  }
+
+  setTypeOfService(trafficClass: number): number {
+    return this.#set({ trafficClass })
+  }
+
+  getTypeOfService(): number {
+    return this.#settings?.trafficClass ?? 0
+  }
+
+  #set(settings: Partial<ConnectionSettings>): number {
+    this.#settings = Object.assign(this.#settings ?? {}, settings)
+    this.tcp?.connection.set(settings)
+    return 0
+  }
+
+  ref(): void {
+    this.#wantsRef = true
+    this.tcp?.ref()
+  }
+
+  unref(): void {
+    this.#wantsRef = false
+    this.tcp?.unref()
+  }
+
+  getsockname(out: object): number {
+    Object.assign(out, this.tcp === null ? this.#bound : infoOf(this.tcp.connection.local, this.#mapped))
+    return 0
+  }
+
+  getpeername(out: object): number {
+    const connection = this.tcp?.connection
+    if (connection === undefined || this.socket.connecting || connection.state === 'CLOSED')
+      return statusOf('ENOTCONN')
+    Object.assign(out, infoOf(connection.remote, this.#mapped))
+    return 0
+  }
+
+  get bytesRead(): number {
+    return this.tcp?.bytesRead ?? 0
+  }
+
+  get bytesWritten(): number {
+    return this.tcp?.bytesWritten ?? 0
+  }
+}

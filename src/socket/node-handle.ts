@@ -1,0 +1,33 @@
+/** Access to the handles below Node's own classes. */
+import dgram from 'node:dgram'
+
+interface LibuvHandle {
+  close(): void
+}
+
+/** The state that a `dgram.Socket` keeps under a symbol. */
+export function dgramStateOf<State>(socket: dgram.Socket): State {
+  const key = Object.getOwnPropertySymbols(socket).find(each => each.description === 'state symbol')
+  if (key === undefined)
+    throw new Error(`Putnext's sockets do not support Node ${process.version}: use 20 to 26`)
+  return (socket as unknown as Record<symbol, State>)[key]!
+}
+
+let Udp: (new () => LibuvHandle) | undefined
+
+function findUdp(): new () => LibuvHandle {
+  const { handle } = dgramStateOf<{ handle: LibuvHandle }>(dgram.createSocket('udp4'))
+  handle.close()
+  return handle.constructor as new () => LibuvHandle
+}
+
+/**
+ * The base class of handles that `subprocess.send` can reach. Node's C++ side takes them for handles of libuv without
+ * a check, and a plain object would crash it. So each is made from a closed handle of libuv, and sending it fails.
+ */
+export const ClosedHandle = function (): object {
+  Udp ??= findUdp()
+  const handle = new Udp()
+  handle.close()
+  return Object.setPrototypeOf(handle, new.target.prototype)
+} as unknown as new () => object
