@@ -358,6 +358,8 @@ export class Journal {
     const { disk, folder, owner } = this.options
     const header = { ...info, owner, salt: this.salt, vote: this.vote, segment: 0, sequence: 0, previous: 0 }
     await saveSnapshot(disk, folder, header, parts)
+    // The leader's snapshot may have overtaken our own meanwhile.
+    if (info.index <= (this.latest?.index ?? 0)) return
     this.latest = info
     this.startBehind(info)
     await this.flush()
@@ -367,15 +369,16 @@ export class Journal {
   async compact(index = this.latest?.index ?? 0): Promise<void> {
     assert(index <= (this.latest?.index ?? 0), 'what goes is in a snapshot')
     this.index.forget(index)
-    await this.removeOld()
+    // A snapshot above the latest is just being stored.
+    await this.removeOld(this.latest?.index ?? 0)
   }
 
-  /** @returns the names of the removed files */
-  private async removeOld(): Promise<string[]> {
+  /** Removes old segments, and unused snapshots with an index below `limit`. @returns the names of the removed files */
+  private async removeOld(limit = Number.POSITIVE_INFINITY): Promise<string[]> {
     const { disk, folder } = this.options
     const removed: string[] = []
     for (const number of numbersOf('snapshot', await disk.list(folder)))
-      if (number !== this.latest?.index) {
+      if (number < limit && number !== this.latest?.index) {
         await disk.remove(this.pathOf(number))
         removed.push(fileName('snapshot', number))
       }

@@ -134,6 +134,40 @@ describe('store/journal', () => {
     })
   })
 
+  it("a member's own snapshot that the leader's newer one overtakes changes nothing", async () => {
+    const { run } = machine()
+    await run(async disk => {
+      const journal = await open(disk)
+      for (let i = 1; i <= 10; i++) journal.append(1, bytes(`${i}`))
+      async function* overtaken(): AsyncGenerator<Uint8Array> {
+        await journal.saveSnapshot({ index: 20, term: 2 }, [bytes('20')])
+        yield bytes('8')
+      }
+      await journal.saveSnapshot({ index: 8, term: 1 }, overtaken())
+      await journal.compact()
+      await journal.close()
+      const again = await open(disk)
+      expect([again.snapshot, again.lastIndex]).toEqual([{ index: 20, term: 2 }, 20])
+    })
+  })
+
+  it('compacting spares a newer snapshot that is just being stored', async () => {
+    const { run } = machine()
+    await run(async disk => {
+      const journal = await open(disk)
+      journal.append(1, bytes('1'))
+      await journal.saveSnapshot({ index: 1, term: 1 }, [bytes('1')])
+      let isStored = false
+      const storing = journal.saveSnapshot({ index: 20, term: 2 }, [bytes('20')]).finally(() => {
+        isStored = true
+      })
+      for (let left = 1_000; !isStored && left > 0; left--) await journal.compact()
+      await storing
+      await journal.close()
+      expect((await open(disk)).snapshot).toEqual({ index: 20, term: 2 })
+    })
+  })
+
   it('a large torn entry that looks like many records is judged at once', async () => {
     const { run } = machine()
     await run(async disk => {

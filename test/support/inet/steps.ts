@@ -26,7 +26,8 @@ export function countSteps(part: string, run: () => void): number {
   session.post('Profiler.takePreciseCoverage', (error, coverage) => {
     if (error !== null) throw error
     for (const { url, functions } of (coverage as Coverage).result)
-      if (url.includes(part)) for (const { ranges } of functions) for (const { count } of ranges) steps += count
+      if (url.includes(part))
+        for (const { ranges } of functions) for (const { count } of ranges) steps += count
   })
   return steps
 }
