@@ -13,10 +13,13 @@ export function dgramStateOf<State>(socket: dgram.Socket): State {
   return (socket as unknown as Record<symbol, State>)[key]!
 }
 
+/** Taken at load, since a program may later replace the module's function with Putnext's. */
+const { createSocket } = dgram
+
 let Udp: (new () => LibuvHandle) | undefined
 
 function findUdp(): new () => LibuvHandle {
-  const { handle } = dgramStateOf<{ handle: LibuvHandle }>(dgram.createSocket('udp4'))
+  const { handle } = dgramStateOf<{ handle: LibuvHandle }>(createSocket('udp4'))
   handle.close()
   return handle.constructor as new () => LibuvHandle
 }
