@@ -34,6 +34,13 @@ export function readCall<Options extends object>(args: readonly unknown[]): NetC
   return { options: options as Options, callback }
 }
 
+/** A copy of a program's options with some changes. It keeps their prototype, since Node also reads inherited options. */
+export const changed = <Options extends object>(options: Options, changes: Partial<Options>): Options => ({
+  __proto__: Object.getPrototypeOf(options),
+  ...options,
+  ...changes,
+})
+
 /** @throws RangeError `ERR_SOCKET_BAD_PORT` */
 export function checkPortRange(value: unknown, name = 'Port'): number {
   const isNumber = typeof value === 'number' || (typeof value === 'string' && value.trim() !== '')

@@ -5,6 +5,7 @@ import { StackError } from '../base/errors.ts'
 import type { SystemCallError } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { lookupOf } from './lookup.ts'
+import { changed } from './net-arguments.ts'
 import { attemptsError, moreOf } from './net-errors.ts'
 import type { NetSocketHandle } from './net-socket-handle.ts'
 
@@ -22,7 +23,7 @@ export function withLookup(host: SocketHost, options: ConnectOptions): ConnectOp
     // Node's default hint, ADDRCONFIG, is about the addresses of the host.
     lookupOf(host)(name, { ...asked, hints: options.hints || 0 }, callback)
   }
-  return { ...options, lookup }
+  return changed(options, { lookup })
 }
 
 /** One call of `connect`, until it has succeeded or failed. */
@@ -53,7 +54,7 @@ export class Connecting {
     if (host === undefined) return errors.length === 1 ? errors[0]! : attemptsError(errors)
     const { _host } = socket as { _host?: string }
     handle.close()
-    net.Socket.prototype.connect.call(socket, { ...this.options, host } as never)
+    net.Socket.prototype.connect.call(socket, changed(this.options, { host }) as never)
     Object.assign(socket, { _host })
     return null
   }

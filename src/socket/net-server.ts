@@ -5,7 +5,7 @@ import net, { type BlockList } from 'node:net'
 import { errnoNameOf, systemError } from './errors.ts'
 import { keepaliveOf, type SocketHost } from './host.ts'
 import { lookupIn } from './lookup.ts'
-import { countOf, isPath, readCall } from './net-arguments.ts'
+import { changed, countOf, isPath, readCall } from './net-arguments.ts'
 import { descriptorError, listenError } from './net-errors.ts'
 import { acceptSocket, type Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
@@ -156,9 +156,9 @@ export class Server extends NodeServer {
     const isValid = isAnyPort || typeof port === 'number' || typeof port === 'string' || isPath(path)
     // Node throws, and its message shows the options as they were given.
     if (!isValid || this.listening) return super.listen(...(args as [unknown]))
-    this.#asked = { ...options }
+    this.#asked = changed(options, {})
     // Otherwise Node would ask the host's resolver for the name, and a cluster's primary for a socket of the kernel.
-    const forNode = { ...options, ...(isAnyPort && { port: 0 }), host: undefined, exclusive: true }
+    const forNode = changed(options, { ...(isAnyPort && { port: 0 }), host: undefined, exclusive: true })
     return super.listen(forNode, countOf(args[1]) || countOf(args[2]) || 0, callback as () => void)
   }
 

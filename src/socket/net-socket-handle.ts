@@ -21,6 +21,11 @@ const PIECE_BYTES = 64 * 1024
 /** Data on its way to a consumer in C++. One serves all handles: it is free again when `readBuffer` returns. */
 const piece = new Uint8Array(PIECE_BYTES)
 
+/** The most that a connection takes. Node reports no error for more, so more counts as this. */
+const KEEP_SECONDS_MAX = 86_400
+const KEEP_PROBES_MAX = 127
+const atMost = (max: number, value: number): number => Math.min(max, Math.max(0, value))
+
 const ERRNO: Readonly<Record<string, number>> = constants.errno
 const statusOf = (code: string | null): number => (code === null ? 0 : -(ERRNO[code] ?? ERRNO['EIO']!))
 
@@ -351,12 +356,11 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   /** The defaults are those that libuv sets along with the idle time. */
   setKeepAlive(keepAlive: boolean, idleSeconds = 0, intervalSeconds = 1, keepProbes = 10): number {
-    const keepIdleMs = Math.max(0, idleSeconds) * 1_000
     return this.#set({
       keepAlive,
-      keepIdleMs,
-      keepIntervalMs: Math.max(0, intervalSeconds) * 1_000,
-      keepProbes,
+      keepIdleMs: atMost(KEEP_SECONDS_MAX, idleSeconds) * 1_000,
+      keepIntervalMs: atMost(KEEP_SECONDS_MAX, intervalSeconds) * 1_000,
+      keepProbes: atMost(KEEP_PROBES_MAX, keepProbes),
     })
   }
 

@@ -45,6 +45,25 @@ async function finish({ client, peer }: Pair): Promise<void> {
   await wait(5)
 }
 
+describe('socket/net: options', () => {
+  it('inherited options count, as in Node', async () => {
+    const server = createServer(host).listen(Object.create({ port: 7_000, host: '127.0.0.1' }))
+    await once(server, 'listening')
+    expect(server.address()).toMatchObject({ address: '127.0.0.1', port: 7_000 })
+    const client = connect(host, Object.create({ port: 7_000, host: 'localhost' }))
+    const [[peer]] = await Promise.all([once(server, 'connection'), once(client, 'connect')])
+    server.close()
+    await finish({ client, peer })
+  })
+
+  it('a keep-alive delay of more than a day is no error', async () => {
+    const options = { keepAlive: true, keepAliveInitialDelay: 2 ** 31 }
+    const sockets = await pair(options, options)
+    expect(sockets.peer._handle!.tcp!.connection.settings.keepIdleMs).toBe(86_400_000)
+    await finish(sockets)
+  })
+})
+
 describe('socket/net: what is the kernel’s', () => {
   it('a UNIX path is refused clearly, to connect to and to listen on', async () => {
     const client = connect(host, '/run/some.sock')
