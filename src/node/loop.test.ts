@@ -38,6 +38,19 @@ describe('node/loop without a device', () => {
     loop.close()
   })
 
+  it('a timer fires that a program sets in one of several events, without writing', async () => {
+    const { scheduler, timers, clock } = loop.runtime
+    await new Promise(resolve => {
+      scheduler.programEvents = 2
+      scheduler.beginEvent()
+      timers.arm(new Timer(resolve), after(clock.now(), milliseconds(1)))
+      scheduler.endEvent()
+      scheduler.beginEvent()
+      scheduler.endEvent()
+    })
+    expect(timers.idle).toBe(true)
+  })
+
   it('work that a program makes is done in the same turn of the event loop, without being asked for', async () => {
     const seen = { count: 0 }
     const stream = Stream.open(loop.runtime, counting(seen))

@@ -200,7 +200,12 @@ export class NodeLoop {
   /** Starts a turn soon: there is something to do. Safe to call at any time, often. */
   wake(): void {
     const { scheduler, recent } = this.runtime
-    if (this.state !== 'asleep' || scheduler.gathersAnswers) return
+    if (this.state !== 'asleep') return
+    if (scheduler.gathersAnswers) {
+      // A turn follows the last event only if there is work. Without any, this call is about a timer.
+      if (scheduler.idle) this.deadline.set()
+      return
+    }
     if (recent[0]! >= this.tickUntil) return this.schedule()
     this.state = 'due'
     if (scheduler.event !== null) return this.machine.soon(answerOf, this)
