@@ -63,8 +63,11 @@ export const storeAt = (
 /** Logs why a store cannot be reached. */
 export const noStore =
   (runtime: SocketHost['runtime'], event: string) =>
-  (error: unknown): void =>
-    runtime.event('warn', event, `the store cannot be reached: ${(error as Error).message}`)
+  (error: unknown): void => {
+    const { message } = error as Error
+    const words = 'the store cannot be reached'
+    runtime.event('warn', event, message.startsWith(words) ? message : `${words}: ${message}`)
+  }
 
 /** The one client that a node has of a store. */
 export class SharedStore {

@@ -67,9 +67,19 @@ export function placeServices(
     else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
     return text
   }
+  const storeOf: Replace = (text, path) => {
+    const node = nodes.find(({ name }) => name === text)
+    // A kernel host may run a store that the file does not show.
+    if (node?.kind === 'stack' && !node.services['store'])
+      complain(
+        path,
+        `${text} has no store: name a node that has one, or add store: {directory: PATH} to its services`,
+      )
+    return addressOf(text, path)
+  }
   const cluster = input.cluster && {
     name: input.name,
-    ...(replaceAt(input.cluster, ['store'], ['cluster'], addressOf) as object),
+    ...(replaceAt(input.cluster, ['store'], ['cluster'], storeOf) as object),
   }
   return nodes.map(given => {
     const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }

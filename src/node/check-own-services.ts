@@ -1,19 +1,32 @@
 /** The check of a user's services before a node starts: their options are known only after their files have loaded. */
+import type { BaseIssue, GenericSchema } from 'valibot'
 import type { Contradiction } from './config-meaning.ts'
 import type { ServicesConfig } from './config-services.ts'
-import { importFile } from './module-loader.ts'
+import { importFile, noModuleFile } from './module-loader.ts'
+import { findModuleFile } from './module-path.ts'
 
 /**
- * @returns the mistakes in their options, with their paths in a node file
- * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` for a file that does not load
+ * @returns missing files and the mistakes in options, with their paths in a node file
+ * @throws StackError `ERR_BAD_CONFIG` for a file that does not load
  */
 export async function checkOwnServices({ own }: ServicesConfig, directory: string): Promise<Contradiction[]> {
   const found: Contradiction[] = []
   for (const [name, given] of Object.entries(own ?? {})) {
+    const entry = ['services', 'own', name]
+    if (findModuleFile(given.module, directory) === null) {
+      const { message, hint } = noModuleFile(given.module, directory)
+      found.push({ path: [...entry, 'module'], message: hint ? `${message}; ${hint}` : message })
+      continue
+    }
     const { loadOwn } = await import('../service/own/start.ts')
-    const { problems } = await loadOwn(given, file => importFile(file, directory))
-    for (const { path, message } of problems)
-      found.push({ path: ['services', 'own', name, ...path], message })
+    const { service, problems } = await loadOwn(given, file => importFile(file, directory))
+    const schema = service.options as GenericSchema
+    for (const { path, issue } of problems) {
+      const { messageOf } = await import('./yaml-reader.ts')
+      const isValibot = schema['~standard'].vendor === 'valibot'
+      const message = isValibot ? messageOf(issue as BaseIssue<unknown>, path, schema) : issue.message
+      found.push({ path: [...entry, ...path], message })
+    }
   }
   return found
 }

@@ -61,6 +61,8 @@ export interface NodeOptions {
   /** Log that receives all events, including those of startup. */
   readonly events?: EventLog
   readonly network?: NetworkFactory
+  /** Stops waiting for a service of `services.own` to start: `start` then throws the signal's reason. */
+  readonly signal?: AbortSignal
 }
 
 export interface LinkStatus {
@@ -169,7 +171,7 @@ export class Node {
   static async start(config: NodeConfig, options: NodeOptions = {}): Promise<Node> {
     const node = new Node(config, options)
     try {
-      await node.setUp(options.directory)
+      await node.setUp(options)
     } catch (error) {
       await node.close()
       throw error
@@ -177,7 +179,7 @@ export class Node {
     return node
   }
 
-  private async setUp(directory: string | undefined): Promise<void> {
+  private async setUp({ directory, signal }: NodeOptions): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
     // The shim binary in build/ may be older than the sources.
@@ -192,7 +194,7 @@ export class Node {
       const { KernelServices } = await import('./kernel-services.ts')
       this.kernel = new KernelServices(runtime, this.machine, config.services)
     }
-    await this.services.start(config.services, resolve(directory ?? '.'))
+    await this.services.start(config.services, resolve(directory ?? '.'), signal)
     await this.kernel?.opened(this.services.find)
     // The far end of a wire notices this end in the next turn of its loop; only then is the path to it up.
     await turnOf(this.machine)

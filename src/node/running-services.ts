@@ -44,9 +44,9 @@ export class RunningServices {
    * @param directory - base directory for relative paths in the configuration
    * @throws StackError; {@link close} and {@link release} then stop the services already started
    */
-  async start(services: ServicesConfig, directory: string): Promise<void> {
+  async start(services: ServicesConfig, directory: string, signal?: AbortSignal): Promise<void> {
     const { network } = this.node
-    const context = this.contextIn(directory)
+    const context = { ...this.contextIn(directory), startSignal: signal }
     await network.startServices?.(services, directory)
     for (const { name, info, options } of configured(services)) {
       if (network.startServices !== undefined && info.belongsToNetwork === true) continue

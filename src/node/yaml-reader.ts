@@ -171,8 +171,7 @@ export class ConfigFile {
       const depth = above.length + issue.path!.indexOf(list)
       return [this.problem(path.slice(0, depth), notAListText(list.input as unknown[]))]
     }
-    const isKey = issue.path?.at(-1)?.origin === 'key'
-    return [this.problem(path, messageOf(issue, path, isKey, schema), isKey)]
+    return [this.problem(path, messageOf(issue, path, schema), isAtKey(issue))]
   }
 }
 
@@ -222,13 +221,11 @@ const isMissing = ({ expected, received }: v.BaseIssue<unknown>): boolean =>
   received === 'undefined' && expected !== 'never'
 const isOfKey = (issue: v.BaseIssue<unknown>): boolean => issue.expected === 'never' || isMissing(issue)
 
-function messageOf(
-  issue: v.BaseIssue<unknown>,
-  path: ConfigPath,
-  isKey: boolean,
-  schema: v.GenericSchema,
-): string {
-  if (issue.kind === 'schema' && isKey) {
+const isAtKey = ({ path }: v.BaseIssue<unknown>): boolean => path?.at(-1)?.origin === 'key'
+
+/** Words an issue for someone who writes YAML. @param path - of the issue, from the root of `schema` */
+export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
+  if (issue.kind === 'schema' && isAtKey(issue)) {
     const key = String(path.at(-1))
     if (issue.expected !== 'never') return `the key ${key} is missing`
     const guess = slipIn(key) ?? didYouMean(key, knownKeys(schema, path.slice(0, -1)))

@@ -71,6 +71,8 @@ export interface ServiceContext {
   readonly network: ServiceNetwork
   /** Writes a warning to the node's log. */
   readonly warn: LimitReporter
+  /** Aborts when the node's start is given up, as by Ctrl-C. */
+  readonly startSignal?: AbortSignal | undefined
   /** Resolves a path of the node file. */
   path(relative: string): string
   /** The first address at which others reach the node, or null. */

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { noStore } from '../../src/cluster/late-store.ts'
 import { endingTurn } from '../../src/lab/dependencies.ts'
 import { InprocLab } from '../../src/lab/inproc-lab.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
@@ -41,6 +42,15 @@ describe('a node file', () => {
   })
 })
 
+it.each([
+  ['the store cannot be reached at 10.0.0.1', 'the store cannot be reached at 10.0.0.1'],
+  ['no member leads', 'the store cannot be reached: no member leads'],
+])('the warning for "%s" says once that the store cannot be reached', (message, text) => {
+  const event = vi.fn()
+  noStore({ event } as never, 'no-store')(new Error(message))
+  expect(event).toHaveBeenCalledWith('warn', 'no-store', text)
+})
+
 describe('a lab file', () => {
   it("gives all services of a node one client, a user's too, which ends its session with the node", async () => {
     const folder = mkdtempSync(join(tmpdir(), 'named-once-'))
@@ -76,7 +86,14 @@ links: [keeper -- a]`)
     await store.close()
   })
 
+  it('lets a kernel host have a store that the file does not show', () => {
+    const text =
+      'version: 1\nname: l\ncluster: { store: h }\nnodes: { a: , h: { kind: linux } }\nlinks: [a -- h]'
+    expect(parseLab('lab.yaml', text).nodes[0]!.cluster!.store).toMatch(/^10\./)
+  })
+
   it.each([
+    ['cluster: { store: a }\nnodes: { a: }', ':4:19: cluster.store: a has no store'],
     [
       'cluster:\n  store: [a,\n    keepr]\nnodes: { a: , keeper: }',
       ':6:5: cluster.store[1]: there is no node keepr; did',

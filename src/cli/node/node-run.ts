@@ -3,6 +3,7 @@
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
 import { dirname } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { parseJson } from '../../base/json.ts'
@@ -30,7 +31,7 @@ import type { Output } from '../output.ts'
 import { compileSooner } from './compile-sooner.ts'
 
 export const nodeRun: CommandRun = async invocation => {
-  const { args, out, host } = invocation
+  const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   const config = withPort(await readConfig(file), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   const mistakes = await checkOwnServices(config.services, dirname(file))
@@ -60,12 +61,12 @@ export const nodeRun: CommandRun = async invocation => {
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
   const faults = new Uncaught(blameModules)
-  const node = await Node.start(config, { events, directory: dirname(file) }).catch(error => {
+  const node = await Node.start(config, { events, directory: dirname(file), signal }).catch(error => {
     faults.forget()
     throw error
   })
   node.loop.hold()
-  const end = new Ending(invocation.signal, faults)
+  const end = new Ending(signal, faults)
   let port: ControlPort | null = null
   const servers: Server[] = []
   try {
@@ -77,11 +78,16 @@ export const nodeRun: CommandRun = async invocation => {
     sayReady(invocation, node, control)
     await end.wait
   } finally {
-    faults.forget()
-    for (const server of servers) server.close()
-    await node.close()
-    // Close the socket last: a client that sees it disappear knows that the node has ended.
-    await port?.close()
+    try {
+      for (const server of servers) server.close()
+      await node.close()
+      // Close the socket last: a client that sees it disappear knows that the node has ended.
+      await port?.close()
+      await setImmediate()
+    } finally {
+      // Only now: closing aborts sockets, and one without an error listener would hide the first fault.
+      faults.forget()
+    }
   }
   return report(out, node, end)
 }

@@ -11,12 +11,12 @@ export interface OptionsSchema<Options> {
 
 type Checked<Options> =
   | { readonly value: Options; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string
-        readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined
-      }[]
-    }
+  | { readonly issues: readonly Issue[] }
+
+interface Issue {
+  readonly message: string
+  readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined
+}
 
 /** The default export of a user's file. */
 export interface OwnService<Options = Record<string, unknown>> {
@@ -33,7 +33,7 @@ interface Loaded {
   readonly service: OwnService<unknown>
   readonly options: unknown
   /** Mistakes in the options, with their paths below the service's entry. */
-  readonly problems: readonly { readonly path: readonly (string | number)[]; readonly message: string }[]
+  readonly problems: readonly { readonly path: readonly (string | number)[]; readonly issue: Issue }[]
 }
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
@@ -55,11 +55,11 @@ export async function loadOwn(
     })
   const checked = await service.options['~standard'].validate(keys)
   if (checked.issues === undefined) return { file, service, options: checked.value, problems: [] }
-  const problems = checked.issues.map(({ path = [], message }) => ({
-    path: path
+  const problems = checked.issues.map(issue => ({
+    path: (issue.path ?? [])
       .map(step => (typeof step === 'object' ? step.key : step))
       .map(key => (typeof key === 'number' ? key : String(key))),
-    message,
+    issue,
   }))
   return { file, service, options: keys, problems }
 }
@@ -78,7 +78,8 @@ export async function startOwn(all: OwnServices, context: ServiceContext): Promi
       }
   }
   try {
-    for (const [name, given] of Object.entries(all)) running.set(name, await startOne(name, given, context))
+    for (const [name, given] of Object.entries(all))
+      running.set(name, await waitFor(() => startOne(name, given, context), context))
   } catch (error) {
     await end('close')()
     await end('release')()
@@ -97,6 +98,23 @@ export async function startOwn(all: OwnServices, context: ServiceContext): Promi
   }
 }
 
+/** Keeps the process alive during a start, which may wait for a store, until the node's start is given up. */
+async function waitFor<T>(start: () => Promise<T>, { host, startSignal }: ServiceContext): Promise<T> {
+  startSignal?.throwIfAborted()
+  let giveUp = (): void => {}
+  host.keepalive?.ref()
+  try {
+    return await new Promise((resolve, reject) => {
+      giveUp = () => reject(startSignal?.reason)
+      startSignal?.addEventListener('abort', giveUp)
+      start().then(resolve, reject)
+    })
+  } finally {
+    startSignal?.removeEventListener('abort', giveUp)
+    host.keepalive?.unref()
+  }
+}
+
 async function startOne(
   name: string,
   given: OwnServices[string],
@@ -105,7 +123,7 @@ async function startOne(
   const { file, service, options, problems } = await loadOwn(given, context.importFile)
   if (problems.length > 0) {
     const lines = problems.map(
-      ({ path, message }) => `${['services.own', name, ...path].join('.')}: ${message}`,
+      ({ path, issue }) => `${['services.own', name, ...path].join('.')}: ${issue.message}`,
     )
     throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: `${file.path} declares the options` })
   }
